@@ -20,5 +20,5 @@ mod study;
 mod tests;
 mod unpack;
 
-use everview_protocol::inquiry::{chart, export, find, list, moments, row, rows, saved};
+use everview_protocol::inquiry::{chart, export, find, grid, list, moments, row, rows, saved};
 pub(crate) use shell::start;

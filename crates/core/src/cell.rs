@@ -249,6 +249,16 @@ impl Dictionary {
         }
     }
 
+    /// Returns the cell for the value that a cell has in another dictionary.
+    pub(crate) fn cell_from(&mut self, cell: Cell, other: &Self) -> Cell {
+        match cell.text_code() {
+            Some(code) => self.text(other.text_at(code)),
+            None if cell.is_plain() => cell,
+            None if cell.is_list() => self.version(&other.lists.text(cell.code())),
+            None => self.cell(&other.value(cell)),
+        }
+    }
+
     /// Returns the cell of a text.
     pub(crate) fn text(&mut self, text: &str) -> Cell {
         moment(text).or_else(|| self.find_list(text.as_bytes())).unwrap_or_else(|| {

@@ -78,8 +78,8 @@ pub use late::{InsertError, Inserted};
 pub use memory::{Checkpointed, Memory};
 use quarantine::Quarantine;
 pub use quarantine::Quarantined;
-use reading::Subscriptions;
-pub use reading::{Scan, ScanStep};
+use reading::{CopiedShape, Subscriptions};
+pub use reading::{ListEdit, ListUpdate, LiveList, Scan, ScanStep};
 use retaining::Retaining;
 pub use snapshot::RestoreError;
 pub use stale::StreamReader;
@@ -243,6 +243,8 @@ enum Fold {
         sources: Vec<usize>,
         query: Box<Query>,
     },
+    /// The copy of a view that a `SELECT` outside of the definitions reads.
+    Copied(Rc<CopiedShape>),
 }
 
 impl Fold {

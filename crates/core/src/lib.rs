@@ -59,7 +59,7 @@ pub use engine::{
     RestoreError, RowHistory, SourceRow, StreamReader, Unmatched, View, ViewsHalf, Warning, Why,
     WhyError, Written,
 };
-pub use engine::{Breakage, Changeover, Scan, ScanStep, Trial};
+pub use engine::{Breakage, Changeover, ListEdit, ListUpdate, LiveList, Scan, ScanStep, Trial};
 pub use event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use input::{
     EventParser, Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark,
@@ -72,7 +72,8 @@ pub use log::{
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use reading::{
-    Access, Answer, AsOf, Batch, CursorError, Explain, Read, ReadError, Since, Violation,
+    Access, Answer, AsOf, Batch, Columns, CursorError, Explain, Found, LeftOut, Read, ReadError,
+    Selection, Since, Violation, contains_in_any_case, is_safe_integer, quote_name, write_csv,
 };
 pub use rng::Rng;
 pub use sql::{EvaluateError, SqlError, SqlProblem};

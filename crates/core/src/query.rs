@@ -11,6 +11,7 @@ mod explain;
 mod group;
 mod join;
 mod meter;
+mod moves;
 mod over;
 mod result;
 mod stale;
@@ -32,6 +33,7 @@ pub(crate) use explain::{Origin, OriginRow};
 use group::{Group, GroupState};
 use join::{Join, JoinState};
 use meter::Meter;
+pub(crate) use moves::Moves;
 use result::{Items, ResultRows, ResultState};
 pub(crate) use stale::QueryView;
 use stream::{Stream, StreamChange};
@@ -187,10 +189,25 @@ impl Query {
         self.result.ordered()
     }
 
-    /// Returns a number that grows whenever [`Query::ordered`] may have changed. A row that is sorted
-    /// by a column that it does not show can move without a change of the table.
-    pub(crate) const fn moves(&self) -> u64 {
-        self.result.moves
+    /// Returns the moves of its rows, if it sorts them by something else than its columns.
+    pub(crate) const fn moves(&self) -> &Moves {
+        &self.result.moves
+    }
+
+    /// Returns the cells of a result row, followed by the further ones that it is sorted by.
+    pub(crate) fn sorted_cells(&self, slot: Slot) -> Option<&[Cell]> {
+        self.result.cells(slot)
+    }
+
+    /// Returns those of the [`Query::sorted_cells`] that it sorts by.
+    pub(crate) fn all_terms(&self) -> &[Term] {
+        self.result.all_terms()
+    }
+
+    /// Returns the columns that it uses of the source with the number `input`.
+    pub(crate) fn columns_of(&self, input: usize) -> &[usize] {
+        let (branch, input) = self.inputs[input];
+        &self.branches[branch].reads[input]
     }
 
     /// Returns the columns that it sorts by. Returns none if it does not sort, or not by its
@@ -205,7 +222,7 @@ impl Query {
     }
 
     /// Returns the rows that are left out because they could not be computed, with the error.
-    pub(crate) fn errors(&self) -> impl Iterator<Item = (&Key, &EvaluateError)> {
+    pub(crate) fn errors(&self) -> impl ExactSizeIterator<Item = (&Key, &EvaluateError)> {
         self.errors.iter().map(|((_, key), failed)| (key, &failed.error))
     }
 

@@ -1,19 +1,22 @@
 //! Reading views: queries over their rows, by key, index, order and page.
 //!
-//! A [`Read`] is plain data. It is compiled against the columns of its view. The parts of its
+//! A [`Selection`] is plain data. It is compiled against the columns of its view. The parts of its
 //! condition are matched with the indexes, and the rest is checked row by row. Indexes are updated
 //! from the same changes of rows as everything else, so they are right at any position.
 
 mod aggregate;
 mod cursor;
 mod filter;
+mod found;
 mod index;
 mod interval;
+mod list;
 mod plan;
 mod run;
-mod sequence;
+mod selection;
 mod sorted;
 mod subscription;
+mod write;
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -22,16 +25,20 @@ use alloc::vec::Vec;
 use crate::cold::ColdError;
 use crate::{Digest, Epoch, EvaluateError, Key, OverBudget, Position, Row, SqlError, Timestamp};
 pub(crate) use aggregate::{aggregate, bind_aggregates};
-use cursor::Cursor;
 pub use cursor::CursorError;
+pub use filter::contains_in_any_case;
+pub use found::{Found, LeftOut};
 pub(crate) use index::Index;
 pub use index::Violation;
+pub(crate) use list::{ListState, SlotEdit};
 pub use plan::{Access, Explain};
 pub(crate) use run::{Compiled, FoundRows, ReadSource, ScanState, find};
+pub use selection::Selection;
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;
+pub use write::{Columns, is_safe_integer, quote_name, write_csv};
 
-/// A query over one view.
+/// A query over one view. A [`Selection`] can say more.
 ///
 /// ```
 /// use everview_core::Read;
@@ -45,7 +52,7 @@ pub(crate) use subscription::Subscription;
 /// };
 /// # let _ = read;
 /// ```
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Read {
     /// The name of the view.
     pub view: String,
@@ -106,9 +113,7 @@ impl Answer {
     /// Sets the view's digest to zero, also in the cursor. A reader who may see only some rows could
     /// try guesses about the others against it.
     pub fn conceal_digest(&mut self) {
-        self.as_of.digest = Digest::default();
-        let next = self.next.take().and_then(|next| Cursor::decode(&next).ok());
-        self.next = next.map(|next| Cursor { digest: Digest::default(), ..next }.encode());
+        found::conceal_digest(&mut self.as_of, &mut self.next);
     }
 }
 
@@ -159,7 +164,10 @@ pub enum ReadError {
         /// The reason.
         reason: OverBudget,
     },
-    /// The condition, the order or an aggregate is invalid.
+    /// A [`Selection::select`] has outgrown its budget.
+    #[error("the SELECT has failed: {0}")]
+    SelectFailed(OverBudget),
+    /// The `SELECT`, the condition, the order or an aggregate is invalid.
     #[error("{place}: {problem}")]
     Sql {
         /// The invalid part.

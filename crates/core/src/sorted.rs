@@ -163,6 +163,24 @@ impl<T: Copy> Sorted<T> {
         blocks.iter().flat_map(|block| block.iter()).copied().skip(place.index)
     }
 
+    /// Returns the items after the first `count`.
+    pub(crate) fn iter_after(&self, mut count: usize) -> impl Iterator<Item = T> {
+        let mut block = 0;
+        while let Some(rest) = self.blocks.get(block).and_then(|it| count.checked_sub(it.len())) {
+            count = rest;
+            block += 1;
+        }
+        self.iter_from(SortedPlace { block, index: count })
+    }
+
+    /// Removes the last item.
+    pub(crate) fn pop(&mut self) -> Option<T> {
+        let place = self.place_before(SortedPlace { block: self.blocks.len(), index: 0 })?;
+        let last = self.get(place);
+        self.remove(place);
+        last
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = T> {
         self.iter_from(SortedPlace { block: 0, index: 0 })
     }

@@ -13,7 +13,6 @@ pub use error::{SqlError, SqlProblem};
 pub use evaluation::error::EvaluateError;
 pub(crate) use evaluation::error::fits;
 pub(crate) use evaluation::expr::Scope;
-pub(crate) use evaluation::nesting::write_json;
 pub(crate) use evaluation::operator::binary;
 pub(crate) use syntax::expression::parse_expr;
 pub(crate) use syntax::select::{parse_order, parse_select, parse_select_over};

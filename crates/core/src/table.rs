@@ -446,6 +446,11 @@ impl Table {
         !self.settled.slots.is_empty()
     }
 
+    /// Returns the number of rows whose changes the last settling found.
+    pub(crate) const fn changed_rows(&self) -> usize {
+        self.settled.slots.len()
+    }
+
     /// Returns every row as a change that adds it.
     pub(crate) fn rows(&self) -> impl Iterator<Item = (Slot, Option<&[Cell]>, Option<&[Cell]>)> {
         (0..)

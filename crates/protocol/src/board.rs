@@ -232,9 +232,5 @@ fn sql_name(name: &str) -> String {
     let is_plain = name.starts_with(|sign: char| sign.is_ascii_lowercase())
         && name.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_')
         && !WORDS.contains(&name);
-    if is_plain { name.into() } else { quoted(name) }
-}
-
-fn quoted(name: &str) -> String {
-    alloc::format!("\"{}\"", name.replace('"', "\"\""))
+    if is_plain { name.into() } else { everview_core::quote_name(name) }
 }

@@ -6,6 +6,7 @@ pub mod chart;
 pub mod diff;
 pub mod export;
 pub mod find;
+pub mod grid;
 pub mod key;
 pub mod list;
 pub mod moments;

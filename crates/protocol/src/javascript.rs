@@ -15,7 +15,7 @@ use everview_core as core;
 use serde::{Deserialize, Serialize};
 use tsify::Tsify;
 
-pub use argument::{ArgumentError, InputForm};
+pub use argument::{ArgumentError, InputForm, selection_from_json};
 pub use building::{Progress, Quarantined, Rehearsal};
 pub use cell::Cell;
 pub use command::{Command, Outcome, Pending};

@@ -11,13 +11,14 @@ use std::sync::Arc;
 use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
 use everview_core::typed::{NamedRow, handler};
 use everview_core::{
-    AtTime, BatchProjector, Definitions, Engine, NewEvent, Position, Read, Timestamp,
+    AtTime, BatchProjector, Definitions, Engine, Found, NewEvent, Position, Read, Timestamp,
 };
 use serde::de::DeserializeOwned;
 
 use crate::log::{EventLog, MemoryLog};
 use crate::node::{DefinitionsText, Node, NodeSetup, Publication, Threads};
 use crate::reactions::ReactionSettings;
+use crate::reads;
 use crate::server::{Running, ServeError, Server, new_engine, open_log};
 use crate::views::PointInTime;
 use crate::writer::{Append, NodeLog, as_line};
@@ -194,11 +195,11 @@ impl Everview {
     ///
     /// When the read is invalid, or a row is no `T`.
     pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
-        let (answer, nested) = self
-            .read(move |engine| (engine.query(&read, None), engine.nested_columns(&read.view)))?;
-        let answer = answer?;
-        let named = |row| NamedRow::new(Arc::clone(&answer.columns), row).with_nested(&nested);
-        let rows = answer.rows.into_iter().map(|row| named(row).to());
+        let found = wait(reads::find(&self.node().views, read.into(), self.point(), None));
+        let (Found { columns, rows, .. }, _) = self.unless_failed(found)??;
+        let named =
+            |row| NamedRow::new(Arc::clone(columns.names()), row).with_nested(columns.nested());
+        let rows = rows.into_iter().map(|row| named(row).to());
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
@@ -262,13 +263,11 @@ impl Everview {
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
-        match self.playhead {
-            Some(position) => {
-                let point = PointInTime::Position(position.min(self.head()));
-                self.unless_failed(wait(self.node().views.run_at(point, |engine, _| task(engine)))?)
-            }
-            None => self.unless_failed(wait(self.node().views.run_on_latest(task))?),
-        }
+        self.unless_failed(wait(reads::run(&self.node().views, self.point(), task))?)
+    }
+
+    fn point(&self) -> Option<PointInTime> {
+        self.playhead.map(|position| PointInTime::Position(position.min(self.head())))
     }
 
     fn unless_failed<T>(&self, answer: T) -> Result<T> {

@@ -11,7 +11,6 @@ mod event_stream;
 mod events;
 mod following;
 mod forward;
-mod group_rows;
 mod guard;
 mod gzip;
 mod inquiry;

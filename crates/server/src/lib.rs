@@ -5,6 +5,7 @@
 //! program, and [`Everview`] is a node inside a program. The crate `everview` has both, with a guide.
 
 mod access;
+mod client;
 mod clock;
 mod cluster;
 #[doc(hidden)]
@@ -20,6 +21,7 @@ mod metrics;
 mod node;
 mod output;
 mod reactions;
+mod reads;
 mod region;
 mod rules;
 mod server;

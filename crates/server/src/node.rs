@@ -5,6 +5,7 @@ mod app;
 mod audit;
 mod definitions;
 mod erasure;
+mod health;
 mod membership;
 mod releases;
 mod setup;
@@ -26,8 +27,9 @@ use crate::feed::{EventFilter, Feed, LogChange, Publish};
 use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogKeys, Readers, Record};
 use crate::metrics::Metrics;
 use crate::reactions::Reactions;
+use crate::reads::SharedLists;
 use crate::status::Status;
-use crate::views::{Archive, LogStreams, MemoryBudget, Views, ViewsState};
+use crate::views::{Archive, LogStreams, MemoryBudget, Views};
 use crate::writer::{NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
@@ -37,6 +39,7 @@ pub(crate) use definitions::{
 };
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
+pub(crate) use health::NodeTrouble;
 pub(crate) use releases::{KEPT_BYTES, Publication};
 pub(crate) use setup::NodeSetup;
 
@@ -51,6 +54,7 @@ pub(crate) struct Node {
     pub(crate) feed: Arc<Feed>,
     pub(crate) writer: Writer,
     pub(crate) views: Views,
+    pub(crate) lists: SharedLists,
     pub(crate) readers: Readers,
     pub(crate) metrics: Metrics,
     pub(crate) reactions: Reactions,
@@ -132,6 +136,7 @@ impl Node {
             feed,
             writer,
             views,
+            lists: SharedLists::default(),
             readers,
             metrics,
             reactions: Reactions::new(setup.reactions, definitions.text(), head),
@@ -229,26 +234,6 @@ impl Node {
         let is_indexed =
             |stream: &String| !stream.starts_with(ERASED_STREAM) && self.writer.trouble().is_none();
         self.readers.page(wanted.stream.clone().filter(is_indexed), range).await
-    }
-
-    /// Returns why the node is not ready, or None if it is.
-    pub(crate) fn trouble(&self) -> Option<String> {
-        self.fault().or_else(|| {
-            let (ViewsState { position, is_current, .. }, head) =
-                (self.views.state(), self.feed.head());
-            (!is_current).then(|| format!("the views are at event {position} of {head}"))
-        })
-    }
-
-    /// Returns why the node is not ready, unless it only has events to fold.
-    fn fault(&self) -> Option<String> {
-        let untouched = || (!self.is_in_touch()).then(|| "the shared log does not answer".into());
-        self.writer
-            .trouble()
-            .or_else(untouched)
-            .or_else(|| self.writer.rules.borrow().trouble.clone())
-            .or_else(|| self.readers.damage())
-            .or_else(|| self.views.state().failure)
     }
 
     /// Ends the connections of all followers, or accepts them again.

@@ -1,12 +1,11 @@
 //! Writes views as JSON, NDJSON, CSV, tables or lists.
 
-pub(crate) mod csv;
 pub(crate) mod json;
 mod table;
 
 use std::io;
 
-use everview_core::{Digest, Position, Row, View};
+use everview_core::{Columns, Digest, Position, Row, Value, View, write_csv};
 
 /// The format in which views are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -28,9 +27,7 @@ pub(crate) struct Listing<'a> {
     pub(crate) name: &'a str,
     /// The digest of all rows of the view, also of those that are not listed.
     pub(crate) digest: Digest,
-    pub(crate) columns: Vec<String>,
-    /// The columns with objects and lists.
-    pub(crate) nested: Vec<usize>,
+    pub(crate) columns: Columns,
     pub(crate) len: usize,
     pub(crate) rows: Box<dyn Iterator<Item = Row> + 'a>,
 }
@@ -40,8 +37,7 @@ impl<'a> From<View<'a>> for Listing<'a> {
         Self {
             name: view.name(),
             digest: view.digest(),
-            columns: view.columns().to_vec(),
-            nested: view.nested_columns(),
+            columns: view.into(),
             len: view.len(),
             rows: Box::new(view.rows()),
         }
@@ -57,7 +53,7 @@ pub(crate) fn write(
 ) -> io::Result<()> {
     match format {
         Format::Json => json::write(position, views, out)?,
-        Format::Csv => views.into_iter().try_for_each(|view| csv::write(view, &mut *out))?,
+        Format::Csv => views.into_iter().try_for_each(|view| write_csv_lines(view, &mut *out))?,
         Format::Ndjson => {
             views.into_iter().try_for_each(|view| json::write_lines(view, &mut *out))?;
         }
@@ -65,4 +61,23 @@ pub(crate) fn write(
         Format::Table => table::write(position, views, out)?,
     }
     out.flush()
+}
+
+/// Returns the line of CSV with the names of some columns.
+pub(crate) fn csv_header(columns: &Columns) -> String {
+    let names: Vec<Value> = columns.names().iter().map(|name| Value::text(name)).collect();
+    let mut line = String::new();
+    write_csv(&names, &mut line);
+    line
+}
+
+fn write_csv_lines(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+    let mut line = csv_header(&view.columns);
+    out.write_all(line.as_bytes())?;
+    for row in view.rows {
+        line.clear();
+        write_csv(&row, &mut line);
+        out.write_all(line.as_bytes())?;
+    }
+    Ok(())
 }

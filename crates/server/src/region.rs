@@ -30,7 +30,7 @@ pub struct Region {
     )]
     peers: Vec<String>,
 
-    /// Trust the certificates in this PEM file instead of the public authorities
+    /// Trust the certificates in this PEM file instead of the system's and the public ones
     #[arg(long, value_name = "FILE", requires = "number")]
     peer_trust: Option<PathBuf>,
 

@@ -17,10 +17,10 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use everview_core::Position;
-use everview_protocol::definitions::slices::quoted;
 use tokio::sync::Notify;
 
-pub(crate) use closing::name_of;
+use closing::name_of;
+pub(crate) use closing::values_of;
 use index::Index;
 pub(crate) use index::{GainedRight, Held, Missing, SliceChange};
 pub(crate) use relations::Relations;
@@ -139,22 +139,6 @@ impl Slice {
     pub(crate) fn groups(&self) -> BTreeSet<String> {
         let state = self.slices.state();
         state.index.as_ref().map(|index| index.groups_of(&self.reach)).unwrap_or_default()
-    }
-
-    /// Returns the condition in SQL that a column has one of these groups.
-    pub(crate) fn condition(&self, column: &str) -> String {
-        let mut values = Vec::new();
-        for group in self.groups() {
-            values.push(format!("'{}'", group.replace('\'', "''")));
-            if group.parse::<i64>().is_ok_and(|number| number.to_string() == group) {
-                values.push(group);
-            }
-        }
-        if values.is_empty() {
-            "FALSE".into()
-        } else {
-            format!("{} IN ({})", quoted(column), values.join(", "))
-        }
     }
 
     /// Returns true if its user may send a command to a stream, with the rights at `head`. Returns

@@ -28,7 +28,7 @@ use std::thread;
 use std::time::Duration;
 
 use everview_cluster::History;
-use everview_core::{AtTime, Engine, Position, Progress, Read, ReadError};
+use everview_core::{AtTime, Engine, Found, Position, Progress, ReadError};
 use everview_protocol::release::DryRun;
 use tokio::sync::{oneshot, watch};
 
@@ -209,12 +209,13 @@ impl Views {
         answered.await.map_err(|_| Stopped)
     }
 
-    /// Answers a query of the latest rows. A long one lets other work go on meanwhile.
-    pub(crate) async fn query(
+    /// Finds some of the latest rows. A long query lets other work go on meanwhile. Returns none if
+    /// `select` does.
+    pub(crate) async fn find(
         &self,
-        read: Read,
-    ) -> Result<Result<scans::NestedAnswer, ReadError>, Stopped> {
-        self.ask(|answer| Message::Query(LatestQuery { read, answer })).await
+        select: scans::Select,
+    ) -> Result<Option<Result<Found, ReadError>>, Stopped> {
+        self.ask(|answer| Message::Query(LatestQuery { select, answer })).await
     }
 
     /// Replays the log with a draft, while other work goes on. Dropping this future ends the dry run.

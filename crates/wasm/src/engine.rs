@@ -1,5 +1,7 @@
 //! The engine as a JavaScript class.
 
+use std::collections::BTreeMap;
+
 use everview_core as core;
 use everview_core::{Limits, Position, Value};
 use everview_protocol::definitions;
@@ -34,6 +36,8 @@ pub struct Engine {
     is_behind: bool,
     pub(crate) commands: Commands,
     pub(crate) budget: Budget,
+    /// The live lists of an `Everview`, by the numbers of its queries.
+    pub(crate) lists: BTreeMap<u32, core::LiveList>,
 }
 
 #[wasm_bindgen]
@@ -321,7 +325,13 @@ impl Engine {
 impl From<core::Engine> for Engine {
     fn from(engine: core::Engine) -> Self {
         let commands = Commands::beside(&engine);
-        Self { inner: engine, is_behind: false, commands, budget: Budget::default() }
+        Self {
+            inner: engine,
+            is_behind: false,
+            commands,
+            budget: Budget::default(),
+            lists: BTreeMap::new(),
+        }
     }
 }
 

@@ -1,10 +1,9 @@
 //! Views that are folded by JavaScript functions of the program.
 
-use std::fmt::{self, Write as _};
+use std::fmt;
 
-use everview_core::json::{Json, quote};
+use everview_core::json::Json;
 use everview_core::{BatchProjector, Event, ProjectError, Row, RowChange, Value};
-use everview_protocol::javascript::Cell;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -181,18 +180,10 @@ fn written(row: &[Value]) -> String {
         if out.len() > 1 {
             out.push(',');
         }
-        // Writing to a String cannot fail.
-        let _ = match value {
-            Value::Null => out.write_str("null"),
-            Value::Text(text) => {
-                quote(text, &mut out);
-                Ok(())
-            }
-            Value::Int(number) if !Cell::is_safe(*number) => {
-                write!(out, "{{\"integer\":\"{number}\"}}")
-            }
-            value => write!(out, "{value}"),
-        };
+        match value {
+            Value::Int(_) => value.write_exact(false, &mut out),
+            _ => value.write_json(false, &mut out),
+        }
     }
     out.push(']');
     out

@@ -45,9 +45,8 @@ impl Engine {
         now: Option<f64>,
     ) -> Result<Ts<Answer>, JsValue> {
         let now = now.map(javascript::moment);
-        let (engine, read) = (self.engine(), read(&query)?);
-        let answer = engine.aggregate(&read, aggregates, now).map_err(refused)?;
-        out_rows(&Answer::from(answer), engine.nested_aggregates(&read.view, aggregates))
+        let selection = read(&query)?.into();
+        answer(self.engine().find_aggregates(&selection, aggregates, now).map_err(refused)?)
     }
 
     /// Subscribes to a query. Returns the number for `poll`, which first returns every row as new.
@@ -114,6 +113,11 @@ impl Engine {
     }
 }
 
+pub(crate) fn answer(found: core::Found) -> Result<Ts<Answer>, JsValue> {
+    let nested = found.columns.nested().to_vec();
+    out_rows(&Answer::from(core::Answer::from(found)), nested)
+}
+
 pub(crate) fn read(query: &Ts<Query>) -> Result<core::Read, JsValue> {
     argument::read(&query.js_value(), Query::from_json).map(core::Read::from)
 }
@@ -121,7 +125,7 @@ pub(crate) fn read(query: &Ts<Query>) -> Result<core::Read, JsValue> {
 pub(crate) fn refused(error: ReadError) -> JsValue {
     let code = match error {
         ReadError::UnknownView { .. } => Code::ViewUnknown,
-        ReadError::Failed { .. } => Code::ViewFailed,
+        ReadError::Failed { .. } | ReadError::SelectFailed(_) => Code::ViewFailed,
         ReadError::Cursor(_) => Code::CursorRefused,
         ReadError::UnknownSubscription { .. } => Code::SubscriptionUnknown,
         _ => Code::QueryInvalid,

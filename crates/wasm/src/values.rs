@@ -49,7 +49,7 @@ enum Tag {
 
 /// Converts a Rust value to a JavaScript value.
 pub(crate) fn out<T: Tsify + Serialize>(value: &T) -> Result<Ts<T>, JsValue> {
-    convert(value, Vec::new(), false)
+    convert(value, Vec::new(), false).map(Ts::new_unchecked)
 }
 
 /// Does the same for a value with rows, in whose `nested` columns the JSON becomes objects and lists.
@@ -57,23 +57,28 @@ pub(crate) fn out_rows<T: Tsify + Serialize>(
     value: &T,
     nested: Vec<usize>,
 ) -> Result<Ts<T>, JsValue> {
+    out_untyped(value, nested).map(Ts::new_unchecked)
+}
+
+/// Does the same for a value that only the package's own scripts get.
+pub(crate) fn out_untyped(value: &impl Serialize, nested: Vec<usize>) -> Result<JsValue, JsValue> {
     convert(value, nested, false)
 }
 
 /// Does the same for one cell.
 pub(crate) fn out_cell(value: &Value, is_nested: bool) -> Result<Ts<Cell>, JsValue> {
-    convert(&Cell::from(value), vec![0], is_nested)
+    convert(&Cell::from(value), vec![0], is_nested).map(Ts::new_unchecked)
 }
 
-fn convert<T: Tsify + Serialize>(
-    value: &T,
+fn convert(
+    value: &impl Serialize,
     nested: Vec<usize>,
     is_in_row: bool,
-) -> Result<Ts<T>, JsValue> {
+) -> Result<JsValue, JsValue> {
     let (text, numbers) = (String::with_capacity(FIRST_ROOM), Vec::with_capacity(FIRST_ROOM));
     let mut tape = Tape { text, numbers, nested, is_in_row, column: 0 };
     value.serialize(&mut tape).map_err(with_code(Code::ArgumentInvalid))?;
-    Ok(Ts::new_unchecked(value_of(&tape.text, &tape.numbers)))
+    Ok(value_of(&tape.text, &tape.numbers))
 }
 
 /// A value in the form that JavaScript reads.
@@ -115,7 +120,9 @@ impl Tape {
     }
 
     fn name(&mut self, name: &'static str) {
-        self.is_in_row = !self.nested.is_empty() && matches!(name, "rows" | "before" | "after");
+        // A range of kept rows stands between new ones.
+        let has_rows = matches!(name, "rows" | "before" | "after" | "from" | "to");
+        self.is_in_row = has_rows && !self.nested.is_empty();
         let number = NAMES.with_borrow_mut(|names| {
             names.iter().position(|known| std::ptr::eq(*known, name)).unwrap_or_else(|| {
                 add_name(name);

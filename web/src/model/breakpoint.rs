@@ -59,11 +59,11 @@ pub(crate) struct ConditionCell<'a> {
 /// Returns the condition that rows meet if they have the same values in these cells.
 pub(crate) fn condition<'a>(cells: impl Iterator<Item = ConditionCell<'a>>) -> Option<String> {
     let part = |cell: ConditionCell<'_>| {
-        let column = cell.column.replace('"', "\"\"");
+        let column = everview_core::quote_name(cell.column);
         match cell.text {
-            "–" => format!("\"{column}\" IS NULL"),
-            text if cell.is_number => format!("\"{column}\" = {text}"),
-            text => format!("\"{column}\" = '{}'", text.replace('\'', "''")),
+            "–" => format!("{column} IS NULL"),
+            text if cell.is_number => format!("{column} = {text}"),
+            text => format!("{column} = '{}'", text.replace('\'', "''")),
         }
     };
     let parts: Vec<String> = cells.filter(|cell| cell.matters).map(part).collect();

@@ -24,11 +24,12 @@ use super::budget::Budget;
 use super::cluster::{Cluster, News};
 use super::diff::DiffCache;
 use super::futures::Futures;
+use super::grid::Grid;
 use super::kept::{Parcel, TooLarge, capsule};
 use super::list::EventList;
 use super::opening::Opened;
 use super::row::history;
-use super::rows::{RowCache, definition};
+use super::rows::definition;
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
@@ -71,7 +72,7 @@ pub(super) struct Session {
     rewinds: u32,
     playback: Playback,
     list: EventList,
-    rows: RowCache,
+    grid: Grid,
     diff: DiffCache,
     boards: boards::SessionBoards,
     budget: Budget,
@@ -119,7 +120,7 @@ impl Session {
             rewinds: 0,
             playback: Playback::default(),
             list: EventList::default(),
-            rows: RowCache::default(),
+            grid: Grid::default(),
             diff: DiffCache::default(),
             boards: boards::SessionBoards::default(),
             budget: Budget::default(),
@@ -149,7 +150,6 @@ impl Session {
         (self.is_following, self.is_arriving) = (true, false);
         self.generation += 1;
         self.list = EventList::default();
-        self.rows.clear();
         self.diff.clear();
         let is_kept = matches!(self.source, Source::File { url: None, .. });
         (self.keeping, self.unkept) = match is_kept {
@@ -267,8 +267,9 @@ impl Session {
     }
 
     fn view(&mut self, query: &ViewQuery) -> Option<ViewPage> {
-        let engine = self.futures.engine();
-        self.rows.page(engine, query, definition(engine, &query.view))
+        let engine = self.futures.engine_mut();
+        let definition = definition(engine, &query.view);
+        self.grid.page(engine, query, definition)
     }
 
     fn history(&mut self, query: &HistoryQuery) -> Reply {

@@ -129,7 +129,7 @@ impl ColumnBound {
     /// Returns the condition. SQL sorts all numbers before all texts, which would hide a row of the
     /// other kind. So such rows pass, and [`ColumnBound::is_mixed_in`] finds them.
     fn sql(&self) -> String {
-        let column = format!("\"{}\"", self.column.replace('"', "\"\""));
+        let column = crate::quote_name(&self.column);
         let operator = if self.value == Value::Null { "IS" } else { self.operator };
         let value = match &self.value {
             Value::Text(text) => format!("'{}'", text.replace('\'', "''")),

@@ -179,7 +179,7 @@ impl Engine {
             self.views.keep_checkpoint(here);
         }
         let Self { views, timeline, subscriptions, .. } = self;
-        views.restore_checkpoint(nearest, |view| subscriptions.has_view(view));
+        views.restore_checkpoint(nearest, |view| subscriptions.needs_changes(view));
         timeline.position = timeline.position_of(nearest);
         subscriptions.follow(views);
     }
@@ -240,7 +240,7 @@ impl ViewState {
     pub(super) fn checkpoint(&self, dictionary: &Dictionary) -> ViewCheckpoint {
         let query = match &self.fold {
             Fold::Query { query, .. } => Some(query.checkpoint()),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => None,
         };
         ViewCheckpoint { table: self.table.checkpoint(dictionary), query }
     }

@@ -172,7 +172,7 @@ impl Views {
         Ok(())
     }
 
-    fn add(
+    pub(super) fn add(
         &mut self,
         name: &str,
         key_columns: usize,
@@ -237,7 +237,7 @@ impl Views {
     }
 
     /// Adds the derived views, each after its sources.
-    fn add_queries(&mut self, queries: &[(&str, &str)]) -> Result<(), DefineError> {
+    pub(super) fn add_queries(&mut self, queries: &[(&str, &str)]) -> Result<(), DefineError> {
         let mut waiting = queries
             .iter()
             .map(|&(name, sql)| {

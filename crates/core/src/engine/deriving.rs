@@ -81,7 +81,7 @@ impl Views {
     fn source_index(&self, view: usize, input: usize) -> usize {
         match &self.all[view].fold {
             Fold::Query { sources, .. } => sources[input],
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => view,
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => view,
         }
     }
 

@@ -38,7 +38,7 @@ impl Views {
         for index in 0..self.all.len() {
             match self.all[index].fold {
                 _ if self.is_resting.get(index) == Some(&true) => {}
-                Fold::Query { .. } => {}
+                Fold::Query { .. } | Fold::Copied(_) => {}
                 Fold::Batched(_) if self.all[index].failure.is_some() => {}
                 Fold::Batched(_) => self.fold_together(index, log, timeline, &mut refused),
                 Fold::Declared(_) | Fold::Projector(_) => {
@@ -277,7 +277,7 @@ impl ViewState {
             Fold::Declared(declared) => declared.clauses(event_type),
             Fold::Projector(projector) => projector.reads(event_type).then_some(0),
             Fold::Batched(projector) => projector.reads(event_type).then_some(0),
-            Fold::Query { .. } => None,
+            Fold::Query { .. } | Fold::Copied(_) => None,
         }
     }
 }

@@ -89,7 +89,7 @@ impl Engine {
         let wanted = latest.saturating_add(1);
         let mut written = match &self.views.all[number].fold {
             Fold::Query { .. } => self.derived_history(number, key, wanted),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => {
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => {
                 self.table_history(number, key, wanted)
             }
         };

@@ -50,9 +50,9 @@ impl Engine {
     pub fn rows_in(&mut self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
         let range = &self.typed(range)?;
         let view = self.views.number(range.view())?;
-        let (.., found) = self
-            .views
-            .with_source(view, |source, dictionary| find(&range.read(), source, dictionary))?;
+        let (.., found) = self.views.with_source(view, |source, dictionary| {
+            find(&range.read().into(), source, dictionary)
+        })?;
         self.checked_rows(view, range, &found)
     }
 
@@ -68,7 +68,8 @@ impl Engine {
             query: state.fold.query(),
             indexes: &mut [],
         };
-        let (.., found) = find(&range.read(), &mut source, &mut self.views.dictionary.clone())?;
+        let (.., found) =
+            find(&range.read().into(), &mut source, &mut self.views.dictionary.clone())?;
         self.checked_rows(view, range, &found)
     }
 

@@ -13,7 +13,8 @@ pub struct Memory {
     pub log: usize,
     /// The keys by which repeated events are recognised.
     pub duplicates: usize,
-    /// The rows of all views, including views that are being built and the previous ones.
+    /// The rows of all views, including views that are being built and the previous ones, and those of
+    /// [live lists](crate::LiveList).
     pub rows: usize,
     /// The changes of rows, by which events are undone.
     pub history: usize,
@@ -122,7 +123,7 @@ impl Engine {
         Memory {
             log: self.log.memory() + usize::try_from(loaded).unwrap_or(usize::MAX),
             duplicates: self.log.seen().memory(),
-            rows: tables().map(Table::memory).sum(),
+            rows: tables().map(Table::memory).sum::<usize>() + self.subscriptions.memory(),
             history: tables().map(|table| table.history.memory()).sum(),
             dictionary: self.views.dictionary.memory(),
         }

@@ -1,8 +1,10 @@
 //! Tells which columns hold objects and lists.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::{Engine, Fold, View, ViewState};
+use crate::Columns;
 use crate::cell::Dictionary;
 use crate::query::SourceShape;
 use crate::reading::bind_aggregates;
@@ -13,14 +15,20 @@ impl ViewState {
         match &self.fold {
             Fold::Declared(declared) => &declared.nesting,
             Fold::Query { query, .. } => &query.nesting,
+            Fold::Copied(shape) => &shape.nesting,
             Fold::Projector(_) | Fold::Batched(_) => &[],
         }
+    }
+
+    pub(super) fn columns(&self) -> Columns {
+        Columns { names: Arc::clone(&self.table.columns), nested: nested(self.nesting()) }
     }
 
     /// Returns what a query over the view needs to know of it.
     pub(super) fn shape(&self) -> SourceShape<'_> {
         let order = match &self.fold {
             Fold::Query { query, .. } => query.order(),
+            Fold::Copied(shape) => shape.order.as_deref(),
             Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => Some(&[][..]),
         };
         let (columns, key_width) = (&self.table.columns, self.table.key_width());
@@ -34,6 +42,12 @@ impl View<'_> {
     /// like. Their cells are texts with JSON, see [`Value::as_json`](crate::Value::as_json).
     pub fn nested_columns(self) -> Vec<usize> {
         nested(self.state.nesting())
+    }
+}
+
+impl From<View<'_>> for Columns {
+    fn from(view: View<'_>) -> Self {
+        view.state.columns()
     }
 }
 
@@ -52,6 +66,6 @@ impl Engine {
     }
 }
 
-fn nested(nesting: &[Nesting]) -> Vec<usize> {
+pub(super) fn nested(nesting: &[Nesting]) -> Vec<usize> {
     (0..nesting.len()).filter(|column| nesting[*column] == Nesting::Nested).collect()
 }

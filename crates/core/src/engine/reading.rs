@@ -1,21 +1,29 @@
 //! Answers queries over the views, and updates subscriptions to them.
 
+mod lists;
 mod scan;
+mod select;
+mod source;
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::nesting::nested;
 use super::{Changeover, Engine, ViewState, Views};
 use crate::cell::Dictionary;
 use crate::query::SourceShape;
-use crate::reading::{Compiled, ReadSource, Subscription, aggregate, bind_aggregates, find};
+use crate::reading::{ReadSource, Subscription, aggregate, bind_aggregates, find};
+use crate::table::Slot;
 use crate::{
-    Answer, AsOf, Batch, DefineError, Delta, Explain, IndexDefinition, Position, Read, ReadError,
-    Since, Timestamp, Violation,
+    Answer, AsOf, Batch, Columns, DefineError, Delta, Digest, Explain, Found, IndexDefinition, Key,
+    LeftOut, Position, Read, ReadError, Selection, SqlError, Timestamp, Violation,
 };
+use lists::OpenLists;
+pub use lists::{ListEdit, ListUpdate, LiveList};
 pub use scan::{Scan, ScanStep};
+pub(super) use select::CopiedShape;
+use source::RowSource;
 
 impl Engine {
     /// Answers a query at the playhead. If `now` is given, the answer includes its age.
@@ -32,28 +40,56 @@ impl Engine {
     ///
     /// Returns an error if the query is invalid or its cursor does not fit.
     pub fn query(&mut self, read: &Read, now: Option<Timestamp>) -> Result<Answer, ReadError> {
-        let view = self.views.number(&read.view)?;
-        let as_of = self.as_of(view, now);
-        self.views.with_source(view, |source, dictionary| {
-            let (compiled, after, found) = find(read, source, dictionary)?;
-            let table = source.table;
-            let rows = found.slots.iter().filter_map(|slot| table.row(*slot));
-            let last = found.slots.last().filter(|_| found.has_more);
+        let selection = read.clone().into();
+        Ok(self.find_with(&selection, now, |_, _, _| Vec::new())?.into())
+    }
+
+    /// Returns the rows of a selection at the playhead. If `now` is given, they come with their age.
+    ///
+    /// ```
+    /// use everview_core::{Engine, Selection};
+    ///
+    /// let found = Engine::default().find(&Selection::select("SELECT 6 * 7 AS n").counted(), None)?;
+    /// let mut json = String::new();
+    /// found.columns.write_object(&found.rows[0], &mut json);
+    /// assert_eq!((&*json, found.matching), (r#"{"n":42}"#, Some(1)));
+    /// # Ok::<(), everview_core::ReadError>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the selection is invalid, if its cursor does not fit, or if its `SELECT`
+    /// outgrows its budget.
+    pub fn find(
+        &mut self,
+        selection: &Selection,
+        now: Option<Timestamp>,
+    ) -> Result<Found, ReadError> {
+        self.find_with(selection, now, Views::keys)
+    }
+
+    /// An [`Answer`] has no keys, and making them would double the time of a short query.
+    fn find_with(
+        &mut self,
+        selection: &Selection,
+        now: Option<Timestamp>,
+        keys: fn(&Views, usize, &[Slot]) -> Vec<Key>,
+    ) -> Result<Found, ReadError> {
+        let mut as_of = self.as_of(now);
+        let mut source = RowSource::of(selection, &self.views)?;
+        source.update(&self.views)?;
+        let (views, view) = source.views(&mut self.views);
+        as_of.digest = views.digest_of(view);
+        let (rows, next, since) = views.with_source(view, |source, dictionary| {
+            let (compiled, after, rows) = find(selection, source, dictionary)?;
+            let last = rows.slots.last().filter(|_| rows.has_more);
             let place = (as_of.position, as_of.digest);
-            let next = last.and_then(|last| compiled.cursor(*last, place, table, dictionary));
-            Ok(Answer {
-                as_of,
-                columns: Arc::clone(&table.columns),
-                rows: rows.map(|row| dictionary.values(row)).collect(),
-                next,
-                since: after.map(|cursor| Since {
-                    position: cursor.position,
-                    has_changed: cursor.digest != as_of.digest,
-                }),
-                errors: found.errors,
-                explain: found.explain,
-            })
-        })
+            let next =
+                last.and_then(|last| compiled.cursor(*last, place, source.table, dictionary));
+            Ok::<_, ReadError>((rows, next, after.map(|cursor| cursor.since(as_of.digest))))
+        })?;
+        let keys = keys(views, view, &rows.slots);
+        Ok(Found { keys, next, since, ..views.found(view, selection, rows, as_of) })
     }
 
     /// Answers a query at another position. The playhead stays where it is, and subscriptions see
@@ -76,13 +112,27 @@ impl Engine {
         read: &Read,
         now: Option<Timestamp>,
     ) -> Result<Answer, ReadError> {
+        Ok(self.find_at(position, &read.clone().into(), now)?.into())
+    }
+
+    /// Returns the rows of a selection at another position, as [`Engine::query_at`] does.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::find`].
+    pub fn find_at(
+        &mut self,
+        position: Position,
+        selection: &Selection,
+        now: Option<Timestamp>,
+    ) -> Result<Found, ReadError> {
         let playhead = self.timeline.position;
         self.seek(position);
         self.views.settle();
-        let answer = self.query(read, now);
+        let found = self.find(selection, now);
         self.seek(playhead);
         self.views.settle();
-        answer
+        found
     }
 
     /// Returns the way in which a query finds its rows. The query is run for that.
@@ -108,12 +158,29 @@ impl Engine {
         aggregates: &str,
         now: Option<Timestamp>,
     ) -> Result<Answer, ReadError> {
-        let view = self.views.number(&read.view)?;
-        let as_of = self.as_of(view, now);
-        let state = &self.views.all[view];
+        Ok(self.find_aggregates(&read.clone().into(), aggregates, now)?.into())
+    }
+
+    /// Does the same over the rows of a selection.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::aggregate`].
+    pub fn find_aggregates(
+        &mut self,
+        selection: &Selection,
+        aggregates: &str,
+        now: Option<Timestamp>,
+    ) -> Result<Found, ReadError> {
+        let mut as_of = self.as_of(now);
+        let mut source = RowSource::of(selection, &self.views)?;
+        source.update(&self.views)?;
+        let (views, view) = source.views(&mut self.views);
+        as_of.digest = views.digest_of(view);
+        let (state, of_view) = (&views.all[view], views.left_out(view, selection));
         let (nesting, order) = (state.nesting().to_vec(), state.shape().order.map(<[_]>::to_vec));
-        self.views.with_source(view, |source, dictionary| {
-            let (_, _, found) = find(read, source, dictionary)?;
+        views.with_source(view, |source, dictionary| {
+            let (_, _, found) = find(selection, source, dictionary)?;
             let (columns, key_width) = (&*source.table.columns, source.table.key_width());
             let shape = SourceShape {
                 columns,
@@ -123,15 +190,19 @@ impl Engine {
                 order: order.as_deref(),
             };
             let bound = bind_aggregates(aggregates, shape, dictionary)?;
+            let nested = nested(&bound.0.nesting);
             let made = aggregate(bound, (source.table, &found.slots), dictionary)?;
             let mut errors = found.errors;
             errors.extend(made.errors);
-            Ok(Answer {
+            Ok(Found {
                 as_of,
-                columns: made.columns,
+                columns: Columns { names: made.columns, nested },
+                keys: alloc::vec![Key::default()],
                 rows: alloc::vec![made.row],
+                matching: found.matching,
                 next: None,
                 since: None,
+                left_out: LeftOut::of(errors.iter().map(|(_, error)| error), of_view),
                 errors,
                 explain: found.explain,
             })
@@ -172,15 +243,28 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::query`].
     pub fn subscribe(&mut self, read: &Read) -> Result<u64, ReadError> {
-        if read.after.is_some() {
+        self.subscribe_to(&read.clone().into())
+    }
+
+    /// Does the same for a selection of a view. [`Engine::open_list`] also follows the order of its rows.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`], and an error for a `SELECT`.
+    pub fn subscribe_to(&mut self, selection: &Selection) -> Result<u64, ReadError> {
+        if selection.read.after.is_some() {
             return Err(ReadError::SubscribeAfter);
         }
-        let view = self.views.number(&read.view)?;
-        let compiled = self.views.compile_read(view, read)?;
+        if selection.select.is_some() {
+            let problem = SqlError::unsupported("a SELECT in a subscription; open a list", 0);
+            return Err(ReadError::Sql { place: "sql", problem });
+        }
+        let view = self.views.number(selection.view())?;
+        let compiled = self.views.compile_selection(view, selection)?;
         let Subscriptions { next, all, .. } = &mut self.subscriptions;
         let number = *next;
         *next += 1;
-        all.insert(number, Subscription::new(read.clone(), view, compiled));
+        all.insert(number, Subscription::new(selection.clone(), view, compiled));
         Ok(number)
     }
 
@@ -194,7 +278,7 @@ impl Engine {
         let (view, followed) = self.subscriptions.polled(subscription, &mut self.views)?;
         let deltas =
             self.views.with_source(view, |source, dictionary| followed.poll(source, dictionary));
-        Ok(Batch { as_of: self.as_of(view, now), deltas })
+        Ok(Batch { as_of: AsOf { digest: self.views.digest_of(view), ..self.as_of(now) }, deltas })
     }
 
     /// Polls a subscription, and returns only whether its rows changed or moved. That is quicker than
@@ -216,9 +300,11 @@ impl Engine {
     pub fn drain_deltas(&mut self, view: &str) -> Vec<Delta> {
         let Ok(number) = self.views.number(view) else { return Vec::new() };
         if !self.subscriptions.whole.contains_key(view) {
-            let read = Read { view: view.to_string(), ..Read::default() };
-            let Ok(compiled) = self.views.compile_read(number, &read) else { return Vec::new() };
-            let followed = Subscription::new(read, number, compiled);
+            let all = Selection::new(view);
+            let Ok(compiled) = self.views.compile_selection(number, &all) else {
+                return Vec::new();
+            };
+            let followed = Subscription::new(all, number, compiled);
             self.subscriptions.whole.insert(view.to_string(), followed);
         }
         let Some(followed) = self.subscriptions.whole.get_mut(view) else { return Vec::new() };
@@ -237,7 +323,7 @@ impl Engine {
 
     /// Returns the name of the view that a subscription reads, if there is one with this number.
     pub fn subscribed_view(&self, subscription: u64) -> Option<&str> {
-        Some(&self.subscriptions.all.get(&subscription)?.read.view)
+        Some(self.subscriptions.all.get(&subscription)?.selection.view())
     }
 
     /// Ends a subscription. Returns false if there is none with this number.
@@ -245,14 +331,15 @@ impl Engine {
         self.subscriptions.all.remove(&subscription).is_some()
     }
 
-    fn as_of(&self, view: usize, now: Option<Timestamp>) -> AsOf {
+    /// Returns the playhead with its age. The digest is left to the caller.
+    fn as_of(&self, now: Option<Timestamp>) -> AsOf {
         let position = self.position();
         let time = self.log.time(position);
         let age = now.zip(time).map(|(now, time)| now.millis_since(time).max(0).unsigned_abs());
         AsOf {
             position,
             epoch: self.log.epoch_at(position),
-            digest: self.views.all[view].table.digest(&self.views.dictionary),
+            digest: Digest::default(),
             head: self.head(),
             time,
             age_millis: age,
@@ -260,13 +347,14 @@ impl Engine {
     }
 }
 
-/// The subscriptions, by number.
+/// The subscriptions, by number, and the live lists.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Subscriptions {
     next: u64,
     all: BTreeMap<u64, Subscription>,
     /// The subscriptions of [`Engine::drain_deltas`], by view.
     whole: BTreeMap<String, Subscription>,
+    lists: OpenLists,
 }
 
 impl Subscriptions {
@@ -286,8 +374,8 @@ impl Subscriptions {
             views.check(view)?;
             return Ok((view, followed));
         }
-        let view = views.number(&followed.read.view)?;
-        views.compile_read(view, &followed.read)?;
+        let view = views.number(followed.selection.view())?;
+        views.compile_selection(view, &followed.selection)?;
         Ok((view, followed))
     }
 
@@ -297,8 +385,19 @@ impl Subscriptions {
         each.any(|followed| followed.at.as_ref().is_some_and(|(at, _)| *at == view))
     }
 
+    /// Returns true if a subscription or a list follows the changes of this view.
+    pub(super) fn needs_changes(&self, view: usize) -> bool {
+        self.has_view(view) || self.lists.reads(view)
+    }
+
+    /// Returns the memory of the lists in bytes, roughly.
+    pub(super) fn memory(&self) -> usize {
+        self.lists.memory()
+    }
+
     /// Updates the subscriptions from the changes in the views.
     pub(super) fn follow(&mut self, views: &mut Views) {
+        self.lists.follow(views);
         let mark = views.dictionary.mark();
         for followed in self.each() {
             match followed.at {
@@ -316,7 +415,8 @@ impl Subscriptions {
     /// Detaches the subscriptions from views that are about to be replaced, unless their tables
     /// stay.
     pub(super) fn detach(&mut self, views: &mut Views, stays: impl Fn(&str) -> bool) {
-        for followed in self.each().filter(|followed| !stays(&followed.read.view)) {
+        self.lists.detach(views);
+        for followed in self.each().filter(|followed| !stays(followed.selection.view())) {
             if let Some((view, _)) = followed.at {
                 followed.detach(&views.all[view].table, &mut views.dictionary);
             }
@@ -327,7 +427,7 @@ impl Subscriptions {
     pub(super) fn carry_over(&mut self, views: &mut Views, changeover: &Changeover) {
         for followed in self.each() {
             if let Some((view, _)) = followed.at
-                && let Some(deltas) = changeover.deltas(&followed.read.view)
+                && let Some(deltas) = changeover.deltas(followed.selection.view())
             {
                 followed.carry_over(deltas, &views.all[view].table, &mut views.dictionary);
             }
@@ -337,9 +437,10 @@ impl Subscriptions {
     /// Attaches the subscriptions to the new views.
     pub(super) fn attach(&mut self, views: &mut Views) {
         for followed in self.each() {
-            let view = views.number(&followed.read.view).ok();
-            let at =
-                view.and_then(|view| Some((view, views.compile_read(view, &followed.read).ok()?)));
+            let view = views.number(followed.selection.view()).ok();
+            let at = view.and_then(|view| {
+                Some((view, views.compile_selection(view, &followed.selection).ok()?))
+            });
             followed.attach(at);
         }
     }
@@ -357,9 +458,12 @@ impl Views {
         self.check(view).map(|()| view)
     }
 
-    /// Compiles a query of a subscription. Its constants stay in the dictionary.
-    pub(super) fn compile_read(&mut self, view: usize, read: &Read) -> Result<Compiled, ReadError> {
-        Compiled::new(read, &self.all[view].source(), &mut self.dictionary)
+    fn digest_of(&self, view: usize) -> Digest {
+        self.all[view].table.digest(&self.dictionary)
+    }
+
+    fn keys(&self, view: usize, slots: &[Slot]) -> Vec<Key> {
+        slots.iter().map(|slot| self.dictionary.values(self.all[view].table.key(*slot))).collect()
     }
 
     /// Runs a query on a view, and then removes its constants from the dictionary.

@@ -152,7 +152,7 @@ impl Engine {
     fn holding(&mut self, view: usize, condition: &str) -> Result<Holding, ReadError> {
         let name = self.views.all[view].name.clone();
         let read = Read { view: name, filter: Some(condition.to_string()), ..Read::default() };
-        let condition = self.views.compile_read(view, &read)?;
+        let condition = self.views.compile_selection(view, &read.into())?;
         Ok(Holding { view, condition, rows: 0 })
     }
 

@@ -32,7 +32,7 @@ impl<'a> View<'a> {
     pub fn column_types(self) -> impl Iterator<Item = Option<ColumnType>> + 'a {
         let declared = match &self.state.fold {
             Fold::Declared(declared) => &*declared.types,
-            Fold::Projector(_) | Fold::Batched(_) | Fold::Query { .. } => &[],
+            Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) | Fold::Query { .. } => &[],
         };
         let unknown = core::iter::repeat(None);
         declared.iter().copied().chain(unknown).take(self.columns().len())
@@ -105,7 +105,7 @@ impl<'a> View<'a> {
     pub(super) fn slots(self) -> impl Iterator<Item = Slot> + 'a {
         let ordered = match &self.state.fold {
             Fold::Query { query, .. } => query.ordered(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => None,
         };
         let by_key = ordered.is_none().then(|| self.state.table.ordered(self.dictionary));
         ordered.into_iter().flatten().chain(by_key.into_iter().flatten())

@@ -100,7 +100,7 @@ pub enum WhyError {
 
 /// A cell or, without a column, the existence of a row.
 #[derive(Debug, Clone, Copy)]
-struct CellLocation {
+pub(super) struct CellLocation {
     view: usize,
     slot: Slot,
     column: Option<usize>,
@@ -170,21 +170,15 @@ impl Engine {
         most: usize,
     ) -> Result<Why, WhyError> {
         let number = self.views.number(view)?;
-        let (table, dictionary) = (&self.views.all[number].table, &self.views.dictionary);
-        let found = table.columns.iter().position(|known| known == column);
-        let column = found.ok_or_else(|| WhyError::UnknownColumn {
-            column: column.to_string(),
-            known: table.columns.join(", "),
-        })?;
-        let row =
-            table.find_values(key, dictionary).and_then(|slot| Some((slot, table.row(slot)?)));
-        let (slot, row) = row.ok_or_else(|| WhyError::NoRow {
-            view: view.to_string(),
-            position: self.timeline.position,
-        })?;
-        let value = dictionary.value(row[column]);
-        let place = CellLocation { view: number, slot, column: Some(column) };
-        let mut why = Why { value, causes: Vec::new(), contributions: Vec::new(), rest: 0 };
+        let place = self.views.locate(number, key, column, self.timeline.position)?;
+        let cell = self.views.all[number].table.row(place.slot).zip(place.column);
+        let value = cell.map(|(row, column)| self.views.dictionary.value(row[column]));
+        let mut why = Why {
+            value: value.unwrap_or_default(),
+            causes: Vec::new(),
+            contributions: Vec::new(),
+            rest: 0,
+        };
         if self.views.all[number].is_derived() {
             let (origins, rest) = self.views.origins(place, most);
             why.rest = rest;
@@ -261,11 +255,40 @@ impl Engine {
 }
 
 impl Views {
+    /// Returns a cell of a view, which is at `position`.
+    pub(super) fn locate(
+        &self,
+        view: usize,
+        key: &[Value],
+        column: &str,
+        position: Position,
+    ) -> Result<CellLocation, WhyError> {
+        let ViewState { name, table, .. } = &self.all[view];
+        let found = table.columns.iter().position(|known| known == column);
+        let column = found.ok_or_else(|| WhyError::UnknownColumn {
+            column: column.to_string(),
+            known: table.columns.join(", "),
+        })?;
+        let slot = table.find_values(key, &self.dictionary).filter(|it| table.row(*it).is_some());
+        let slot = slot.ok_or_else(|| WhyError::NoRow { view: name.clone(), position })?;
+        Ok(CellLocation { view, slot, column: Some(column) })
+    }
+
+    /// Returns the contributions to a cell, at most `most`, and the number of the others.
+    pub(super) fn contributions(
+        &mut self,
+        place: CellLocation,
+        most: usize,
+    ) -> (Vec<Contribution>, usize) {
+        let (origins, rest) = self.origins(place, most);
+        (origins.iter().map(|origin| self.contribution(place.view, origin)).collect(), rest)
+    }
+
     /// Returns the number of the view that a derived view reads as this input.
     fn source_of(&self, view: usize, input: usize) -> Option<usize> {
         match &self.all[view].fold {
             Fold::Query { sources, .. } => sources.get(input).copied(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => None,
         }
     }
 

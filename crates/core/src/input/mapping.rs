@@ -116,11 +116,7 @@ pub(super) fn is_scalar(value: Json<'_>) -> bool {
 
 /// Returns a name as a field of a mapping, in quotes if it needs them.
 pub(super) fn quote_field(name: &str) -> String {
-    if name.contains(['.', '"']) {
-        format!("\"{}\"", name.replace('"', "\"\""))
-    } else {
-        name.to_string()
-    }
+    if name.contains(['.', '"']) { crate::quote_name(name) } else { name.to_string() }
 }
 
 fn parse_path(field: &str) -> Result<Vec<String>, MappingError> {

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::over::{OverState, Overs};
 use super::top::{Ground, ResultCells, Shown, Term, Top, TopState};
-use super::{Operand, QueryContext, RowScope};
+use super::{Moves, Operand, QueryContext, RowScope};
 use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr};
@@ -60,8 +60,7 @@ pub(super) struct ResultRows {
     skipped: Option<Top>,
     /// The window functions, if there are any. The result then has no order and no limit.
     overs: Option<Overs>,
-    /// Grows whenever the shown rows may have got another sequence.
-    pub(super) moves: u64,
+    pub(super) moves: Moves,
     key: Vec<Cell>,
 }
 
@@ -94,7 +93,7 @@ impl ResultRows {
     }
 
     pub(super) fn restore(&mut self, kept: &ResultState) {
-        self.moves += 1;
+        self.moves.note_all();
         self.rows.clone_from(&kept.rows);
         let ordered = self.order.iter_mut().chain(&mut self.skipped);
         let tops = self.qualify.iter_mut().flatten().chain(ordered);
@@ -114,7 +113,7 @@ impl ResultRows {
         overs: Option<Overs>,
     ) -> Self {
         let (rows, key) = (ResultCells::new(width), Vec::new());
-        Self { columns, rows, qualify, order, skipped, overs, moves: 0, key }
+        Self { columns, rows, qualify, order, skipped, overs, moves: Moves::default(), key }
     }
 
     /// Returns the memory that a row takes here beside its table, roughly, in bytes.
@@ -138,6 +137,14 @@ impl ResultRows {
     pub(super) fn terms(&self) -> Option<&[Term]> {
         let terms = self.order.as_ref()?.terms();
         terms.iter().all(|term| term.column < self.columns).then_some(terms)
+    }
+
+    pub(super) fn all_terms(&self) -> &[Term] {
+        self.order.as_ref().map_or(&[], Top::terms)
+    }
+
+    pub(super) fn cells(&self, slot: Slot) -> Option<&[Cell]> {
+        self.rows.get(slot)
     }
 
     /// Returns true if a row of a branch affects others, by a limit or a window function. Only the
@@ -220,6 +227,7 @@ impl ResultRows {
     /// Adds a row to the orders or removes it, and updates the rows that are shown.
     fn enter_or_leave(&mut self, branch: usize, change: Shown, context: &mut QueryContext<'_>) {
         let QueryContext { table, dictionary, .. } = context;
+        let has_hidden_order = self.order.is_some() && self.terms().is_none();
         let Self { rows, qualify, order, skipped, columns, moves, .. } = self;
         let qualified = step(qualify[branch].as_mut(), change, rows, table, dictionary);
         for change in qualified.into_iter().flatten() {
@@ -233,7 +241,9 @@ impl ResultRows {
                 }
             }
             for (slot, is_shown) in shown.into_iter().chain(others).flatten() {
-                *moves += 1;
+                if has_hidden_order {
+                    moves.note(slot);
+                }
                 let is_shown = is_shown && !is_shown_by(skipped.as_ref(), slot);
                 let row = rows.get(slot).filter(|_| is_shown);
                 show(table, slot, row.map(|row| &row[..*columns]));

@@ -8,7 +8,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::{Decimal, Digest, Position, Value};
+use crate::{Decimal, Digest, Position, Since, Value};
 
 /// An error for a cursor that does not fit the query. Read the first page instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -45,9 +45,9 @@ pub(crate) struct Cursor {
     /// The fingerprint of the query without its limit.
     pub(super) query: u64,
     /// The position at which the page was read.
-    pub(crate) position: Position,
+    pub(super) position: Position,
     /// The digest of the view at that position.
-    pub(crate) digest: Digest,
+    pub(super) digest: Digest,
     /// The values by which the last row is sorted.
     pub(super) terms: Vec<Value>,
     /// The key of the last row.
@@ -55,6 +55,11 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
+    /// Returns the state of its page, as seen from a view that has this digest now.
+    pub(crate) fn since(&self, digest: Digest) -> Since {
+        Since { position: self.position, has_changed: self.digest != digest }
+    }
+
     pub(super) fn encode(&self) -> String {
         let mut out = alloc::vec![VERSION];
         out.extend_from_slice(&self.query.to_le_bytes());

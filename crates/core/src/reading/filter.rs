@@ -1,14 +1,17 @@
 //! Splits the condition of a query into parts that an index can answer.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use memchr::memchr2_iter;
+
+use super::Selection;
 use super::interval::{Intervals, is_open_for_texts};
 use crate::cell::{Cell, Dictionary};
 pub(super) use crate::query::Operand;
 use crate::query::RowScope;
 use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, SqlError};
-use crate::{Value, sql};
+use crate::{SqlProblem, Value, order, sql};
 
 /// The parts of a condition, which must all hold.
 #[derive(Debug, Clone, Default)]
@@ -18,9 +21,18 @@ pub(super) struct Filter {
 
 #[derive(Debug, Clone)]
 pub(super) struct FilterPart {
-    expr: Expr<Operand>,
+    test: RowTest,
     /// The values that it allows, if it is about a single column.
     on: Option<ColumnFilter>,
+}
+
+#[derive(Debug, Clone)]
+enum RowTest {
+    Sql(Expr<Operand>),
+    /// A column has one of these cells, given by their bits in ascending order.
+    Among(usize, Vec<u64>),
+    /// A cell contains this text, which is in lower case.
+    Contains(String),
 }
 
 /// The values of one column that a condition allows.
@@ -43,13 +55,45 @@ impl ColumnFilter {
 }
 
 impl Filter {
-    /// Compiles a condition over the columns of a view.
+    /// Compiles the conditions of a selection over the columns of its view.
     pub(super) fn new(
-        text: &str,
+        selection: &Selection,
         view: &str,
         columns: &[String],
         dictionary: &mut Dictionary,
     ) -> Result<Self, SqlError> {
+        let mut filter = Self::default();
+        if let Some((name, values)) = &selection.within {
+            let column = columns.iter().position(|column| column == name).ok_or_else(|| {
+                let (name, known) = (name.clone(), columns.join(", "));
+                SqlError { offset: 0, problem: SqlProblem::UnknownColumn { name, known } }
+            })?;
+            filter.add_among(column, values, dictionary);
+        }
+        if let Some(text) = &selection.read.filter {
+            filter.add_sql(text, view, columns, dictionary)?;
+        }
+        let contains =
+            |text: &String| FilterPart { test: RowTest::Contains(text.clone()), on: None };
+        filter.parts.extend(selection.text.as_ref().map(contains));
+        Ok(filter)
+    }
+
+    fn add_among(&mut self, column: usize, values: &[Value], dictionary: &mut Dictionary) {
+        let cells: Vec<Cell> = values.iter().map(|it| dictionary.cell(&it.canonical())).collect();
+        let on = ColumnFilter::new(column, Intervals::points(&cells, dictionary), true);
+        let mut bits: Vec<u64> = cells.into_iter().map(Cell::bits).collect();
+        order::sort(&mut bits, Ord::cmp);
+        self.parts.push(FilterPart { test: RowTest::Among(column, bits), on: Some(on) });
+    }
+
+    fn add_sql(
+        &mut self,
+        text: &str,
+        view: &str,
+        columns: &[String],
+        dictionary: &mut Dictionary,
+    ) -> Result<(), SqlError> {
         let parsed = sql::parse_expr(text)?;
         let bound = parsed.try_map(&mut |node| match node {
             Expr::Literal(value) => Ok(Some(Expr::Leaf(Operand::Constant(dictionary.cell(value))))),
@@ -64,9 +108,8 @@ impl Filter {
             }
             _ => Ok(None),
         })?;
-        let mut parts = Vec::new();
-        split(bound, dictionary, &mut parts);
-        Ok(Self { parts })
+        split(bound, dictionary, &mut self.parts);
+        Ok(())
     }
 
     /// Returns the values of a column that all parts about it allow. Returns `None` if there is no
@@ -95,12 +138,51 @@ impl Filter {
         for (number, part) in self.parts.iter().enumerate() {
             let is_open = |on: &ColumnFilter| on.checks_texts && row[on.column].is_text();
             let is_checked = !served.contains(&number) || part.on.as_ref().is_some_and(is_open);
-            if is_checked && !part.expr.is_true("WHERE", &mut scope)? {
+            if is_checked && !part.test.holds(&mut scope)? {
                 return Ok(false);
             }
         }
         Ok(true)
     }
+}
+
+impl RowTest {
+    fn holds(&self, scope: &mut RowScope<'_>) -> Result<bool, EvaluateError> {
+        Ok(match self {
+            Self::Sql(expr) => expr.is_true("WHERE", scope)?,
+            Self::Among(column, bits) => {
+                bits.binary_search(&scope.dictionary.canonical(scope.row[*column]).bits()).is_ok()
+            }
+            Self::Contains(lower) => scope.row.iter().any(|cell| match cell.text_code() {
+                Some(code) => contains_in_any_case(scope.dictionary.text_at(code), lower),
+                None => scope.dictionary.value(*cell).contains(lower),
+            }),
+        })
+    }
+}
+
+impl Value {
+    /// Returns true if the value, as it is displayed, contains a text in any case. That text must be in
+    /// lower case. NULL is displayed as `–`.
+    pub fn contains(&self, lower: &str) -> bool {
+        match self {
+            Self::Null => contains_in_any_case("–", lower),
+            Self::Text(text) => contains_in_any_case(text, lower),
+            other => contains_in_any_case(&other.to_string(), lower),
+        }
+    }
+}
+
+/// Returns true if a text contains another one in any case. The other one must be in lower case.
+pub fn contains_in_any_case(text: &str, lower: &str) -> bool {
+    let Some(&first) = lower.as_bytes().first() else { return true };
+    if !lower.is_ascii() {
+        return text.to_lowercase().contains(lower);
+    }
+    let (bytes, wanted) = (text.as_bytes(), lower.as_bytes());
+    memchr2_iter(first, first.to_ascii_uppercase(), bytes).any(|at| {
+        bytes.get(at..at + wanted.len()).is_some_and(|found| found.eq_ignore_ascii_case(wanted))
+    })
 }
 
 /// Returns the index of the column with this name. An exact match comes before one that ignores
@@ -129,7 +211,7 @@ fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<Filte
         }
         expr => {
             let on = served(&expr, dictionary);
-            parts.push(FilterPart { expr, on });
+            parts.push(FilterPart { test: RowTest::Sql(expr), on });
         }
     }
 }

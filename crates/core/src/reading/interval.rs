@@ -210,6 +210,11 @@ impl Intervals {
         self.tidy(dictionary)
     }
 
+    /// Returns the set of these values.
+    pub(super) fn points(cells: &[Cell], dictionary: &Dictionary) -> Self {
+        Self(cells.iter().copied().map(Interval::point).collect()).tidy(dictionary)
+    }
+
     /// Returns the values in both sets.
     pub(super) fn and(&self, other: &Self, dictionary: &Dictionary) -> Self {
         let both = |a: &Interval, b: &Interval| a.from(b.low, dictionary).up_to(b.high, dictionary);

@@ -4,14 +4,14 @@ mod scan;
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::ops::ControlFlow;
+use core::ops::{ControlFlow, Range};
 
 use super::cursor::{Cursor, CursorError, checksum};
 use super::filter::{self, Filter};
 use super::index::{After, Index};
 use super::interval::Intervals;
 use super::plan::{Access, Explain, Match, ReadOrder, Wanted};
-use super::{Read, ReadError};
+use super::{ReadError, Selection};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::query::{Query, Term};
@@ -19,6 +19,7 @@ use crate::sql::{Expr, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position};
 pub(crate) use scan::ScanState;
+pub(super) use scan::compare;
 
 /// The parts of a view that a query uses.
 #[derive(Debug)]
@@ -44,9 +45,13 @@ impl ReadSource<'_> {
 pub(crate) struct Compiled {
     filter: Filter,
     pub(super) order: ReadOrder,
+    /// The columns that the rows are sorted by, among those of [`Compiled::sorted_cells`].
+    pub(super) sort_terms: Vec<Term>,
     /// True if the query keeps the view's own order.
     is_natural: bool,
-    limit: usize,
+    /// The indexes of the wanted rows among those that match.
+    pub(super) range: Range<usize>,
+    is_counted: bool,
     /// The fingerprint that a cursor of this query has.
     fingerprint: u64,
 }
@@ -56,18 +61,20 @@ pub(crate) struct Compiled {
 pub(crate) struct FoundRows {
     pub(crate) slots: Vec<Slot>,
     pub(crate) has_more: bool,
+    /// The number of all rows that match, if the query counts them.
+    pub(crate) matching: Option<usize>,
     pub(crate) errors: Vec<(Key, EvaluateError)>,
     pub(crate) explain: Explain,
 }
 
 /// Runs a query, starting after its cursor if it has one.
 pub(crate) fn find(
-    read: &Read,
+    selection: &Selection,
     source: &mut ReadSource<'_>,
     dictionary: &mut Dictionary,
 ) -> Result<(Compiled, Option<Cursor>, FoundRows), ReadError> {
-    let compiled = Compiled::new(read, source, dictionary)?;
-    let after = read.after.as_deref();
+    let compiled = Compiled::new(selection, source, dictionary)?;
+    let after = selection.read.after.as_deref();
     let after = after.map(|text| compiled.open(text, source)).transpose()?;
     let found = compiled.run(source, after.as_ref(), dictionary);
     Ok((compiled, after, found))
@@ -75,18 +82,14 @@ pub(crate) fn find(
 
 impl Compiled {
     pub(crate) fn new(
-        read: &Read,
+        selection: &Selection,
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Result<Self, ReadError> {
-        let columns = &source.table.columns;
+        let (read, columns) = (&selection.read, &source.table.columns);
         let place = |place| move |problem| ReadError::Sql { place, problem };
-        let filter = match &read.filter {
-            Some(text) => {
-                Filter::new(text, source.name, columns, dictionary).map_err(place("where"))?
-            }
-            None => Filter::default(),
-        };
+        let filter =
+            Filter::new(selection, source.name, columns, dictionary).map_err(place("where"))?;
         let order = match (&read.order, source.query.filter(|query| query.ordered().is_some())) {
             (Some(text), _) => {
                 ReadOrder::Terms(terms(text, source.name, columns).map_err(place("order by"))?)
@@ -99,16 +102,22 @@ impl Compiled {
         let mut identity: Vec<u8> = Vec::new();
         for part in [Some(&read.view), read.filter.as_ref(), read.order.as_ref()]
             .into_iter()
-            .chain(columns.iter().map(Some))
+            .chain(columns.iter().chain(&selection.select).chain(&selection.text).map(Some))
         {
             identity.push(u8::from(part.is_some()));
             crate::Value::encode_text(part.map_or(&[], String::as_bytes), &mut identity);
         }
+        let sort_terms = match &order {
+            ReadOrder::Terms(terms) => terms.clone(),
+            ReadOrder::View => source.query.map(Query::all_terms).unwrap_or_default().to_vec(),
+        };
         Ok(Self {
             filter,
             order,
+            sort_terms,
             is_natural: read.order.is_none(),
-            limit: read.limit.unwrap_or(usize::MAX),
+            range: selection.range(),
+            is_counted: selection.is_counted,
             fingerprint: checksum(&identity),
         })
     }
@@ -161,11 +170,35 @@ impl Compiled {
 
     /// Returns true if a row meets the condition.
     pub(crate) fn passes(&self, row: &[Cell], dictionary: &mut Dictionary) -> bool {
-        self.filter.passes(row, &[], dictionary).unwrap_or(false)
+        self.test(row, dictionary).unwrap_or(false)
+    }
+
+    /// Does the same, but returns the error if the condition cannot be computed.
+    pub(super) fn test(
+        &self,
+        row: &[Cell],
+        dictionary: &mut Dictionary,
+    ) -> Result<bool, EvaluateError> {
+        self.filter.passes(row, &[], dictionary)
     }
 
     pub(crate) const fn is_limited(&self) -> bool {
-        self.limit < usize::MAX
+        self.range.start > 0 || self.range.end < usize::MAX
+    }
+
+    /// Returns true if the view sorts the rows by something else than their columns.
+    pub(super) const fn has_hidden_order(&self) -> bool {
+        matches!(self.order, ReadOrder::View)
+    }
+
+    /// Returns the cells of a row, followed by the hidden ones that it is sorted by.
+    pub(super) fn sorted_cells<'a>(
+        &self,
+        source: &ReadSource<'a>,
+        slot: Slot,
+    ) -> Option<&'a [Cell]> {
+        let row = source.table.row(slot)?;
+        if self.has_hidden_order() { source.query?.sorted_cells(slot) } else { Some(row) }
     }
 
     /// Finds the rows, starting at the first one or after a cursor.
@@ -175,35 +208,43 @@ impl Compiled {
         after: Option<&Cursor>,
         dictionary: &mut Dictionary,
     ) -> FoundRows {
-        let after = after.map(|cursor| Last::of(cursor, dictionary));
-        let (key, table) = (source.key(), source.table);
+        self.run_for(self.range.clone(), source, after, dictionary)
+    }
+
+    /// Does the same for the rows with other indexes.
+    pub(super) fn run_for(
+        &self,
+        range: Range<usize>,
+        source: &mut ReadSource<'_>,
+        after: Option<&Cursor>,
+        dictionary: &mut Dictionary,
+    ) -> FoundRows {
+        let key = source.key();
         let mut run = QueryRun {
             query: self,
-            table,
+            table: source.table,
             key: &key,
-            after,
+            after: after.map(|cursor| Last::of(cursor, dictionary)),
+            end: range.end,
             dictionary,
             slots: Vec::new(),
             errors: Vec::new(),
             examined: 0,
         };
         let mut explain = run.find(source);
+        let has_all = !explain.is_sorted || after.is_none() && run.slots.len() <= range.end;
+        let matching = has_all.then_some(run.slots.len());
         if !explain.is_sorted {
             run.sort();
             explain.is_sorted = run.slots.len() < 2;
         }
-        let QueryRun { mut slots, errors, examined, .. } = run;
-        explain.examined = examined;
-        let has_more = slots.len() > self.limit;
-        slots.truncate(self.limit);
-        FoundRows { slots, has_more, errors, explain }
-    }
-
-    /// Returns the number of rows to read before checking whether they are enough.
-    fn batch(&self, is_checked: bool) -> usize {
-        const SMALLEST: usize = 64;
-        let enough = self.limit.saturating_add(1);
-        if is_checked { enough.max(SMALLEST) } else { enough }
+        let mut slots = core::mem::take(&mut run.slots);
+        let matching = self.is_counted.then(|| matching.unwrap_or_else(|| run.count(source)));
+        let has_more = slots.len() > range.end;
+        slots.truncate(range.end);
+        slots.drain(..range.start.min(slots.len()));
+        explain.examined = run.examined;
+        FoundRows { slots, has_more, matching, errors: run.errors, explain }
     }
 }
 
@@ -220,6 +261,17 @@ impl Last {
             key: cursor.key.iter().map(|value| dictionary.cell(value)).collect(),
         }
     }
+
+    fn is_before(
+        &self,
+        terms: &[Term],
+        row: &[Cell],
+        key: &[Cell],
+        dictionary: &Dictionary,
+    ) -> bool {
+        let term = |at: usize| (self.terms[at], row[terms[at].column]);
+        compare(terms, term, (&self.key, key), dictionary).is_lt()
+    }
 }
 
 /// The state of a running query.
@@ -229,6 +281,8 @@ struct QueryRun<'r> {
     /// The columns that show the key, or none if they show only a part of it.
     key: &'r [usize],
     after: Option<Last>,
+    /// The index after the last wanted row.
+    end: usize,
     dictionary: &'r mut Dictionary,
     slots: Vec<Slot>,
     errors: Vec<(Key, EvaluateError)>,
@@ -236,6 +290,25 @@ struct QueryRun<'r> {
 }
 
 impl QueryRun<'_> {
+    /// Returns the number of rows to read before checking whether they are enough.
+    fn batch(&self, is_checked: bool) -> usize {
+        const SMALLEST: usize = 64;
+        let enough = self.end.saturating_add(1);
+        if is_checked { enough.max(SMALLEST) } else { enough }
+    }
+
+    /// Returns the number of all rows that match.
+    fn count(&mut self, source: &mut ReadSource<'_>) -> usize {
+        if !self.query.is_filtered() {
+            return self.table.len();
+        }
+        self.after = None;
+        self.end = usize::MAX;
+        self.errors.clear();
+        self.find(source);
+        self.slots.len()
+    }
+
     /// Finds the rows in the fastest way available.
     fn find(&mut self, source: &mut ReadSource<'_>) -> Explain {
         let Compiled { filter, order, is_natural, .. } = self.query;
@@ -258,12 +331,19 @@ impl QueryRun<'_> {
             _ => {
                 let slots: Vec<Slot> = match ordered {
                     Some(slots) if is_kept && filter.parts.is_empty() => {
-                        slots.take(self.query.batch(false)).collect()
+                        slots.take(self.batch(false)).collect()
                     }
                     Some(slots) => slots.collect(),
+                    // Sorting the keys first would be wasted.
+                    None if !self.query.sort_terms.is_empty() => {
+                        self.table.rows().map(|(slot, ..)| slot).collect()
+                    }
                     None => self.table.ordered(self.dictionary).collect(),
                 };
                 self.check(&slots, &[]);
+                if !is_kept {
+                    order::sort(&mut self.errors, |a, b| a.0.cmp(&b.0));
+                }
                 let access = if is_kept { Access::View } else { Access::Scan };
                 Explain { is_sorted: is_kept, ..self.explain(access, &[]) }
             }
@@ -274,7 +354,7 @@ impl QueryRun<'_> {
         self.refine(wanted, index, &mut found);
         let Match { levels, served, points, has_range, is_sorted, .. } = found;
         let is_checked = served.len() < self.query.filter.parts.len();
-        let mut batch = if is_sorted { self.query.batch(is_checked) } else { usize::MAX };
+        let mut batch = if is_sorted { self.batch(is_checked) } else { usize::MAX };
         let last = self.after.as_ref().filter(|_| is_sorted);
         let mut last = last.map(|last| self.after(last, &index.columns));
         let mut slots = Vec::new();
@@ -287,7 +367,7 @@ impl QueryRun<'_> {
             });
             self.check(&slots, &served);
             match slots.last() {
-                Some(slot) if slots.len() == batch && self.slots.len() <= self.query.limit => {
+                Some(slot) if slots.len() == batch && self.slots.len() <= self.end => {
                     last = Some(After::row(*slot, &index.columns, self.table));
                     batch = batch.saturating_mul(4);
                 }
@@ -353,29 +433,21 @@ impl QueryRun<'_> {
     fn sort(&mut self) {
         let ReadOrder::Terms(terms) = &self.query.order else { return };
         let (table, dictionary) = (self.table, &*self.dictionary);
-        let compare = |a: (&[Cell], &[Cell]), b: (&[Cell], &[Cell])| {
-            scan::compare(terms, |at| (a.0[at], b.0[at]), (a.1, b.1), dictionary)
-        };
-        let mut sorted: Vec<(Vec<Cell>, Slot)> = Vec::with_capacity(self.slots.len());
-        for &slot in &self.slots {
-            let row = table.row(slot).unwrap_or_default();
-            let cells: Vec<Cell> = terms.iter().map(|term| row[term.column]).collect();
-            let is_after =
-                |last: &Last| compare((&cells, table.key(slot)), (&last.terms, &last.key)).is_gt();
-            if self.after.as_ref().is_none_or(is_after) {
-                sorted.push((cells, slot));
-            }
+        let row = |slot: Slot| table.row(slot).unwrap_or_default();
+        if let Some(last) = &self.after {
+            self.slots
+                .retain(|slot| last.is_before(terms, row(*slot), table.key(*slot), dictionary));
         }
-        let by = |a: &(Vec<Cell>, Slot), b: &(Vec<Cell>, Slot)| {
-            compare((&a.0, table.key(a.1)), (&b.0, table.key(b.1)))
+        let by = |one: &Slot, other: &Slot| {
+            let term = |at: usize| (row(*one)[terms[at].column], row(*other)[terms[at].column]);
+            compare(terms, term, (table.key(*one), table.key(*other)), dictionary)
         };
-        let enough = self.query.batch(false);
-        if enough < sorted.len() {
-            sorted.select_nth_unstable_by(enough, by);
-            sorted.truncate(enough);
+        let enough = self.batch(false);
+        if enough < self.slots.len() {
+            self.slots.select_nth_unstable_by(enough, by);
+            self.slots.truncate(enough);
         }
-        let order = order::order(sorted.len(), &mut |a, b| by(&sorted[a], &sorted[b]));
-        self.slots = order.into_iter().map(|at| sorted[at].1).collect();
+        order::sort(&mut self.slots, by);
     }
 
     fn names(&self, columns: &[usize]) -> Vec<String> {

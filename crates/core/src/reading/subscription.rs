@@ -4,9 +4,9 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use super::plan::ReadOrder;
 use super::run::{Compiled, ReadSource};
-use super::sequence::KnownSequence;
-use super::{AsOf, Read};
+use super::{AsOf, ListState, Selection};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::query::Query;
@@ -26,13 +26,17 @@ pub struct Batch {
 /// A query, and what its subscriber knows of the answer.
 #[derive(Debug, Clone)]
 pub(crate) struct Subscription {
-    pub(crate) read: Read,
+    pub(crate) selection: Selection,
     /// The number of the view, and the compiled query. None while the view does not exist.
     pub(crate) at: Option<(usize, Compiled)>,
     known: KnownRows,
     /// The rows that the subscriber knows from a replaced table, whatever [`KnownRows::Since`] says.
     carried: BTreeMap<Key, Option<Row>>,
-    sequence: KnownSequence,
+    /// The rows in order, if their values alone do not tell which are in the answer, or where.
+    list: Option<ListState>,
+    order: ReadOrder,
+    /// True if new definitions have given the rows another order since the last poll.
+    is_reordered: bool,
 }
 
 /// The rows that the subscriber knows.
@@ -52,16 +56,27 @@ enum Freshness {
 
 impl Subscription {
     /// Creates a subscription whose subscriber knows no rows.
-    pub(crate) fn new(read: Read, view: usize, compiled: Compiled) -> Self {
-        let known = KnownRows::Rows(BTreeMap::new(), Freshness::Stale);
-        let sequence = KnownSequence::new(&compiled);
-        Self { read, at: Some((view, compiled)), known, carried: BTreeMap::new(), sequence }
+    pub(crate) fn new(selection: Selection, view: usize, compiled: Compiled) -> Self {
+        let mut subscription = Self {
+            selection,
+            at: None,
+            known: KnownRows::Rows(BTreeMap::new(), Freshness::Stale),
+            carried: BTreeMap::new(),
+            list: None,
+            order: compiled.order.clone(),
+            is_reordered: false,
+        };
+        subscription.attach(Some((view, compiled)));
+        subscription
     }
 
     /// Attaches it to a view of new definitions, if they have one that its query fits.
     pub(crate) fn attach(&mut self, at: Option<(usize, Compiled)>) {
         if let Some((_, compiled)) = &at {
-            self.sequence.attach(compiled);
+            let needs_list = compiled.is_limited() || compiled.has_hidden_order();
+            self.list = needs_list.then(|| self.list.take().unwrap_or_default());
+            self.is_reordered |= self.order != compiled.order;
+            self.order = compiled.order.clone();
         }
         self.at = at;
     }
@@ -74,11 +89,8 @@ impl Subscription {
         dictionary: &mut Dictionary,
     ) {
         let Some((_, compiled)) = &self.at else { return };
-        self.sequence.follow(query);
-        if let (true, KnownRows::Rows(_, freshness)) = (self.sequence.may_differ(), &mut self.known)
-        {
-            // A move may bring other rows within the limit.
-            *freshness = Freshness::Stale;
+        if let Some(list) = &mut self.list {
+            list.follow(compiled, table, query, dictionary);
         }
         for (slot, before, _) in table.changes() {
             match &mut self.known {
@@ -96,8 +108,9 @@ impl Subscription {
 
     /// Returns true if rows may have changed since the last poll.
     pub(crate) fn has_news(&self) -> bool {
+        let may_have_moved = self.list.as_ref().is_some_and(|list| list.backlog() != Some(0));
         match &self.known {
-            _ if self.at.is_none() || self.sequence.may_differ() => true,
+            _ if self.at.is_none() || self.is_reordered || may_have_moved => true,
             KnownRows::Rows(_, freshness) => matches!(freshness, Freshness::Stale),
             KnownRows::Since(since) => !since.is_empty() || !self.carried.is_empty(),
         }
@@ -107,6 +120,7 @@ impl Subscription {
     pub(crate) fn forget(&mut self) {
         (self.at, self.known) = (None, KnownRows::Rows(BTreeMap::new(), Freshness::Stale));
         self.carried.clear();
+        self.list = None;
     }
 
     /// Detaches it from a table that is replaced by one with these changes.
@@ -119,6 +133,9 @@ impl Subscription {
         let (Some((_, compiled)), KnownRows::Since(since)) = (&self.at, &mut self.known) else {
             return;
         };
+        if let Some(list) = &mut self.list {
+            list.detach(table, dictionary);
+        }
         for (slot, row) in core::mem::take(since) {
             let row = row.map(|row| dictionary.values(&row));
             self.carried.entry(dictionary.values(table.key(slot))).or_insert(row);
@@ -156,6 +173,9 @@ impl Subscription {
         if let KnownRows::Rows(_, freshness) = &mut self.known {
             *freshness = Freshness::Stale;
         }
+        if let Some(list) = &mut self.list {
+            list.detach(table, dictionary);
+        }
         self.at = None;
     }
 
@@ -165,8 +185,23 @@ impl Subscription {
         source: &mut ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Vec<Delta> {
-        self.sequence.skip();
+        self.poll_order(source, dictionary);
         self.deltas(source, dictionary)
+    }
+
+    /// Brings the list up to date. Returns true if the sequence of the rows is another one.
+    fn poll_order(&mut self, source: &mut ReadSource<'_>, dictionary: &mut Dictionary) -> bool {
+        let is_reordered = core::mem::take(&mut self.is_reordered);
+        let (Some((_, compiled)), Some(list)) = (&self.at, &mut self.list) else {
+            return is_reordered;
+        };
+        list.refresh(compiled, source, dictionary);
+        let differs = list.take_edits(compiled, source.table, dictionary).is_some();
+        // A move may bring other rows within the limit.
+        if let (true, KnownRows::Rows(_, freshness)) = (differs, &mut self.known) {
+            *freshness = Freshness::Stale;
+        }
+        differs
     }
 
     fn deltas(&mut self, source: &mut ReadSource<'_>, dictionary: &mut Dictionary) -> Vec<Delta> {
@@ -175,7 +210,10 @@ impl Subscription {
             KnownRows::Rows(_, Freshness::Fresh) => Vec::new(),
             KnownRows::Rows(known, Freshness::Stale) => {
                 let table = source.table;
-                let slots = compiled.run(source, None, dictionary).slots;
+                let slots = match &self.list {
+                    Some(list) => list.slots(compiled, 0..usize::MAX),
+                    None => compiled.run(source, None, dictionary).slots,
+                };
                 let mut rows: BTreeMap<Key, Row> = BTreeMap::new();
                 for slot in slots {
                     let row = table.row(slot).unwrap_or_default();
@@ -223,9 +261,8 @@ impl Subscription {
         source: &mut ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> bool {
-        let has_changed = self.has_deltas(source, dictionary);
-        let Some((_, compiled)) = &self.at else { return false };
-        self.sequence.poll(has_changed, compiled, source, dictionary)
+        let has_moved = self.poll_order(source, dictionary);
+        self.has_deltas(source, dictionary) || has_moved
     }
 
     fn has_deltas(&mut self, source: &mut ReadSource<'_>, dictionary: &mut Dictionary) -> bool {

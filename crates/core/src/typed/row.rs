@@ -1,7 +1,7 @@
 //! Rows whose cells are read by column name and type.
 
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Index;
@@ -10,7 +10,7 @@ use serde::de::value::MapDeserializer;
 use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
 use serde_json::Error;
 
-use super::message::{problem, write};
+use super::message::problem;
 use crate::json::Json;
 use crate::{Row, Value, View};
 
@@ -75,11 +75,8 @@ impl NamedRow {
 
     fn named<'a>(&self, column: &'a str, value: &'a Value) -> NamedCell<'a> {
         let is_it = |index: &usize| self.columns.get(*index).is_some_and(|name| name == column);
-        let json = match value {
-            Value::Null => "null".into(),
-            Value::Text(text) => write(&&**text),
-            other => other.to_string(),
-        };
+        let mut json = String::new();
+        value.write_json(false, &mut json);
         NamedCell { column, value, json, is_nested: self.nested.iter().any(is_it) }
     }
 

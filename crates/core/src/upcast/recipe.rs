@@ -3,14 +3,14 @@
 use alloc::borrow::Cow;
 use alloc::collections::BTreeSet;
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{Lookup, UpcastProblem, UpcastScope, Wrong, compile, part, wrong};
 use crate::cell::Dictionary;
 use crate::json::{Json, quote};
 use crate::sql::Expr;
-use crate::{Event, Split, Upcaster, UpcasterProblem, Value};
+use crate::{Event, Split, Upcaster, UpcasterProblem};
 
 /// A compiled declared upcaster. All its expressions see the event as it was before.
 #[derive(Debug, Clone)]
@@ -126,15 +126,9 @@ fn json<'e>(
     let cell = expr
         .evaluate(scope)
         .map_err(|error| UpcastProblem::Evaluate { place: format!("{verb}.{field}"), error })?;
-    Ok(match scope.dictionary.value(cell) {
-        Value::Null => "null".into(),
-        Value::Text(text) => {
-            let mut quoted = String::with_capacity(text.len() + 2);
-            quote(&text, &mut quoted);
-            quoted.into()
-        }
-        value => value.to_string().into(),
-    })
+    let mut json = String::new();
+    scope.dictionary.value(cell).write_json(false, &mut json);
+    Ok(json.into())
 }
 
 /// The fields of an object in their order, with their values as JSON.

@@ -3,10 +3,10 @@
 use alloc::format;
 use alloc::string::String;
 
-use everview_core::Decimal;
 use everview_core::json::quote;
+use everview_core::{Decimal, quote_name};
 
-use super::{Divisor, Measure, quoted};
+use super::{Divisor, Measure};
 
 /// A wish to be told when the total of a measure, or of one of its groups, passes a limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,20 +26,20 @@ impl Alert {
     /// view has a row for each group that is beyond the limit.
     pub fn added_to(&self, definitions: &str) -> (String, String) {
         let Self { measure: Measure { view, column, per, by }, is_above, limit, address } = self;
-        let value = match (column.as_deref().map(quoted), per) {
+        let value = match (column.as_deref().map(quote_name), per) {
             (None, _) => "COUNT(*)".into(),
             (Some(column), Divisor::One) => format!("COALESCE(SUM({column}), 0)"),
             (Some(column), Divisor::Rows) => format!("AVG({column})"),
             (Some(column), Divisor::Column(other)) => {
-                format!("SUM({column}) * 1.0 / NULLIF(SUM({}), 0)", quoted(other))
+                format!("SUM({column}) * 1.0 / NULLIF(SUM({}), 0)", quote_name(other))
             }
         };
         let (sign, side) = if *is_above { ('>', "above") } else { ('<', "below") };
-        let by = by.as_deref().map(quoted);
+        let by = by.as_deref().map(quote_name);
         let sql = format!(
             "SELECT {}{value} AS alert_value FROM {}{} HAVING {value} {sign} {limit}",
             by.as_ref().map(|by| format!("{by}, ")).unwrap_or_default(),
-            quoted(view),
+            quote_name(view),
             by.map(|by| format!(" GROUP BY {by}")).unwrap_or_default(),
         );
         let stem = format!("alert_{}_{side}", column.as_ref().unwrap_or(view));

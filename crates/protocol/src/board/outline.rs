@@ -8,7 +8,6 @@ use everview_core::{Engine, Row, Value, View, ViewDefinition};
 use serde::{Deserialize, Serialize};
 
 use super::proposal::propose;
-use super::query::has_word;
 use super::{Board, Unit};
 
 /// The rows of a view by which its columns are judged.
@@ -119,6 +118,14 @@ fn facts(engine: &Engine, view: View<'_>, most: u64) -> ViewFacts {
             if has_word(&sql.to_lowercase(), "limit")),
         columns: view.columns().iter().enumerate().map(column).collect(),
     }
+}
+
+/// Returns true if a text has a word, and not only as a part of another.
+fn has_word(text: &str, word: &str) -> bool {
+    let is_letter = |sign: char| sign.is_alphanumeric() || sign == '_';
+    text.match_indices(word).any(|(at, _)| {
+        !text[..at].ends_with(is_letter) && !text[at + word.len()..].starts_with(is_letter)
+    })
 }
 
 /// Returns true if the definition of a view adds up or counts in a column.

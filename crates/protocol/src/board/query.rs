@@ -1,29 +1,18 @@
-//! SQL queries over the views, which leave the engine's definitions alone.
-//!
-//! A query is a derived view in an engine of its own. The events of that engine are the rows of the
-//! views that it names: all of them at first, and then those that differ after each seek.
+//! The tiles that show a `SELECT` over the views.
 
-use alloc::string::{String, ToString as _};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
-use alloc::{format, vec};
-use core::fmt::Write as _;
 
-use everview_core::json::quote;
-use everview_core::{
-    Clause, Contribution, DefineError, DefineProblem, Definitions, Engine, Format, Limits, Mapping,
-    Position, Reader, Row, SqlProblem, TableDefinition, Value, View, ViewDefinition,
-};
+use everview_core::{Contribution, Engine, Found, LiveList, ReadError, Selection};
 
-use super::levels::{Allowance, Miss, float, view};
+use super::levels::{Allowance, Miss, float};
 use super::table::{room, table};
-use super::{Contributor, Explanation, Size, TileTable, quoted, why};
+use super::{Contributor, Explanation, Size, TileTable, why};
 use crate::inquiry::key::text_from_key;
 
-/// The name of the query's view.
-const RESULT: &str = "result_of_the_query";
-
-/// The rows that could be read in the time in which one is copied.
-const COPYING: u64 = 10;
+/// The rows that could be read in the time in which a query takes one in.
+const ROW_WORK: u64 = 3;
 
 /// The bytes that a query may take.
 const BUDGET: u64 = 256 << 20;
@@ -31,15 +20,11 @@ const BUDGET: u64 = 256 << 20;
 /// The most bytes of a `SELECT`.
 const MOST_BYTES: usize = 8_000;
 
-/// A query with its result at one position.
+/// A query that the engine follows.
 #[derive(Debug)]
 pub(super) struct TileQuery {
     pub(super) sql: String,
-    /// The views that it names.
-    sources: Vec<String>,
-    engine: Engine,
-    /// The position whose rows the engine has.
-    position: Position,
+    list: LiveList,
 }
 
 fn problem(error: impl core::fmt::Display) -> Miss {
@@ -47,33 +32,28 @@ fn problem(error: impl core::fmt::Display) -> Miss {
 }
 
 impl TileQuery {
-    /// Returns a query at the playhead, from among the known ones if it is there.
+    /// Returns a query, from among the known ones if it is there, and pays for bringing it to the playhead.
     pub(super) fn at_playhead<'a>(
         known: &'a mut Vec<Self>,
         engine: &mut Engine,
         sql: &str,
         allowance: &mut Allowance,
-    ) -> Result<&'a mut Self, Miss> {
-        let index = known.iter().position(|query| query.sql == sql);
-        if let Some(index) = index {
-            let query = &mut known[index];
-            let rows = rows_of(engine, &query.sources)?;
-            let events = query.position.get().abs_diff(engine.position().get());
-            // Otherwise beginning again is less work, or frees what the earlier rows take.
-            if events <= rows.max(500) && query.engine.head().get() < 4 * rows + 10_000 {
-                allowance.spend(events * COPYING)?;
-                let followed = query.follow(engine);
-                return followed.map(|()| &mut known[index]);
-            }
+    ) -> Result<&'a Self, Miss> {
+        let is_foreign = |query: &Self, engine: &mut Engine| {
+            matches!(engine.list_backlog(&query.list), Err(ReadError::UnknownSubscription { .. }))
+        };
+        known.retain(|query| query.sql != sql || !is_foreign(query, engine));
+        let index = known.iter().position(|query| query.sql == sql).unwrap_or(known.len());
+        if index == known.len() {
+            known.push(Self::new(engine, sql)?);
         }
-        let query = Self::new(engine, sql, allowance)?;
-        known.retain(|other| other.sql != sql);
-        let last = known.len();
-        known.push(query);
-        Ok(&mut known[last])
+        let query = &known[index];
+        let backlog = engine.list_backlog(&query.list).map_err(|error| invalid(sql, error))?;
+        allowance.spend(backlog as u64 * ROW_WORK)?;
+        Ok(query)
     }
 
-    fn new(source: &Engine, sql: &str, allowance: &mut Allowance) -> Result<Self, Miss> {
+    fn new(engine: &mut Engine, sql: &str) -> Result<Self, Miss> {
         if sql.trim().is_empty() {
             return Err(Miss::Problem("Write a SELECT in the menu of this tile.".into()));
         } else if MOST_BYTES < sql.len() {
@@ -82,159 +62,62 @@ impl TileQuery {
                 sql.len()
             )));
         }
-        let lower = sql.to_lowercase();
-        let views = || source.views().filter(|view| has_word(&lower, &view.name().to_lowercase()));
-        let mut definitions = Definitions::default();
-        definitions.views.extend(views().enumerate().flat_map(copy));
-        definitions.views.push((RESULT.into(), ViewDefinition::Query(sql.into())));
-        let mut engine = Engine::new(Limits::default());
-        engine.set_view_budget(BUDGET);
-        engine.define(&definitions).map_err(|error| invalid(source, sql, error))?;
-        let sources: Vec<String> = views().map(|view| view.name().into()).collect();
-        allowance.spend(rows_of(source, &sources)? * COPYING)?;
-        let mut query = Self { sql: sql.into(), sources, engine, position: source.position() };
-        for (number, view) in views().enumerate() {
-            query.put(number, &mut view.keyed(0, usize::MAX).map(|(key, row)| (key, Some(row))))?;
-        }
-        Ok(query)
+        let selection = Selection::select(sql).budget(BUDGET).limit(room(Size::Large)).counted();
+        let list = engine.open_list(&selection).map_err(|error| invalid(sql, error))?;
+        Ok(Self { sql: sql.into(), list })
     }
 
-    /// Takes in the rows that differ at the playhead.
-    fn follow(&mut self, source: &mut Engine) -> Result<(), Miss> {
-        let playhead = source.position();
-        if self.position == playhead {
-            return Ok(());
+    /// Returns the first rows, unless the result lacks some.
+    fn first(&self, engine: &mut Engine, rows: usize) -> Result<Found, Miss> {
+        let found = engine.read_list(&self.list, 0..rows).map_err(|it| invalid(&self.sql, it))?;
+        match &found.left_out {
+            Some(left_out) => Err(problem(&left_out.error)),
+            None => Ok(found),
         }
-        for number in 0..self.sources.len() {
-            let diff = source.diff(&self.sources[number], self.position, playhead);
-            let deltas = diff.map_err(problem)?.deltas;
-            self.put(number, &mut deltas.into_iter().map(|delta| (delta.key, delta.after)))?;
-        }
-        self.position = playhead;
-        Ok(())
-    }
-
-    /// Replaces or deletes rows of a source.
-    fn put(
-        &mut self,
-        source: usize,
-        rows: &mut dyn Iterator<Item = (Row, Option<Row>)>,
-    ) -> Result<(), Miss> {
-        let (engine, mapping) = (&mut self.engine, Mapping::cloud_events());
-        let reader = Reader::new(Format::Ndjson, &mapping, "/rows", engine.limits());
-        let (mut reader, mut lines) = (reader.map_err(problem)?, String::new());
-        for (id, (key, row)) in (engine.head().get()..).zip(rows) {
-            let verb = if row.is_some() { "put" } else { "drop" };
-            // Writing to a String cannot fail.
-            let _ =
-                write!(lines, r#"{{"id":"{id}","source":"/","type":"{verb}{source}","subject":"#);
-            quote(&format!(":{}", text_from_key(&key)), &mut lines);
-            lines.push_str(r#","data":{"k":0"#);
-            for (index, cell) in row.iter().flat_map(|row| row.iter()).enumerate() {
-                let _ = write!(lines, r#","c{index}":"#);
-                write_json(cell, &mut lines);
-            }
-            lines.push_str("}}\n");
-            if 1 << 18 < lines.len() {
-                engine.read(&mut reader, core::mem::take(&mut lines).as_bytes());
-            }
-        }
-        engine.read(&mut reader, lines.as_bytes());
-        engine.finish(&mut reader);
-        Ok(())
-    }
-
-    /// Returns the result, unless it lacks rows.
-    fn result(&self) -> Result<View<'_>, Miss> {
-        let result = self.engine.view(RESULT).ok_or(Miss::Later)?;
-        let refused = self.engine.intake().refusals.first().map(|it| problem(&it.reason));
-        let refused =
-            refused.or_else(|| self.engine.quarantine().next().map(|it| problem(&it.error)));
-        let failure = refused.or_else(|| result.failure().map(problem));
-        failure
-            .or_else(|| result.errors().next().map(|(_, error)| problem(error)))
-            .map_or(Ok(result), Err)
     }
 
     /// Returns the first rows. The text of the query takes the room of two.
-    pub(super) fn table(&self, size: Size) -> Result<TileTable, Miss> {
-        let result = self.result()?;
-        Ok(table(result, &result.keyed(0, room(size).max(3) - 2).collect::<Vec<_>>()))
+    pub(super) fn table(&self, engine: &mut Engine, size: Size) -> Result<TileTable, Miss> {
+        Ok(table(&self.first(engine, room(size).max(3) - 2)?))
     }
 
     /// Returns the rows from which a cell is computed.
-    pub(super) fn sources(&mut self, row: u32, column: &str) -> Result<Explanation, Miss> {
-        let key = self.result()?.keyed(row as usize, 1).next();
-        let (key, _) = key.ok_or_else(|| Miss::Problem("The row is gone.".into()))?;
-        let found = self.engine.why(RESULT, &key, column, why::PARTS).map_err(problem)?;
+    pub(super) fn sources(
+        &self,
+        engine: &mut Engine,
+        row: u32,
+        column: &str,
+    ) -> Result<Explanation, Miss> {
+        let keys = self.first(engine, usize::MAX)?.keys;
+        let key = keys.get(row as usize).ok_or_else(|| Miss::Problem("The row is gone.".into()))?;
+        let (contributions, rest) =
+            engine.list_contributions(&self.list, key, column, why::PARTS).map_err(problem)?;
         let part = |contribution: &Contribution| {
-            let row = contribution.rows.iter().find(|row| self.sources.contains(&row.view));
+            // The others are rows of nested SELECTs.
+            let row = contribution.rows.iter().find(|row| engine.view(&row.view).is_some());
             let key = row.or(contribution.rows.first()).map(|row| &*row.key).unwrap_or_default();
-            let name = match key {
-                [Value::Text(text)] if row.is_some() => text.get(1..).unwrap_or_default().into(),
-                key => text_from_key(key),
-            };
             Contributor {
-                name,
+                name: text_from_key(key),
                 cell: row.map(|row| (row.view.clone(), row.columns.first().cloned())),
                 amount: contribution.amount.as_decimal().and_then(float),
                 ..Contributor::default()
             }
         };
-        let parts = found.contributions.iter().map(part).collect();
-        Ok(Explanation { parts, rest: found.rest as u64, ..Explanation::default() })
+        let parts = contributions.iter().map(part).collect();
+        Ok(Explanation { parts, rest: rest as u64, ..Explanation::default() })
     }
 }
 
-fn write_json(cell: &Value, out: &mut String) {
-    match cell {
-        Value::Null => out.push_str("null"),
-        Value::Bool(truth) => out.push_str(if *truth { "true" } else { "false" }),
-        Value::Text(text) => quote(text, out),
-        // A whole decimal divides otherwise than an integer.
-        Value::Decimal(number) if number.scale() == 0 && number.exponent() == 0 => {
-            out.push_str(&(number.to_string() + ".0"));
+fn invalid(sql: &str, error: ReadError) -> Miss {
+    match error {
+        ReadError::UnknownView { name, known } => {
+            problem(format!("there is no view `{name}`. There are {known}"))
         }
-        number => out.push_str(&number.to_string()),
+        ReadError::Sql { problem: error, .. } => {
+            let line = sql.get(..error.offset).unwrap_or_default().split('\n').count();
+            problem(format!("in line {line}, {}", error.problem))
+        }
+        ReadError::SelectFailed(reason) => problem(reason),
+        other => problem(other),
     }
-}
-
-fn rows_of(engine: &Engine, views: &[String]) -> Result<u64, Miss> {
-    views.iter().map(|name| Ok(view(engine, name)?.len() as u64)).sum()
-}
-
-/// Returns true if a text has a word, and not only as a part of another.
-pub(super) fn has_word(text: &str, word: &str) -> bool {
-    let is_letter = |sign: char| sign.is_alphanumeric() || sign == '_';
-    text.match_indices(word).any(|(at, _)| {
-        !text[..at].ends_with(is_letter) && !text[at + word.len()..].starts_with(is_letter)
-    })
-}
-
-/// Returns a table for the rows of a view, and a view of it with the names of the original. A table
-/// could not have all of these names.
-fn copy((number, view): (usize, View<'_>)) -> [(String, ViewDefinition); 2] {
-    let columns = || view.columns().iter().enumerate();
-    let set = columns().map(|(index, _)| (format!("c{index}"), format!("data.c{index}"))).collect();
-    let on = vec![
-        (format!("put{number}"), Clause { set, ..Clause::default() }),
-        (format!("drop{number}"), Clause { delete: true, ..Clause::default() }),
-    ];
-    let table = TableDefinition { key: vec!["subject".into()], on, ..TableDefinition::default() };
-    let named: Vec<_> =
-        columns().map(|(index, name)| format!("c{index} AS {}", quoted(name))).collect();
-    let name = format!("rows_of_source_{number}");
-    let select = format!("SELECT {} FROM {name}", named.join(", "));
-    [(name, ViewDefinition::Table(table)), (view.name().into(), ViewDefinition::Query(select))]
-}
-
-/// Returns the error of a query without the names that only its own engine has.
-fn invalid(source: &Engine, sql: &str, error: DefineError) -> Miss {
-    let DefineProblem::Sql(error) = error.problem else { return problem(error.problem) };
-    if let SqlProblem::UnknownView { name, .. } = &error.problem {
-        let views: Vec<&str> = source.views().map(View::name).collect();
-        return problem(format!("there is no view `{name}`. There are {}", views.join(", ")));
-    }
-    let line = sql.get(..error.offset).unwrap_or_default().split('\n').count();
-    problem(format!("in line {line}, {}", error.problem))
 }

@@ -193,7 +193,7 @@ impl Pass<'_> {
                 let queries = &mut self.reader.queries;
                 let query =
                     TileQuery::at_playhead(queries, self.engine, &tile.sql, &mut self.allowance);
-                query?.table(tile.size).map(TileContent::Table)
+                query?.table(self.engine, tile.size).map(TileContent::Table)
             }
         }
     }
@@ -232,7 +232,9 @@ impl BoardReader {
             }
             Question::Sources { sql, row, column } => {
                 let query = TileQuery::at_playhead(&mut self.queries, engine, sql, &mut allowance);
-                query.and_then(|query| query.sources(*row, column)).map(BoardAnswer::Explanation)
+                query
+                    .and_then(|query| query.sources(engine, *row, column))
+                    .map(BoardAnswer::Explanation)
             }
         };
         self.levels.forget_diffs();

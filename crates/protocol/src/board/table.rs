@@ -1,8 +1,9 @@
 //! The first rows of a view.
 
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Key, Row, Value, View};
+use everview_core::{Engine, Found, Key, Row, Selection, Value, quote_name};
 
 use super::levels::{Allowance, Levels, Miss, column, view};
 use super::{Size, TableRow, Tile, TileTable};
@@ -18,22 +19,25 @@ pub(super) const fn room(size: Size) -> usize {
     }
 }
 
-/// Returns rows of a view as a table.
-pub(super) fn table(view: View<'_>, rows: &[(Key, Row)]) -> TileTable {
-    let column = |(index, name): (usize, &alloc::string::String)| {
-        let mut cells = rows.iter().filter_map(|(_, row)| row.get(index));
-        let first = cells.find(|cell| !cell.is_null());
+/// Returns the rows of a counted selection as a table.
+pub(super) fn table(found: &Found) -> TileTable {
+    table_of(found.columns.names(), &found.keys, &found.rows, found.matching.unwrap_or_default())
+}
+
+fn table_of(columns: &[String], keys: &[Key], rows: &[Row], total: usize) -> TileTable {
+    let column = |(index, name): (usize, &String)| {
+        let first = rows.iter().filter_map(|row| row.get(index)).find(|cell| !cell.is_null());
         (name.clone(), matches!(first, Some(Value::Int(_) | Value::Decimal(_))))
     };
-    let row = |(key, row): &(Key, Row)| TableRow {
+    let row = |(key, row): (&Key, &Row)| TableRow {
         key: text_from_key(key),
         cells: row.iter().map(text).collect(),
         before: Vec::new(),
     };
     TileTable {
-        columns: view.columns().iter().enumerate().map(column).collect(),
-        rows: rows.iter().map(row).collect(),
-        total: view.len() as u64,
+        columns: columns.iter().enumerate().map(column).collect(),
+        rows: keys.iter().zip(rows).map(row).collect(),
+        total: total as u64,
     }
 }
 
@@ -47,23 +51,19 @@ pub(super) fn of_view(
     let (view, most) = (view(engine, &tile.measure.view)?, room(tile.size));
     let sorted = tile.measure.column.as_ref().map(|name| column(view, name)).transpose()?;
     allowance.spend(view.len() as u64)?;
-    let mut rows: Vec<(Key, Row)> = Vec::new();
-    if let Some(sorted) = sorted {
-        for (key, row) in view.keyed(0, usize::MAX) {
-            let place = rows.partition_point(|(_, known)| row.get(sorted) <= known.get(sorted));
-            if place < most {
-                rows.truncate(most - 1);
-                rows.insert(place, (key, row));
-            }
-        }
+    let (mut table, keys) = if let Some(sorted) = sorted {
+        let order = quote_name(&view.columns()[sorted]) + " DESC";
+        let largest = Selection::new(view.name()).order(order).limit(most).counted();
+        let found = engine.find(&largest, None).map_err(|it| Miss::Problem(it.to_string()))?;
+        (table(&found), found.keys)
     } else {
-        rows.extend(view.keyed(0, most));
-    }
-    let mut table = table(view, &rows);
+        let (keys, rows): (Vec<Key>, Vec<Row>) = view.keyed(0, most).unzip();
+        (table_of(view.columns(), &keys, &rows, view.len()), keys)
+    };
     let position = engine.position();
     if engine.log().base() < position {
         let last = levels.diff(engine, &tile.measure.view, (position.get() - 1, position.get()))?;
-        for ((key, _), shown) in rows.iter().zip(&mut table.rows) {
+        for (key, shown) in keys.iter().zip(&mut table.rows) {
             let delta = last.deltas.iter().find(|delta| delta.key == *key);
             let before = delta.and_then(|delta| delta.before.as_ref());
             shown.before = before.iter().flat_map(|row| row.iter().map(text)).collect();

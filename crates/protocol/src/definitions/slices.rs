@@ -39,7 +39,7 @@ pub fn is_about_rights(view: &str) -> bool {
 
 /// Returns a name as SQL quotes it.
 pub fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
+    everview_core::quote_name(name)
 }
 
 /// Returns a sentence for each view whose rows differ between a slice and the whole log, also for

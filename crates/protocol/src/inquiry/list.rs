@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 
 use everview_core::json::Json;
 use everview_core::{Event, Log, Position};
-use memchr::memchr2_iter;
 
 use super::query::Query;
 use crate::condition::EventCondition;
@@ -302,12 +301,5 @@ pub fn later(log: &Log, position: Position, milliseconds: i64) -> Option<u64> {
 
 /// Returns true if a text contains another one in lower case, ignoring case.
 pub fn contains(text: &str, lower: &str) -> bool {
-    let Some(&first) = lower.as_bytes().first() else { return true };
-    if !lower.is_ascii() {
-        return text.to_lowercase().contains(lower);
-    }
-    let (bytes, wanted) = (text.as_bytes(), lower.as_bytes());
-    memchr2_iter(first, first.to_ascii_uppercase(), bytes).any(|at| {
-        bytes.get(at..at + wanted.len()).is_some_and(|found| found.eq_ignore_ascii_case(wanted))
-    })
+    everview_core::contains_in_any_case(text, lower)
 }

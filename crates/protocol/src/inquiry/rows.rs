@@ -1,4 +1,4 @@
-//! The rows of views for the page: filtered, sorted, and only those that are asked for.
+//! The rows of views as the page shows them.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec;
@@ -6,11 +6,11 @@ use alloc::vec::Vec;
 
 use everview_core::{Definitions, Engine, Key, Row, Value, View};
 
+use super::grid::{Grid, all_rows};
 use super::key::text_from_key;
-use super::list::contains;
 use crate::definitions::to_toml;
 use crate::session::{
-    CellKind, Column, MissingRow, QuarantinedEvent, Sort, ViewPage, ViewQuery, ViewSummary,
+    CellKind, Column, MissingRow, QuarantinedEvent, ViewPage, ViewQuery, ViewSummary,
 };
 
 /// The key of the missing row that stands for all rows of a view that has failed.
@@ -19,78 +19,30 @@ pub const ALL_ROWS: &str = "\0";
 /// The most errors of a view that are sent to the page.
 const TROUBLES: usize = 20;
 
-/// The last filtered and sorted rows, so that scrolling does not sort them again.
+/// The rows of a [`Grid`] for an engine that cannot be changed. Each call copies the engine.
+#[deprecated(note = "use `everview_protocol::inquiry::grid::Grid`")]
 #[derive(Debug, Default)]
-pub struct RowCache {
-    made_for: Option<CacheKey>,
-    rows: Vec<Keyed>,
-}
+#[non_exhaustive]
+pub struct RowCache {}
 
-type Keyed = (Key, Row);
-
-/// The values for which the rows were filtered and sorted.
-#[derive(Debug, PartialEq, Eq)]
-struct CacheKey {
-    view: String,
-    digest: u128,
-    sort: Option<Sort>,
-    filter: String,
-}
-
+#[expect(deprecated, reason = "it was released")]
 impl RowCache {
-    /// Forgets the rows, since a view with the same name and digest may have other columns.
-    pub fn clear(&mut self) {
-        *self = Self::default();
-    }
+    /// Does nothing, since no rows are kept.
+    pub const fn clear(&mut self) {}
 
-    /// Returns some rows of a view, or nothing if there is no such view. `definition` is its text.
+    /// Returns [`Grid::page`].
     pub fn page(
         &mut self,
         engine: &Engine,
         query: &ViewQuery,
         definition: String,
     ) -> Option<ViewPage> {
-        let view = engine.view(&query.view)?;
-        let (first, count) = (whole(query.first), whole(u64::from(query.count)));
-        let is_plain = query.sort.is_none() && query.filter.is_empty();
-        let rows: Vec<Keyed> = if is_plain {
-            view.keyed(first, count).collect()
-        } else {
-            self.arrange(view, query);
-            self.rows.iter().skip(first).take(count).cloned().collect()
-        };
-        let matching = if is_plain { view.len() } else { self.rows.len() };
-        page_of(engine, query, (rows, matching), definition)
+        Grid::default().page(&mut engine.clone(), query, definition)
     }
 
     /// Returns all rows that a query matches, in its order, or nothing if there is no such view.
     pub fn all(&mut self, engine: &Engine, query: &ViewQuery) -> Option<Vec<Row>> {
-        self.arrange(engine.view(&query.view)?, query);
-        Some(self.rows.iter().map(|(_, row)| row.clone()).collect())
-    }
-
-    fn arrange(&mut self, view: View<'_>, query: &ViewQuery) {
-        let wanted = CacheKey {
-            view: query.view.clone(),
-            digest: view.digest().to_u128(),
-            sort: query.sort.clone(),
-            filter: query.filter.trim().to_lowercase(),
-        };
-        if self.made_for.as_ref() == Some(&wanted) {
-            return;
-        }
-        let is_wanted = |(_, row): &Keyed| has_text(row, &wanted.filter);
-        let mut rows: Vec<Keyed> = view.keyed(0, usize::MAX).filter(is_wanted).collect();
-        if let Some(sort) = &wanted.sort
-            && let Some(column) = view.columns().iter().position(|name| *name == sort.column)
-        {
-            // The sort is stable, so equal rows stay in the order of the view.
-            rows.sort_by(|(_, left), (_, right)| {
-                let order = left.get(column).cmp(&right.get(column));
-                if sort.is_descending { order.reverse() } else { order }
-            });
-        }
-        (self.made_for, self.rows) = (Some(wanted), rows);
+        all_rows(&mut engine.clone(), query)
     }
 }
 
@@ -121,7 +73,7 @@ pub fn page_of(
 
 /// Returns true if a cell of a row contains a text, which is in lower case.
 pub fn has_text(row: &[Value], lower: &str) -> bool {
-    row.iter().any(|value| contains(&text(value), lower))
+    row.iter().any(|value| value.contains(lower))
 }
 
 /// Returns the definition of a view with its indexes; empty for a view that is written in a program.

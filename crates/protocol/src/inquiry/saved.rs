@@ -1,14 +1,13 @@
 //! The rows of a view as a file.
 
-use alloc::borrow::ToOwned as _;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use everview_core::json::quote;
-use everview_core::{Engine, Row, Value};
+use everview_core::{Columns, Engine, Row, Value, write_csv};
 
-use super::rows::RowCache;
+use super::grid::all_rows;
 use crate::FORMULA_SIGNS;
 use crate::session::{RowsFormat, RowsQuery};
 
@@ -16,70 +15,61 @@ use crate::session::{RowsFormat, RowsQuery};
 mod tests;
 
 /// Returns all rows that a query matches, or nothing if there is no such view.
-pub fn saved(rows: &mut RowCache, engine: &Engine, query: &RowsQuery) -> Option<String> {
-    let columns = engine.view(&query.rows.view)?.columns();
-    let rows = rows.all(engine, &query.rows)?;
+pub fn file(engine: &mut Engine, query: &RowsQuery) -> Option<String> {
+    let columns = Columns::from(engine.view(&query.rows.view)?);
+    let rows = all_rows(engine, &query.rows)?;
     Some(match query.format {
-        RowsFormat::Csv => table(columns, &rows, ",", "\r\n", csv_cell),
-        RowsFormat::Tabs => table(columns, &rows, "\t", "\n", |text, is_number| {
-            without_formula(text, is_number).replace(['\t', '\n', '\r'], " ")
-        }),
-        RowsFormat::Json => json(columns, &engine.nested_columns(&query.rows.view), &rows),
+        RowsFormat::Csv => table(columns.names(), &rows, write_csv),
+        RowsFormat::Tabs => table(columns.names(), &rows, write_tabs),
+        RowsFormat::Json => json(columns.names(), columns.nested(), &rows),
     })
 }
 
-fn table(
-    columns: &[String],
-    rows: &[Row],
-    between: &str,
-    end: &str,
-    cell: impl Fn(&str, bool) -> String,
-) -> String {
-    let line = |cells: Vec<String>| cells.join(between) + end;
-    let head = line(columns.iter().map(|name| cell(name, false)).collect());
-    let value = |value: &Value| match value {
-        Value::Null => String::new(),
-        Value::Text(text) => cell(text, false),
-        other => cell(&other.to_string(), true),
+/// Returns [`file()`] for a copy of the engine.
+#[deprecated(note = "use `file`")]
+#[expect(deprecated, reason = "it was released")]
+pub fn saved(_: &mut super::rows::RowCache, engine: &Engine, query: &RowsQuery) -> Option<String> {
+    file(&mut engine.clone(), query)
+}
+
+/// Returns a row that no spreadsheet takes for formulas: anybody's events may be in a download.
+pub fn without_formulas(row: &[Value]) -> Vec<Value> {
+    let cell = |cell: &Value| match cell {
+        Value::Text(text) if text.starts_with(FORMULA_SIGNS) => Value::text(&format!("'{text}")),
+        other => other.clone(),
     };
-    rows.iter().fold(head, |text, row| text + &line(row.iter().map(value).collect()))
+    row.iter().map(cell).collect()
 }
 
-/// Returns a cell that no spreadsheet takes for a formula.
-fn without_formula(text: &str, is_number: bool) -> String {
-    let is_formula = !is_number && text.starts_with(FORMULA_SIGNS);
-    if is_formula { format!("'{text}") } else { text.to_owned() }
-}
-
-fn csv_cell(text: &str, is_number: bool) -> String {
-    let text = without_formula(text, is_number);
-    if text.contains([',', '"', '\n', '\r']) {
-        format!("\"{}\"", text.replace('"', "\"\""))
-    } else {
-        text
+fn table(columns: &[String], rows: &[Row], write: fn(&[Value], &mut String)) -> String {
+    let names: Row = columns.iter().map(|name| Value::text(name)).collect();
+    let mut out = String::new();
+    for row in core::iter::once(&names).chain(rows) {
+        write(&without_formulas(row), &mut out);
     }
+    out
 }
 
+fn write_tabs(row: &[Value], out: &mut String) {
+    for (column, value) in row.iter().enumerate() {
+        out.push_str(if column == 0 { "" } else { "\t" });
+        if !value.is_null() {
+            out.push_str(&value.to_string().replace(['\t', '\n', '\r'], " "));
+        }
+    }
+    out.push('\n');
+}
+
+/// Returns JSON with spaces, for people.
 fn json(columns: &[String], nested: &[usize], rows: &[Row]) -> String {
     let mut out = String::from("[");
     for (place, row) in rows.iter().enumerate() {
         out.push_str(if place == 0 { "\n  {" } else { ",\n  {" });
-        for (place, (name, value)) in columns.iter().zip(row.iter()).enumerate() {
-            if 0 < place {
-                out.push_str(", ");
-            }
+        for (column, (name, value)) in columns.iter().zip(row.iter()).enumerate() {
+            out.push_str(if column == 0 { "" } else { ", " });
             quote(name, &mut out);
             out.push_str(": ");
-            match value {
-                Value::Null => out.push_str("null"),
-                Value::Text(text) => {
-                    match nested.contains(&place).then(|| value.as_json()).flatten() {
-                        Some(json) => json.write_compact(&mut out),
-                        None => quote(text, &mut out),
-                    }
-                }
-                other => out.push_str(&other.to_string()),
-            }
+            value.write_json(nested.contains(&column), &mut out);
         }
         out.push('}');
     }

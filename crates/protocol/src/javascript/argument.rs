@@ -1,6 +1,6 @@
 //! Reads objects that JavaScript passes as arguments. They arrive as JSON.
 
-use everview_core::TimeFormat;
+use everview_core::{Read, Selection, TimeFormat};
 
 use super::{Format, Index, Mapping, Query, ReadOptions};
 use crate::definitions::tree::{self, Node, Wrong};
@@ -45,6 +45,38 @@ impl Query {
             })
         })
     }
+}
+
+/// Reads a query of an `Everview`: that of a view, or with `sql` that of a `SELECT`.
+///
+/// # Errors
+///
+/// Returns [`ArgumentError`] if it has another shape.
+pub fn selection_from_json(json: &str) -> Result<Selection, ArgumentError> {
+    read(json, |node| {
+        let known = ["view", "where", "orderBy", "limit", "after", "offset", "count", "sql"];
+        let fields = node.fields(&known)?;
+        let count = |name| fields.get(name).map(|it| it.count::<u32>("u32")).transpose();
+        let mut selection = match (fields.text("sql")?, fields.text("view")?, fields.text("after")?)
+        {
+            (Some(sql), None, None) => Selection::select(sql),
+            (Some(_), ..) => return Err(node.wrong("expected either `view` or `sql`, found both")),
+            (None, view, after) => Read { after, ..Read::new(view.unwrap_or_default()) }.into(),
+        };
+        if let Some(condition) = fields.text("where")? {
+            selection = selection.filter(condition);
+        }
+        if let Some(columns) = fields.text("orderBy")? {
+            selection = selection.order(columns);
+        }
+        if let Some(rows) = count("limit")? {
+            selection = selection.limit(rows as usize);
+        }
+        if fields.get("count").map(Node::truth).transpose()? == Some(true) {
+            selection = selection.counted();
+        }
+        Ok(selection.skip(count("offset")?.unwrap_or(0) as usize))
+    })
 }
 
 impl Index {

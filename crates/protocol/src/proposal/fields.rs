@@ -204,5 +204,5 @@ fn quoted(name: &str) -> String {
     let is_plain = name.chars().all(|sign| sign.is_alphanumeric() || sign == '_')
         && !name.starts_with(|sign: char| sign.is_ascii_digit())
         && !name.is_empty();
-    if is_plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+    if is_plain { name.to_owned() } else { everview_core::quote_name(name) }
 }

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
+use crate::client;
 use crate::logging::{eprint_line, printable};
-use crate::tls::{CertificateError, client};
+use crate::tls::CertificateError;
 
 /// Destroy the keys of subjects, so that nobody can read their events again. This cannot be undone
 #[derive(Debug, clap::Args)]
@@ -22,7 +23,7 @@ pub(crate) struct EraseOptions {
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4300")]
     node: String,
 
-    /// Trust the certificates in this PEM file instead of the public authorities
+    /// Trust the certificates in this PEM file instead of the system's and the public ones
     #[arg(long, value_name = "FILE")]
     trust: Option<PathBuf>,
 
@@ -39,7 +40,7 @@ pub(crate) enum EraseError {
     #[error(
         "{node} did not answer: {error}. Name the running node with --node, and its certificate with --trust"
     )]
-    Unreachable { node: String, error: ureq::Error },
+    Unreachable { node: String, error: String },
     #[error("nothing was erased: put the key of an admin into the variable EVERVIEW_KEY")]
     Unknown,
     #[error("nothing was erased, the answer is {status}: {detail}")]
@@ -52,20 +53,28 @@ impl EraseOptions {
     /// Runs `everview erase`.
     pub(crate) fn run(&self) -> Result<(), EraseError> {
         let node = self.node.trim_end_matches('/');
-        let agent = client::agent(self.trust.as_deref(), self.tls.as_deref())?;
-        // Limited keys and earlier releases know only the route of one stream.
-        let response = if let [subject] = &self.subject[..] {
-            let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
-            client::with_key(agent.delete(format!("{node}/streams/{subject}"))).call()
-        } else {
-            let request = agent.post(format!("{node}/erasures")).content_type("application/json");
-            client::with_key(request).send(json!({ "streams": self.subject }).to_string())
+        let unreachable = |error: reqwest::Error| EraseError::Unreachable {
+            node: self.node.clone(),
+            error: client::reason(&error),
         };
-        let unreachable = |error| EraseError::Unreachable { node: self.node.clone(), error };
-        let mut response = response.map_err(unreachable)?;
-        let body = response.body_mut().read_to_vec().map_err(unreachable)?;
+        let tls = client::tls(self.trust.as_deref(), self.tls.as_deref())?;
+        let client = client::blocking(client::builder(tls), None).map_err(unreachable)?;
+        let request = match &self.subject[..] {
+            // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.
+            [subject] if !matches!(&**subject, "." | "..") => {
+                let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
+                client.delete(format!("{node}/streams/{subject}"))
+            }
+            subjects => client
+                .post(format!("{node}/erasures"))
+                .header("content-type", "application/json")
+                .body(json!({ "streams": subjects }).to_string()),
+        };
+        let response = request.headers(client::key()).send().map_err(unreachable)?;
+        let status = response.status().as_u16();
+        let body = response.bytes().map_err(unreachable)?;
         let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
-        let done = match (response.status().as_u16(), answer["events"].as_u64()) {
+        let done = match (status, answer["events"].as_u64()) {
             (200, Some(0)) => "the subjects are erased already".to_owned(),
             (200, Some(1)) => "erased 1 event".to_owned(),
             (200, Some(events)) => format!("erased {events} events"),

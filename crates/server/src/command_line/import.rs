@@ -52,7 +52,7 @@ pub(crate) struct ImportOptions {
     #[arg(long, value_name = "URL", conflicts_with = "data")]
     node: Option<String>,
 
-    /// Trust the certificates in this PEM file for --node, instead of the public authorities
+    /// Trust the certificates in this PEM file for --node, instead of the system's and the public ones
     #[arg(long, value_name = "FILE", requires = "node")]
     trust: Option<PathBuf>,
 

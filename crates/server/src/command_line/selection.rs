@@ -52,20 +52,17 @@ impl Selection {
         engine: &mut Engine,
         view: &'a str,
     ) -> Result<Listing<'a>, ReplayError> {
-        let read = Read {
+        let selection = Read {
             view: view.to_owned(),
             filter: self.filter.clone(),
             order: self.order_by.clone(),
             limit: self.limit,
             after: self.after.clone(),
-        };
+        }
+        .into();
         let answer = match &self.aggregate {
-            Some(aggregates) => engine.aggregate(&read, aggregates, None)?,
-            None => engine.query(&read, None)?,
-        };
-        let nested = match &self.aggregate {
-            Some(aggregates) => engine.nested_aggregates(view, aggregates),
-            None => engine.nested_columns(view),
+            Some(aggregates) => engine.find_aggregates(&selection, aggregates, None)?,
+            None => engine.find(&selection, None)?,
         };
         if self.explain {
             eprint_line(&format!("found by: {}", answer.explain));
@@ -80,8 +77,7 @@ impl Selection {
         Ok(Listing {
             name: view,
             digest: answer.as_of.digest,
-            columns: answer.columns.to_vec(),
-            nested,
+            columns: answer.columns,
             len: answer.rows.len(),
             rows: Box::new(answer.rows.into_iter()),
         })

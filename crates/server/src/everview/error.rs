@@ -10,6 +10,7 @@ use everview_core::{
 use everview_protocol::definitions::DefinitionsError;
 
 use crate::node::{ReplaceError, TimeAhead};
+use crate::reads::RowsError;
 use crate::server::ServeError;
 use crate::views::{PastError, Stopped};
 use crate::writer::WriteError;
@@ -106,6 +107,16 @@ impl From<PastError> for Error {
         match error {
             PastError::Stopped(stopped) => stopped.into(),
             other => Self::Views(other.to_string()),
+        }
+    }
+}
+
+impl From<RowsError> for Error {
+    fn from(error: RowsError) -> Self {
+        match error {
+            RowsError::Read(error) => error.into(),
+            RowsError::Past(error) => error.into(),
+            RowsError::Closed => Self::Views(error.to_string()),
         }
     }
 }

@@ -19,12 +19,12 @@ use utoipa::IntoParams;
 
 use super::guard::Caller;
 use super::{Problem, to_its_end};
-use crate::clock;
 use crate::log::LogError;
 use crate::log::memo::BOARDS;
 use crate::node::Node;
 use crate::views::PointInTime;
 use crate::writer::Writer;
+use crate::{clock, reads};
 
 /// The most bytes of all boards, and of a question. Every save stays in the log.
 const MOST_BYTES: usize = 128 << 10;
@@ -137,11 +137,8 @@ pub(super) async fn answer(
     body: Bytes,
 ) -> Result<Json<BoardAnswer>, Problem> {
     let question: Question = parse(&body)?;
-    let task = move |engine: &mut Engine| compute(engine, &question);
-    Ok(Json(match at.map(|at| PointInTime::Position(Position::new(at))) {
-        Some(point) => node.views.run_at(point, move |engine, _| task(engine)).await?,
-        None => node.views.run_on_latest(task).await?,
-    }))
+    let at = at.map(|at| PointInTime::Position(Position::new(at)));
+    Ok(Json(reads::run(&node.views, at, move |engine| compute(engine, &question)).await?))
 }
 
 fn compute(engine: &mut Engine, question: &Question) -> BoardAnswer {

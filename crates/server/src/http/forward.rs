@@ -12,27 +12,23 @@ use std::time::{Duration, Instant};
 use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderName, Method, StatusCode, Uri, header};
+use axum::http::{HeaderName, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use http_body_util::Full;
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::{self, pki_types::ServerName};
+use reqwest::Url;
+use tokio::time::sleep;
+use tokio_rustls::rustls;
 
 use super::Problem;
 use super::problem::Leader;
 use crate::cluster::{Cluster, Mode, SharedLog};
-use crate::logging;
 use crate::logging::printable;
 use crate::node::Node;
-use crate::tls::{Certificate, CertificateError, client};
+use crate::tls::client::config_for_nodes;
+use crate::tls::{Certificate, CertificateError};
 use crate::writer::ClusterJob;
+use crate::{client, logging};
 
 /// The headers that a redirect loses.
 const LOST: [HeaderName; 3] = [header::AUTHORIZATION, header::COOKIE, header::ORIGIN];
@@ -151,7 +147,7 @@ impl Forwarder {
     ) -> Result<Self, CertificateError> {
         let (trusted, shown) = settings.map(SharedLog::files_for_nodes).unwrap_or_default();
         // They are read again for each write, which would be too late to find a mistake.
-        client::config_for_nodes(trusted.as_deref(), None, shown.as_deref())?;
+        config_for_nodes(trusted.as_deref(), None, shown.as_deref())?;
         Ok(Self { own, trusted, shown, printed: Mutex::default() })
     }
 
@@ -160,13 +156,21 @@ impl Forwarder {
     async fn send(&self, node: &str, about: &Parts, body: Bytes) -> Result<Response, Failure> {
         let unfit = |error: &dyn Error| Failure::Unfit(error.to_string());
         let path = about.uri.path_and_query().map_or("/", |path| path.as_str());
-        let address: Uri = format!("{node}{path}").parse().map_err(|error| unfit(&error))?;
-        let is_encrypted = address.scheme_str() == Some("https");
-        if self.own.is_some() && !is_encrypted {
+        let url = Url::parse(&format!("{node}{path}")).map_err(|error| unfit(&error))?;
+        if self.own.is_some() && url.scheme() != "https" {
             return Err(Failure::Unfit("keys would travel without TLS".into()));
         }
-        let mut request = Request::post(address.path_and_query().map_or("/", |path| path.as_str()))
-            .header(header::HOST, address.authority().map_or("", |host| host.as_str()))
+        // A stream named `..` would make it another route.
+        if url.path().split('/').count() < about.uri.path().split('/').count() {
+            return Err(Failure::Unfit("a URL cannot have its path".into()));
+        }
+        let tls =
+            config_for_nodes(self.trusted.as_deref(), self.own.clone(), self.shown.as_deref());
+        let builder = client::builder(tls.map_err(|error| unfit(&error))?).no_proxy();
+        let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).build();
+        let mut request = client
+            .map_err(|error| unfit(&error))?
+            .post(url)
             .header(header::CONNECTION, "close")
             .header(FORWARDED, "1");
         for (name, value) in &about.headers {
@@ -174,24 +178,12 @@ impl Forwarder {
                 request = request.header(name, value);
             }
         }
-        let request = request.body(Full::new(body)).map_err(|error| unfit(&error))?;
-
-        let host = address.host().unwrap_or_default().trim_matches(['[', ']']);
-        let port = address.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 });
-        let stream = connected(TcpStream::connect((host, port))).await?;
-        // An error means that the node is gone, which the request will show.
-        let _ = stream.set_nodelay(true);
-        if !is_encrypted {
-            return exchange(stream, request).await;
-        }
-        let config = client::config_for_nodes(
-            self.trusted.as_deref(),
-            self.own.clone(),
-            self.shown.as_deref(),
-        );
-        let tls = TlsConnector::from(Arc::new(config.map_err(|error| unfit(&error))?));
-        let name = ServerName::try_from(host.to_owned()).map_err(|error| unfit(&error))?;
-        exchange(connected(tls.connect(name, stream)).await?, request).await
+        let answer = request.body(body).send().await.map_err(|error| failure(&error))?;
+        let (mut about, body) = Response::<reqwest::Body>::from(answer).into_parts();
+        about.headers.remove(header::CONNECTION);
+        let body = to_bytes(Body::new(body), MAX_ANSWER_BYTES).await;
+        let body = body.map_err(|error| Failure::Unanswered(client::reason(&error)))?;
+        Ok((about.status, about.headers, body).into_response())
     }
 
     fn print(&self, node: &str, reason: &str) {
@@ -207,45 +199,23 @@ impl Forwarder {
     }
 }
 
-async fn connected<S>(connecting: impl Future<Output = io::Result<S>>) -> Result<S, Failure> {
-    match timeout(CONNECT_TIMEOUT, connecting).await {
-        Ok(Ok(stream)) => Ok(stream),
-        Ok(Err(error)) => Err(tls_refusal(&error).unwrap_or(Failure::Down(error.to_string()))),
-        Err(_) => Err(Failure::Down(format!("no connection within {CONNECT_TIMEOUT:?}"))),
+fn failure(error: &reqwest::Error) -> Failure {
+    // In TLS 1.3, a client learns only after its request that its certificate is refused.
+    match tls_refusal(error) {
+        Some(refusal) => Failure::Unfit(refusal.to_string()),
+        None if error.is_connect() => Failure::Down(client::reason(error)),
+        None => Failure::Unanswered(client::reason(error)),
     }
 }
 
-/// Returns a failure if an error says that one of the nodes does not accept the other's certificate.
-fn tls_refusal(error: &(dyn Error + 'static)) -> Option<Failure> {
-    let mut causes = std::iter::successors(Some(error), |&error| error.source());
-    let error =
-        causes.find_map(|error| error.downcast_ref::<io::Error>()?.get_ref()?.downcast_ref())?;
-    matches!(error, rustls::Error::InvalidCertificate(_) | rustls::Error::AlertReceived(_))
-        .then(|| Failure::Unfit(error.to_string()))
-}
-
-/// Sends a request, and returns its whole answer.
-async fn exchange(
-    stream: impl AsyncRead + AsyncWrite + Unpin,
-    request: Request<Full<Bytes>>,
-) -> Result<Response, Failure> {
-    let exchange = async {
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-        let answer = async {
-            let (mut about, body) = sender.send_request(request).await?.into_parts();
-            about.headers.remove(header::CONNECTION);
-            let body = to_bytes(Body::new(body), MAX_ANSWER_BYTES).await?;
-            Ok::<_, Box<dyn Error + Send + Sync>>((about.status, about.headers, body))
-        };
-        // The answer has the errors of the connection too.
-        tokio::join!(answer, connection).0
+/// Returns the cause of an error if one of the nodes does not accept the other's certificate.
+fn tls_refusal<'e>(error: &'e (dyn Error + 'static)) -> Option<&'e rustls::Error> {
+    // The source of an `io::Error` is not the error inside it, but that one's source.
+    let cause = |&error: &&'e (dyn Error + 'static)| match error.downcast_ref::<io::Error>() {
+        Some(error) => error.get_ref().map(|inner| inner as &dyn Error),
+        None => error.source(),
     };
-    match timeout(ANSWER_TIMEOUT, exchange).await {
-        Ok(Ok(answer)) => Ok(answer.into_response()),
-        // In TLS 1.3, a client learns only after its request that its certificate is refused.
-        Ok(Err(error)) => {
-            Err(tls_refusal(&*error).unwrap_or(Failure::Unanswered(error.to_string())))
-        }
-        Err(_) => Err(Failure::Unanswered(format!("{ANSWER_TIMEOUT:?} have passed"))),
-    }
+    let error = std::iter::successors(Some(error), cause).find_map(|error| error.downcast_ref())?;
+    matches!(error, rustls::Error::InvalidCertificate(_) | rustls::Error::AlertReceived(_))
+        .then_some(error)
 }

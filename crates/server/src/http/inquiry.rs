@@ -25,6 +25,7 @@ use utoipa::IntoParams;
 use super::Problem;
 use super::guard::Within;
 use crate::node::Node;
+use crate::reads;
 use crate::slices::matches;
 use crate::views::PointInTime;
 
@@ -67,7 +68,7 @@ pub(super) async fn inquire(
         let detail = format!("expected a question of this version's dashboard: {error}");
         Problem::bad_request("question-invalid", detail)
     })?;
-    let asked = Inquired { node, at: at.map(Position::new) };
+    let asked = Inquired { node, at: at.map(|at| PointInTime::Position(Position::new(at))) };
     Ok(Json(match reach {
         Some(reach) => asked.answer_within(question, &reach.views).await?,
         None => asked.answer(question).await?,
@@ -77,7 +78,7 @@ pub(super) async fn inquire(
 /// A node, and the position at which its views are asked for.
 struct Inquired {
     node: Arc<Node>,
-    at: Option<Position>,
+    at: Option<PointInTime>,
 }
 
 impl Inquired {
@@ -155,11 +156,7 @@ impl Inquired {
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        let views = &self.node.views;
-        Ok(match self.at {
-            Some(at) => views.run_at(PointInTime::Position(at), |engine, _| task(engine)).await?,
-            None => views.run_on_latest(task).await?,
-        })
+        Ok(reads::run(&self.node.views, self.at, task).await?)
     }
 
     async fn head(&self, after: Option<u64>) -> Result<LogHead, Problem> {
@@ -173,14 +170,13 @@ impl Inquired {
         let (pulse, definitions) = (node.pulse(), node.pulse_notes(false).definitions);
         let latest = node.views.run_on_latest(|it| (playhead(it), types(it.log()), bytes(it)));
         let (playhead, types, bytes) = latest.await?;
-        let untouched = || (!node.is_in_touch()).then(|| "the shared log does not answer".into());
         Ok(LogHead {
             playhead,
             types,
             definitions: definitions.map(|digest| digest.to_string()),
             bytes,
             node: Some(NodeReport::of(&pulse)),
-            problem: node.views.state().failure.or_else(untouched),
+            problem: node.health().of_rows().map(ToString::to_string),
         })
     }
 

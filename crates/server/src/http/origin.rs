@@ -30,7 +30,7 @@ pub(crate) struct Allowed {
 
 /// The response headers that pages may read.
 const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position, \
-                    everview-errors, everview-left-out, everview-role, everview-slice, \
+                    everview-count, everview-errors, everview-left-out, everview-role, everview-slice, \
                     everview-user, ratelimit, \
                     ratelimit-policy, retry-after, www-authenticate";
 

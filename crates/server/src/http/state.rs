@@ -32,9 +32,11 @@ pub(super) async fn health() -> &'static str {
     responses((status = 200, description = "The node is ready", body = String), (status = 503, description = "The node is not ready: `detail` says why"))
 )]
 pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
-    match node.trouble() {
+    match node.health().gravest() {
         None => Ok("ready\n"),
-        Some(trouble) => Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", trouble)),
+        Some(trouble) => {
+            Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", trouble.to_string()))
+        }
     }
 }
 

@@ -7,16 +7,18 @@ use std::time::Duration;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use everview_core::{Answer, AtTime, Engine, Position, Progress, Read};
-use everview_protocol::FORMULA_SIGNS;
+use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, write_csv};
+use everview_protocol::inquiry::saved::without_formulas;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::IntoParams;
 
+use super::Problem;
 use super::guard::Within;
-use super::{Problem, group_rows};
 use crate::node::Node;
-use crate::output::{self, Listing, json as rows};
+use crate::output::csv_header;
+use crate::output::json::quoted;
+use crate::reads::{self, RowsError, group_column};
 use crate::slices::matches;
 use crate::views::{NotInLog, PastError, PointInTime, notices};
 
@@ -41,6 +43,12 @@ pub(super) struct RowsQuery {
     /// The most rows to return; 1,000 by default.
     #[param(example = 10)]
     limit: Option<usize>,
+    /// The number of rows to leave out before the first one.
+    #[param(example = 0)]
+    offset: Option<usize>,
+    /// True for the number of all rows that meet the condition, as `count`.
+    #[param(example = true)]
+    count: Option<bool>,
     /// The `next` of the page before.
     cursor: Option<String>,
     /// The position or time to read the view at.
@@ -96,7 +104,7 @@ pub(super) async fn list(
         if let Some(reach) = reach {
             let open = engine.views().filter(|view| {
                 matches(&reach.views, view.name())
-                    || reach.user.is_some() && group_rows::column(engine, view.name()).is_some()
+                    || reach.user.is_some() && group_column(engine, view.name()).is_some()
             });
             let open: Vec<Value> = open
                 .map(|view| json!({ "name": view.name(), "columns": view.columns() }))
@@ -154,7 +162,7 @@ pub(super) async fn read(
         reach(&node, Position::new(position)).await?;
     }
     let read = Read {
-        view: view.clone(),
+        view,
         filter: query.filter,
         order: query.order,
         limit: Some(query.limit.unwrap_or(DEFAULT_ROWS)),
@@ -162,33 +170,29 @@ pub(super) async fn read(
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
-    if at.is_none() && slice.is_none() {
-        let answer = node.views.query(read).await?;
-        // These would pass for the latest rows.
-        if let Some(failure) = node.views.state().failure {
-            return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
-        }
-        return write(&view, answer?, None, form);
+    let found = reads::find(&node.views, paged(read, query.offset, query.count), at, slice).await;
+    // These would pass for the latest rows.
+    if let Some(failure) = node.views.state().failure.filter(|_| at.is_none()) {
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
     }
-    if at.is_some() && slice.is_some() {
-        // Nobody learns the head, or makes the node fold its past, for rows that are closed.
-        let (read, slice) = (read.clone(), slice.clone());
-        node.views.run_on_latest(move |it| group_rows::narrow(it, &read, slice.as_ref())).await??;
-    }
-    let ask = move |engine: &mut Engine, at_time: Option<AtTime>| {
-        // The rights are those of the head, also for the past.
-        let read = group_rows::narrow(engine, &read, slice.as_ref())?;
-        let mut answer = engine.query(&read, None)?;
-        if let Some(slice) = &slice {
-            group_rows::conceal(engine, &read.view, slice, &mut answer);
+    let (found, at_time) = found?;
+    Ok(write(found, at_time.filter(|at| at.left_out > 0), form))
+}
+
+/// Returns a read with the parameters `offset` and `count`.
+pub(super) fn paged(read: Read, offset: Option<usize>, count: Option<bool>) -> Selection {
+    let selection = Selection::from(read).skip(offset.unwrap_or(0));
+    if count == Some(true) { selection.counted() } else { selection }
+}
+
+impl From<RowsError> for Problem {
+    fn from(error: RowsError) -> Self {
+        match error {
+            RowsError::Closed => Self::new(StatusCode::FORBIDDEN, "not-allowed", error.to_string()),
+            RowsError::Read(error) => error.into(),
+            RowsError::Past(error) => error.into(),
         }
-        Ok::<_, Problem>(((answer, engine.nested_columns(&read.view)), at_time))
-    };
-    let (answer, at_time) = match at {
-        Some(at) => node.views.run_at(at, ask).await??,
-        None => node.views.run_on_latest(move |engine| ask(engine, None)).await??,
-    };
-    write(&view, answer, at_time.filter(|at| at.left_out > 0), form)
+    }
 }
 
 impl From<PastError> for Problem {
@@ -235,61 +239,41 @@ async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
 }
 
 /// Returns the response with the rows. `lacking` tells of events that the views at a time leave out.
-fn write(
-    view: &str,
-    (answer, nested): (Answer, Vec<usize>),
-    lacking: Option<AtTime>,
-    form: RowFormat,
-) -> Result<Response, Problem> {
-    let (position, digest) = (answer.as_of.position, answer.as_of.digest);
-    let names: Vec<String> = answer.columns.iter().map(|name| rows::quoted(name)).collect();
+fn write(found: Found, lacking: Option<AtTime>, form: RowFormat) -> Response {
+    let (position, digest) = (found.as_of.position, found.as_of.digest);
     let mut out = String::new();
     let kind = match form {
         RowFormat::Json => {
             out = format!("{{\"position\":{},\"digest\":\"{digest}\",\"rows\":[", position.get());
-            for (index, row) in answer.rows.iter().enumerate() {
+            for (index, row) in found.rows.iter().enumerate() {
                 out.push_str(if index == 0 { "\n" } else { ",\n" });
-                rows::push_row(&names, &nested, row, &mut out);
+                found.columns.write_object(row, &mut out);
             }
             out.push(']');
-            if let Some(next) = &answer.next {
+            if let Some(next) = &found.next {
                 out.push_str(",\"next\":");
-                out.push_str(&rows::quoted(next));
+                out.push_str(&quoted(next));
             }
-            if let Some((_, error)) = answer.errors.first() {
-                let (count, error) = (answer.errors.len(), rows::quoted(&error.to_string()));
-                let _ = write!(out, ",\"errors\":{count},\"error\":{error}");
-            }
+            write_summary(found.matching, found.left_out.as_ref(), &mut out);
             if let Some(at) = lacking {
-                let notice = rows::quoted(&at.to_string());
+                let notice = quoted(&at.to_string());
                 let _ = write!(out, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
             }
             out.push_str("}\n");
             "application/json"
         }
         RowFormat::Ndjson => {
-            for row in &answer.rows {
-                rows::push_row(&names, &nested, row, &mut out);
+            for row in &found.rows {
+                found.columns.write_object(row, &mut out);
                 out.push('\n');
             }
             "application/x-ndjson"
         }
         RowFormat::Csv => {
-            let mut bytes = Vec::new();
-            let listing = Listing {
-                name: view,
-                digest,
-                columns: answer.columns.to_vec(),
-                nested,
-                len: answer.rows.len(),
-                rows: Box::new(
-                    answer.rows.iter().map(|row| row.iter().map(without_formula).collect()),
-                ),
-            };
-            output::csv::write(listing, &mut bytes).map_err(|error| {
-                Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "csv-failed", error.to_string())
-            })?;
-            out = String::from_utf8(bytes).unwrap_or_default();
+            out = csv_header(&found.columns);
+            for row in &found.rows {
+                write_csv(&without_formulas(row), &mut out);
+            }
             "text/csv; charset=utf-8"
         }
     };
@@ -298,19 +282,24 @@ fn write(
         (header::HeaderName::from_static("everview-position"), position.get().to_string()),
         (header::HeaderName::from_static("everview-digest"), digest.to_string()),
     ];
-    let next = answer.next.map(|next| [("everview-next", next)]);
+    let next = found.next.map(|next| [("everview-next", next)]);
+    let count = found.matching.map(|count| [("everview-count", count.to_string())]);
     let left_out = lacking.map(|at| [("everview-left-out", at.left_out.to_string())]);
-    let errors = answer.errors.len();
-    let errors = (errors > 0).then(|| [("everview-errors", errors.to_string())]);
-    Ok((headers, next, left_out, errors, out).into_response())
+    let errors = found.left_out.map(|it| [("everview-errors", it.rows.to_string())]);
+    (headers, next, count, left_out, errors, out).into_response()
 }
 
-/// Returns a cell that a spreadsheet does not run: anybody's events may be in a download.
-fn without_formula(cell: &everview_core::Value) -> everview_core::Value {
-    match cell {
-        everview_core::Value::Text(text) if text.starts_with(FORMULA_SIGNS) => {
-            format!("'{text}").as_str().into()
-        }
-        other => other.clone(),
+/// Appends the fields that follow the rows in JSON: the number of all that match, and of those that could
+/// not be computed.
+pub(super) fn write_summary(count: Option<usize>, left_out: Option<&LeftOut>, out: &mut String) {
+    // Writing to a String cannot fail.
+    if let Some(count) = count {
+        let _ = write!(out, ",\"count\":{count}");
+    }
+    if let Some(LeftOut { rows, error, is_of_view, .. }) = left_out {
+        // The error of a view may quote rows of others, which are closed to this caller.
+        let error =
+            if *is_of_view { "the view cannot compute them".into() } else { error.to_string() };
+        let _ = write!(out, ",\"errors\":{rows},\"error\":{}", quoted(&error));
     }
 }

@@ -61,7 +61,7 @@ impl Node {
     pub(crate) async fn watch_vitals(self: Arc<Self>) {
         let (mut suspicions, mut was_faulty, mut known) = (Suspicions::default(), false, 0);
         loop {
-            let fault = self.fault();
+            let fault = self.health().fault().cloned();
             match (std::mem::replace(&mut was_faulty, fault.is_some()), fault) {
                 (false, Some(fault)) => logging::error!("the node is not ready: {fault}"),
                 (true, None) => logging::info!("the node works again"),

@@ -18,7 +18,7 @@ pub(super) fn write(
         write_title(position, &view, out)?;
         let mut table = Table::new();
         table.load_style(presets::UTF8_FULL_CONDENSED);
-        table.set_header(view.columns.iter().map(|name| printable(name)));
+        table.set_header(view.columns.names().iter().map(|name| printable(name)));
         for row in view.rows {
             table.add_row(row.iter().map(cell));
         }
@@ -40,7 +40,7 @@ pub(super) fn write_turned(
     for view in views {
         write_title(position, &view, out)?;
         writeln!(out)?;
-        let names: Vec<String> = view.columns.iter().map(|name| printable(name)).collect();
+        let names: Vec<String> = view.columns.names().iter().map(|name| printable(name)).collect();
         let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0).min(40);
         for row in view.rows {
             for (name, value) in names.iter().zip(&*row) {

@@ -1,7 +1,6 @@
 //! One attempt at a piece of work: a command to the writer, or a post as Standard Webhooks says.
 
 use std::sync::Arc;
-use std::thread;
 use std::time::Duration;
 
 use aws_lc_rs::hmac;
@@ -10,22 +9,21 @@ use base64::prelude::BASE64_STANDARD;
 use everview_core::command::{Command, DispatchError, Outcome};
 use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
-use tokio::sync::oneshot;
-use ureq::Agent;
+use reqwest::{Client, Response};
 
 use super::ledger::{Id, Work};
 use super::look::Columns;
-use crate::clock;
 use crate::log::LogError;
 use crate::node::Node;
-use crate::output::json::{push_row, quoted};
+use crate::output::json::quoted;
 use crate::writer::{Dispatch, NeededRow, Precondition, WriteError};
+use crate::{client, clock};
 
 /// The name that the events of a reaction's command have as their cause.
 const IDENTITY: &str = "$reaction";
 
 /// The body of an answer is read this far and this long, only so that its connection can be used again.
-const ANSWER_BYTES: u64 = 16 << 10;
+const ANSWER_BYTES: usize = 16 << 10;
 const ANSWER_TIME: Duration = Duration::from_millis(250);
 
 /// Work whose time has come, with its row at the head.
@@ -59,25 +57,29 @@ fn failed(reason: &dyn ToString, may_pass: bool) -> Ending {
     Ending::Failed { reason: reason.to_string(), wait: may_pass.then_some(0) }
 }
 
-/// Returns the client for posts. A redirect or a proxy would take rows to a host that nobody allowed.
-pub(super) fn agent(timeout: Duration) -> Agent {
-    let config = Agent::config_builder().http_status_as_error(false).max_redirects(0).proxy(None);
-    let config = config.timeout_global(Some(timeout)).timeout_recv_body(Some(ANSWER_TIME));
-    config.user_agent(concat!("everview/", env!("CARGO_PKG_VERSION"))).build().into()
+/// The client for posts, or the reason why there is none.
+pub(super) type PostClient = Result<Client, String>;
+
+/// Returns the client for posts. A proxy would take rows to a host that nobody allowed.
+pub(super) fn post_client(timeout: Duration) -> PostClient {
+    let tls = client::tls(None, None).map_err(|error| error.to_string())?;
+    client::builder(tls).no_proxy().timeout(timeout).build().map_err(|error| client::reason(&error))
 }
 
 impl DueWork {
     /// Makes an attempt. A post is signed with each of the keys.
-    pub(super) async fn run(&self, node: &Node, agent: &Agent, keys: &[Vec<u8>]) -> Ending {
-        let names: Vec<String> = self.columns.names.iter().map(|name| quoted(name)).collect();
+    pub(super) async fn run(&self, node: &Node, client: &PostClient, keys: &[Vec<u8>]) -> Ending {
         let mut data = String::new();
-        push_row(&names, &self.columns.nested, &self.row, &mut data);
+        self.columns.all.write_object(&self.row, &mut data);
         match &self.reaction.action {
             ReactionAction::Command { command_type, .. } => {
                 self.send(node, command_type, data).await
             }
             ReactionAction::Post(address) => match node.reactions.settings.allowed(address) {
-                Ok(address) => self.post(agent, (address.as_str(), keys), &data).await,
+                Ok(address) => match client {
+                    Ok(client) => self.post(client, address.as_str(), keys, &data).await,
+                    Err(reason) => failed(reason, true),
+                },
                 Err(reason) => failed(&reason, true),
             },
         }
@@ -94,7 +96,7 @@ impl DueWork {
         };
         let envelope = command.metadata("identity", IDENTITY).metadata("reaction", &reaction.name);
         let cells =
-            columns.named().map(|it| (columns.names[it].clone(), row[it].clone())).collect();
+            columns.named().map(|it| (columns.all.names()[it].clone(), row[it].clone())).collect();
         let row =
             Some(NeededRow { view: reaction.view.clone(), key: Arc::clone(&self.key), cells });
         let precondition = Precondition::default();
@@ -126,7 +128,7 @@ impl DueWork {
         }
     }
 
-    async fn post(&self, agent: &Agent, (address, keys): (&str, &[Vec<u8>]), data: &str) -> Ending {
+    async fn post(&self, client: &Client, address: &str, keys: &[Vec<u8>], data: &str) -> Ending {
         let (name, time) = (quoted(&self.reaction.name), Timestamp::from_millis(self.work.time));
         let body = format!(r#"{{"type":{name},"timestamp":"{time}","data":{data}}}"#);
         let (id, seconds) = (self.id.to_string(), (clock::now().millis() / 1_000).to_string());
@@ -135,30 +137,34 @@ impl DueWork {
             let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), signed.as_bytes());
             format!("v1,{}", BASE64_STANDARD.encode(tag))
         };
-        let request = agent
+        let request = client
             .post(address)
-            .content_type("application/json")
+            .header("content-type", "application/json")
             .header("webhook-id", id)
             .header("webhook-timestamp", seconds)
             .header("webhook-signature", keys.iter().map(sign).collect::<Vec<_>>().join(" "));
-        // On a thread of the runtime, a receiver that hangs would delay readers and the node's stop.
-        let (answer, answered) = oneshot::channel();
-        let call = move || drop(answer.send(ending_of(request.send(body))));
-        // If the system refuses the thread, there is no answer.
-        let _ = thread::Builder::new().name("webhook".into()).spawn(call);
-        answered.await.unwrap_or(Ending::Postponed)
+        match request.body(body).send().await {
+            Ok(answer) => ending_of(answer).await,
+            Err(error) if error.is_timeout() => {
+                failed(&"the receiver did not answer in time", true)
+            }
+            Err(error) => {
+                failed(&format!("the receiver was not reached: {}", client::reason(&error)), true)
+            }
+        }
     }
 }
 
-fn ending_of(answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Ending {
-    let mut answer = match answer {
-        Ok(answer) => answer,
-        Err(ureq::Error::Timeout(_)) => {
-            return failed(&"the receiver did not answer in time", true);
+async fn ending_of(mut answer: Response) -> Ending {
+    let read = async {
+        let mut bytes = 0;
+        while bytes < ANSWER_BYTES
+            && let Ok(Some(chunk)) = answer.chunk().await
+        {
+            bytes += chunk.len();
         }
-        Err(error) => return failed(&format!("the receiver was not reached: {error}"), true),
     };
-    let _ = answer.body_mut().with_config().limit(ANSWER_BYTES).read_to_vec();
+    let _ = tokio::time::timeout(ANSWER_TIME, read).await;
     let status = answer.status();
     if status.is_success() {
         return Ending::Done;

@@ -18,7 +18,6 @@ use super::missing::MissingRows;
 use super::settings::Unfit;
 use super::transaction::OpenTransaction;
 use crate::log::ERASED_STREAM;
-use crate::output::json::push_value;
 use crate::views::Past;
 
 /// How long the views follow events before other tasks get their turn.
@@ -27,8 +26,7 @@ const TURN_TIME: Duration = Duration::from_millis(10);
 /// The columns of a reaction's view, and the numbers of those that it names.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Columns {
-    pub(super) names: Vec<String>,
-    pub(super) nested: Vec<usize>,
+    pub(super) all: everview_core::Columns,
     pub(super) at: Option<usize>,
     pub(super) stream: Option<usize>,
 }
@@ -40,7 +38,7 @@ impl Columns {
             let known = engine.views().map(View::name).collect::<Vec<_>>().join(", ");
             return Err(("view", format!("no view `{name}`; there are: {known}")));
         };
-        let names = view.columns().to_vec();
+        let names = view.columns();
         let find = |field, column: &String| {
             names.iter().position(|it| it == column).ok_or_else(|| {
                 (field, format!("`{name}` has no column `{column}`; it has: {}", names.join(", ")))
@@ -51,7 +49,7 @@ impl Columns {
             ReactionAction::Command { stream, .. } => Some(find("stream", stream)?),
             ReactionAction::Post(_) => None,
         };
-        Ok(Self { names, nested: view.nested_columns(), at, stream })
+        Ok(Self { all: view.into(), at, stream })
     }
 
     /// Returns the numbers of the columns that say when and where the work is done.
@@ -74,7 +72,7 @@ impl Columns {
     pub(super) fn due(&self, row: &[Value]) -> Result<Option<Timestamp>, String> {
         // The journal keeps the reason, and must not have the value.
         let unlike = |expected, column: usize| {
-            let (name, found) = (&self.names[column], row[column].kind());
+            let (name, found) = (&self.all.names()[column], row[column].kind());
             format!("expected {expected} in the column `{name}`, found {found}")
         };
         let is_no_name = |column: &usize| row[*column].is_null() || row[*column] == Value::text("");
@@ -95,7 +93,7 @@ pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> Id {
     for value in key {
         // `1` and `1.0` are one key.
         let whole = if let Value::Decimal(number) = value { number.to_i64() } else { None };
-        push_value(whole.map(Value::Int).as_ref().unwrap_or(value), &mut text);
+        whole.map(Value::Int).as_ref().unwrap_or(value).write_json(false, &mut text);
         text.push(',');
     }
     Id::of(salt, text.as_bytes())

@@ -19,7 +19,6 @@ use super::ledger::{Id, Ledger, LedgerChange, OUTCOMES, Outcome, STATES, Work, W
 use super::look::{Columns, locate};
 use super::settings::secret_of;
 use crate::node::Node;
-use crate::output::json::{push_row, quoted};
 use crate::writer::{ClusterJob, WriteError};
 
 /// The numbers of all reactions.
@@ -240,8 +239,8 @@ fn described(
         if let Some(((_, row), columns)) =
             work.key.and_then(|it| rows.get(&it)).zip(columns.as_ref())
         {
-            let (names, mut text) = (columns.names.iter().map(|name| quoted(name)), String::new());
-            push_row(&names.collect::<Vec<_>>(), &columns.nested, row, &mut text);
+            let mut text = String::new();
+            columns.all.write_object(row, &mut text);
             told["row"] = serde_json::from_str(&text).unwrap_or_default();
             told["due"] = json!(columns.due(row).ok().flatten().map(|due| due.to_string()));
         }

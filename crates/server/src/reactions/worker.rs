@@ -13,7 +13,6 @@ use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
-use ureq::Agent;
 
 use super::Declared;
 use super::action::{self, DueWork, Ending};
@@ -64,7 +63,7 @@ impl Working {
 
 struct Worker {
     node: Arc<Node>,
-    agent: Agent,
+    client: action::PostClient,
     /// The definitions of the last turn.
     declared: Arc<Declared>,
     /// True once the journal has the reactions of `declared`, and no others.
@@ -95,7 +94,7 @@ impl Drop for Worker {
 impl Worker {
     fn new(node: Arc<Node>) -> Self {
         Self {
-            agent: action::agent(node.reactions.settings.timeout),
+            client: action::post_client(node.reactions.settings.timeout),
             declared: node.reactions.declared(),
             is_settled: false,
             is_working: false,
@@ -162,7 +161,7 @@ impl Worker {
 
     /// Returns the time until the next work is due, or until the next tick.
     fn pause(&self) -> Duration {
-        let is_ready = self.node.trouble().is_none();
+        let is_ready = self.node.health().is_ready();
         let able = self.declared.reactions.iter().filter(|_| is_ready);
         let able = able.filter(|it| self.node.reactions.settings.check(it).is_ok());
         let wake = able.filter_map(|it| self.agendas.get(&it.name)?.wake()).min();
@@ -222,7 +221,7 @@ impl Worker {
             return Ok(false);
         }
         self.is_working = true;
-        self.work(journal, may_act && node.trouble().is_none()).await
+        self.work(journal, may_act && node.health().is_ready()).await
     }
 
     /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
@@ -379,11 +378,11 @@ impl Worker {
         if tasks.is_empty() {
             return;
         }
-        let (node, agent) = (Arc::clone(&self.node), self.agent.clone());
+        let (node, client) = (Arc::clone(&self.node), self.client.clone());
         self.flights.spawn(async move {
             let mut attempts = FuturesOrdered::new();
             for task in &tasks {
-                attempts.push_back(task.run(&node, &agent, &keys));
+                attempts.push_back(task.run(&node, &client, &keys));
             }
             let endings: Vec<Ending> = attempts.collect().await;
             tasks.into_iter().zip(endings).collect()

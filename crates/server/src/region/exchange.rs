@@ -13,25 +13,26 @@ use everview_cluster::Role;
 use everview_core::{Limits, NewEvent};
 use everview_protocol::wire::EventStamp;
 use futures_executor::block_on;
-use ureq::Agent;
+use reqwest::Url;
+use reqwest::blocking::{Client, Response};
+use tokio_rustls::rustls::ClientConfig;
 
 use super::Region;
+use crate::client;
 use crate::clock;
 use crate::log::LogError;
 use crate::logging;
 use crate::logging::printable;
 use crate::node::Node;
-use crate::tls::client::with_key;
-use crate::tls::{CertificateError, client};
+use crate::tls::CertificateError;
 use crate::transaction::{halves, may_end_batch};
 use crate::writer::{Append, WriteError};
 
 /// The time between two requests, as in the simulation.
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// How long a peer may take to begin its answer, and to end it.
+/// How long a peer may take to begin its answer, and may be silent within it.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
-const BODY_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// The most microseconds by which an event may be ahead of this machine's clock.
 const MOST_AHEAD: u64 = 300_000_000;
@@ -42,7 +43,9 @@ const BATCH_BYTES: usize = 256 << 10;
 /// The state of the exchange.
 pub(crate) struct Exchange {
     settings: Region,
-    agent: Agent,
+    tls: ClientConfig,
+    /// Made on the thread of the exchange, since it must not be made within a runtime.
+    client: Option<Client>,
     /// The number of rewrites of the own log before the cursor was reached.
     rewrites: u64,
     /// The cursor in the other log up to which there is nothing to fetch.
@@ -53,8 +56,8 @@ impl Exchange {
     /// `own` are the files of the node's certificate and key.
     pub(crate) fn new(settings: Region, own: Option<&[PathBuf]>) -> Result<Self, CertificateError> {
         let own = settings.peer_certificate.as_deref().or(own);
-        let agent = client::agent(settings.peer_trust.as_deref(), own)?;
-        Ok(Self { settings, agent, rewrites: 0, cursor: String::new() })
+        let tls = client::tls(settings.peer_trust.as_deref(), own)?;
+        Ok(Self { settings, tls, client: None, rewrites: 0, cursor: String::new() })
     }
 
     /// Runs until the node is dropped, which it does not hold while it waits for a peer.
@@ -91,13 +94,7 @@ impl Exchange {
         if std::mem::replace(&mut self.rewrites, held()?.feed.rewrites()) != self.rewrites {
             self.cursor.clear();
         }
-        let request =
-            self.agent.get(format!("{}/events", self.settings.peers[0].trim_end_matches('/')));
-        let request = with_key(request)
-            .query("after", &self.cursor)
-            .config()
-            .timeout_recv_response(Some(ANSWER_TIMEOUT));
-        let answer = request.timeout_recv_body(Some(BODY_TIMEOUT)).build().call()?;
+        let answer = self.ask().map_err(|error| client::reason(&*error))?;
         if answer.status() == 410 {
             self.cursor.clear();
             return Ok(());
@@ -115,7 +112,7 @@ impl Exchange {
         if region.is_none_or(|region: u8| region == self.settings.number) {
             return Err("expected a node with another --region".into());
         }
-        let mut lines = BufReader::new(answer.into_body().into_reader());
+        let mut lines = BufReader::new(answer);
         let (mut events, mut bytes) = (Vec::new(), 0);
         loop {
             let mut line = String::new();
@@ -135,6 +132,15 @@ impl Exchange {
                 return Ok(());
             }
         }
+    }
+
+    /// Asks the first peer for the events after the cursor.
+    fn ask(&mut self) -> Result<Response, Box<dyn Error>> {
+        let events = format!("{}/events", self.settings.peers[0].trim_end_matches('/'));
+        let url = Url::parse_with_params(&events, [("after", &self.cursor)])?;
+        let new = || client::blocking(client::builder(self.tls.clone()), Some(ANSWER_TIMEOUT));
+        let client = self.client.take().map_or_else(new, Ok)?;
+        Ok(self.client.insert(client).get(url).headers(client::key()).send()?)
     }
 
     /// Returns true for the events of the other region, and the first time for own ones too.

@@ -16,7 +16,6 @@ use super::description::AppDescription;
 use super::kept::{Folded, KeptStates};
 use super::quickjs::HostCall;
 use super::sandbox::{CallTerms, RulesError, Sandbox};
-use crate::output::json::push_exact;
 
 /// The most events that are folded in the time of a command. More get calls of their own.
 pub(crate) const FEW_EVENTS: u64 = 32;
@@ -219,7 +218,7 @@ fn rows_json(context: &Context<'_>, view: &str, question: &str) -> Option<String
             out.push_str(if index == 0 { "[" } else { ",[" });
             quote(column, &mut out);
             out.push(',');
-            push_exact(cell, row.nested.contains(&index), &mut out);
+            cell.write_exact(row.nested.contains(&index), &mut out);
             out.push(']');
         }
         out.push(']');

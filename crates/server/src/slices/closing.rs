@@ -169,6 +169,14 @@ pub(crate) fn name_of(value: &Value) -> Option<String> {
     }
 }
 
+/// Returns the values that stand for some names.
+pub(crate) fn values_of(names: &BTreeSet<String>) -> impl Iterator<Item = Value> {
+    names.iter().flat_map(|name| {
+        let number = name.parse().ok().filter(|number: &i64| number.to_string() == *name);
+        number.map(Value::Int).into_iter().chain([Value::text(name)])
+    })
+}
+
 /// Returns the two names in a row of a relation. A stream alone has the group [`ALL_USERS`].
 pub(crate) fn pair_of(row: &[Value]) -> Option<(String, String)> {
     Some((name_of(row.first()?)?, row.get(1).map_or(Some(ALL_USERS.into()), name_of)?))

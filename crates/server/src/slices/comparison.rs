@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use everview_core::{Definitions, Engine, Key, Limits, Read, Row, Value};
+use everview_core::{Definitions, Engine, Key, Limits, Row, Selection, Value};
 use everview_protocol::definitions::slices::{self, groups_of, is_about_rights};
 use everview_protocol::wire::Merger;
 
 use super::closing::fold;
-use super::{Slice, name_of};
+use super::{Slice, name_of, values_of};
 use crate::log::Record;
 
 /// The most rows of a view that are compared, since the thread of the views does that.
@@ -89,8 +89,9 @@ fn difference(
             _ => {}
         }
     }
-    let condition = slice.condition(column.filter(|_| rows.len() < MAX_ROWS)?);
+    let own =
+        Selection::new(name).within(column.filter(|_| rows.len() < MAX_ROWS)?, values_of(&groups));
     let count = rows.iter().filter(|(_, row)| is_of_group(row)).count();
-    let answer = engine.query(&Read::new(name).filter(condition).limit(count + 1), None).ok()?;
-    (count < answer.rows.len()).then(|| "a row of the user's group is missing".into())
+    let found = engine.find(&own.limit(count + 1), None).ok()?;
+    (count < found.rows.len()).then(|| "a row of the user's group is missing".into())
 }

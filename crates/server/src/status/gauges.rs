@@ -39,7 +39,7 @@ pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
     registry.register("followers", "Clients that follow the log", followers);
     let help = "1 if the requests to several nodes are counted together";
     registry.register("shared_rates", help, shared_rates);
-    let is_ready = u64::from(node.trouble().is_none());
+    let is_ready = u64::from(node.health().is_ready());
     for (name, help, value) in [
         ("log_head", "Position of the last event", head),
         ("views_position", "Position of the views", position),

@@ -13,7 +13,7 @@ use everview_protocol::wire::{
 use super::followers::trace;
 use super::{lag, lock, millis, now_ms};
 use crate::cluster::{Bulletin, Heard};
-use crate::node::Node;
+use crate::node::{Node, NodeTrouble};
 
 /// The most followers of its own that a node lists.
 const LISTED: usize = 500;
@@ -60,8 +60,10 @@ impl Node {
         (own.lag, own.followers) =
             (lag(&self.feed, own.position, now), self.status.followers.count());
         own.write_trouble = self.writer.trouble().or_else(|| lock(&self.status.stall).clone());
-        own.trouble =
-            self.trouble().filter(|_| self.writer.trouble().is_none() && self.is_in_touch());
+        // These two have fields of their own.
+        let is_other =
+            |it: &&NodeTrouble| !matches!(it, NodeTrouble::Writes(_) | NodeTrouble::OutOfTouch);
+        own.trouble = self.health().gravest().filter(is_other).map(NodeTrouble::to_string);
         let (mut heard, mut others) = (now, Vec::new());
         if let Some(cluster) = &self.cluster {
             let members = cluster.members();

@@ -90,6 +90,12 @@ impl Trust {
         }
     }
 
+    /// Trusts the roots of the system and the public authorities. So `SSL_CERT_FILE` can add a company's
+    /// authority, and public services stay within reach.
+    pub(crate) fn system_and_public() -> Self {
+        Self::public_and(rustls_native_certs::load_native_certs().certs)
+    }
+
     /// Accepts every server.
     pub(crate) fn anybody() -> Self {
         Self::new(Vec::new(), RootCertStore::empty()).checking(Check::Nothing)

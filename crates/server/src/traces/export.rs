@@ -59,7 +59,10 @@ impl Export {
         let own = own.map(|(file, key)| Certificate::open(PathBuf::from(file), PathBuf::from(key)));
         let tls = own.transpose().and_then(|own| {
             let file = setting("CERTIFICATE");
-            let trust = file.map_or_else(Trust::system, |file| Trust::read(Path::new(&file)))?;
+            let trust = file.map_or_else(
+                || Ok(Trust::system_and_public()),
+                |file| Trust::read(Path::new(&file)),
+            )?;
             client::with_trust(trust.into(), own, false)
         });
         let collector = Collector::new(tls.map_err(io::Error::other)?, is_grpc, timeout)?;

@@ -241,7 +241,10 @@ impl Folding {
                 self.cursor = cursor.map(|position| (position, Instant::now()));
                 self.run_in_past(task);
             }
-            Message::Query(query) => self.scans.begin(&mut self.current.folded.engine, query),
+            Message::Query(query) => {
+                self.update_slices();
+                self.scans.begin(&mut self.current.folded.engine, query);
+            }
             Message::DryRun(request) => {
                 self.dry_runs.begin(request, &mut self.current.folded.engine);
             }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use everview_core::{Answer, Engine, Read, ReadError, Scan, ScanStep};
+use everview_core::{Engine, Found, ReadError, Scan, ScanStep, Selection};
 use tokio::sync::oneshot;
 
 /// The most rows that a query looks at in one go.
@@ -16,20 +16,19 @@ const TURN: Duration = Duration::from_millis(2);
 /// The most scans at a time, since each one keeps the rows that change. Further ones wait.
 const MOST_SCANS: usize = 8;
 
+/// Returns the rows that may be read with the present definitions and rights, if any.
+pub(crate) type Select = Box<dyn Fn(&Engine) -> Option<Selection> + Send>;
+
 /// A query of the latest rows.
 pub(super) struct LatestQuery {
-    pub(super) read: Read,
-    pub(super) answer: oneshot::Sender<Result<NestedAnswer, ReadError>>,
+    pub(super) select: Select,
+    pub(super) answer: oneshot::Sender<Option<Result<Found, ReadError>>>,
 }
 
-/// An answer, and its columns with objects and lists.
-pub(crate) type NestedAnswer = (Answer, Vec<usize>);
-
 impl LatestQuery {
-    fn send(self, engine: &Engine, answer: Result<Answer, ReadError>) {
-        let nested = engine.nested_columns(&self.read.view);
+    fn send(self, answer: Option<Result<Found, ReadError>>) {
         // The client may have hung up.
-        let _ = self.answer.send(answer.map(|answer| (answer, nested)));
+        let _ = self.answer.send(answer);
     }
 }
 
@@ -47,15 +46,16 @@ impl Scans {
 
     /// Answers a short query, or begins a long one.
     pub(super) fn begin(&mut self, engine: &mut Engine, query: LatestQuery) {
-        let answer = match engine.begin_scan(&query.read, SHORT_ROWS) {
+        let Some(selection) = (query.select)(engine) else { return query.send(None) };
+        let answer = match engine.begin_find(&selection, SHORT_ROWS) {
             Ok(Some(_)) if MOST_SCANS <= self.running.len() => {
                 return self.waiting.push_back(query);
             }
             Ok(Some(scan)) => return self.running.push_back((query, scan)),
-            Ok(None) => engine.query(&query.read, None),
+            Ok(None) => engine.find(&selection, None),
             Err(error) => Err(error),
         };
-        query.send(engine, answer);
+        query.send(Some(answer));
     }
 
     /// Goes on with the next scan for a moment.
@@ -68,14 +68,14 @@ impl Scans {
         let Some((query, mut scan)) = self.running.pop_front() else { return };
         let start = Instant::now();
         while !query.answer.is_closed() {
-            let answer = match engine.scan(&mut scan, STEP_ROWS) {
+            let answer = match engine.find_step(&mut scan, STEP_ROWS) {
                 Ok(ScanStep::Partly) if start.elapsed() < TURN => continue,
                 Ok(ScanStep::Partly) => return self.running.push_back((query, scan)),
-                Ok(ScanStep::Done(answer)) => Ok(*answer),
+                Ok(ScanStep::Found(found)) => Ok(*found),
                 Ok(_) => return self.waiting.push_back(query),
                 Err(error) => Err(error),
             };
-            return query.send(engine, answer);
+            return query.send(Some(answer));
         }
     }
 }

@@ -36,6 +36,12 @@ export function takeNumber(value: unknown, name: string): unknown {
   return value;
 }
 
+/** Returns a count or a position, which may be left out. */
+export function counted<Count extends number | undefined>(value: Count, name: string): Count {
+  if (value === undefined || (takeNumber(value, name) as number) >= 0) return value;
+  throw coded("argument-invalid", `expected a number from 0 for \`${name}\`, found ${value}`);
+}
+
 export function takeList(value: unknown, name: string): unknown {
   if (!Array.isArray(value)) throw wrong(value, "array", name);
   return value;

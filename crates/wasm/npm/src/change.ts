@@ -1,54 +1,78 @@
-// Sends only the changed rows of a query, so that the page makes no other objects anew.
+// The changes of a query's rows. Only rows that are new arrive, so that the page makes no other objects anew.
 
 import { cellToJson } from "./cell.js";
 import type { Cell } from "./exports.js";
 
-/** The rows of a query in terms of its previous ones. */
-export interface Change {
-  columns: readonly string[];
-  /** For each row, its place among the previous rows, or -1 if it is the next of `added`. */
-  places: Int32Array;
-  added: Cell[][];
+/** The rows that are missing because they could not be computed. It is not known whether they would match. */
+export interface LeftOut {
+  readonly rows: number;
+  /** The error of the first one, such as a division by zero. */
+  readonly reason: string;
 }
 
-/** Objects and lists are new in each answer, so their texts are compared. */
-const compared = (cell: Cell) => (typeof cell === "object" && cell ? JSON.stringify(cellToJson(cell)) : cell);
-
-const isSameCell = (one: Cell, other: Cell) =>
-  one === other || (typeof one === typeof other && compared(one) === compared(other));
-
-/** Returns the change between two answers, or undefined if they are equal. */
-export function changeOf(
-  before: readonly Cell[][],
-  after: readonly Cell[][],
-  columns: readonly string[],
-): Change | undefined {
-  const text = (row: readonly Cell[]) => row.map(compared).join("\0");
-  const known = new Map(before.map((row, place) => [text(row), place]));
-  const added: Cell[][] = [];
-  const places = Int32Array.from(after, (row) => {
-    const place = known.get(text(row));
-    if (place !== undefined && row.every((cell, at) => isSameCell(cell, before[place][at]))) return place;
-    added.push(row);
-    return -1;
-  });
-  const isSame = before.length === after.length && places.every((place, at) => place === at);
-  return isSame ? undefined : { columns, places, added };
+/** What is known of an answer beside its rows. */
+export interface Summary {
+  /** The number of all rows that match, without regard to `offset` and `limit`. Present if the query has `count: true`. */
+  readonly count?: number | undefined;
+  /** Present while rows are missing because they could not be computed. */
+  readonly leftOut?: LeftOut | undefined;
 }
 
-/** Returns the rows after a change, as objects. Rows that stayed are the same objects. */
+/** A new row, or the previous rows from one index up to another. */
+export type Part = Cell[] | { readonly from: number; readonly to: number };
+
+/** The rows of a query in terms of its previous ones. The engine and nodes both send this. */
+export interface Change extends Summary {
+  readonly columns: readonly string[];
+  readonly rows: readonly Part[];
+}
+
+/** Returns only the properties of a summary that are present. */
+export function summaryOf({ count, leftOut }: Summary = {}): Summary {
+  return { ...(count !== undefined && { count }), ...(leftOut && { leftOut }) };
+}
+
+/** Returns the rows after a change. Rows that stayed are the same objects, and so is a list that stayed. */
+export function edited<Row>(
+  before: readonly Row[],
+  parts: readonly Part[],
+  make: (row: Cell[]) => Row,
+): readonly Row[] {
+  const rows: Row[] = [];
+  for (const part of parts) {
+    if (Array.isArray(part)) rows.push(make(part));
+    else for (let index = part.from; index < part.to; index += 1) rows.push(before[index]);
+  }
+  return rows.length === before.length && rows.every((row, index) => row === before[index]) ? before : rows;
+}
+
+/** Returns the rows after a change as objects. */
 export function applied<Row>(
-  rows: readonly Row[],
-  { columns, places, added }: Change,
+  before: readonly Row[],
+  { columns, rows }: Change,
   dates: ReadonlySet<string>,
-): Row[] {
-  const object = (row: Cell[]) => {
+): readonly Row[] {
+  return edited(before, rows, (row) => {
     const entries = row.map((cell, at) => {
       const column = columns[at];
       return [column, dates.has(column) && typeof cell === "string" ? new Date(cell) : cell];
     });
     return Object.fromEntries(entries) as Row;
-  };
-  let next = 0;
-  return Array.from(places, (place) => (place < 0 ? object(added[next++]) : rows[place]));
+  });
+}
+
+/**
+ * Returns rows in terms of others that came from elsewhere: from the last visit, with the page, or from another node. So
+ * their components need not render again.
+ */
+export function partsAmong(known: readonly Cell[][], rows: readonly Cell[][]): readonly Part[] {
+  if (known.length === 0) return rows;
+  const text = (row: readonly Cell[]) => JSON.stringify(row.map(cellToJson));
+  const texts = known.map(text);
+  const indexes = new Map(texts.map((row, index) => [row, index]));
+  return rows.map((row, index) => {
+    const own = text(row);
+    const from = texts[index] === own ? index : indexes.get(own);
+    return from === undefined ? row : { from, to: from + 1 };
+  });
 }

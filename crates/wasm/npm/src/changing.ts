@@ -1,19 +1,23 @@
 // The query of a component, which may change. The last query stays open until the next has its rows, so a list neither
 // empties nor shows rows that have gone meanwhile.
 
+import { textOf } from "./condition.js";
 import { type LiveResult, LOADING } from "./first.js";
 import type { LiveRows } from "./live.js";
 import { liveOf, type Source } from "./source.js";
 import type { Asked } from "./table.js";
 
+/** The values that `sql` puts into a text, and lists of them. */
+const VALUES = /(?:(?:'[^']*'|\(-[\d.e+-]+\)|\b\d[\d.e+-]*|\b(?:TRUE|FALSE|NULL)\b)[\s,]*)+/g;
+
 /** Returns a text that is equal for queries whose rows have the same form. Only these stand in for each other. */
-export function shapeOf({ view, dates = [] }: Asked & { dates?: readonly string[] }): string {
-  return JSON.stringify([view, dates]);
+export function shapeOf({ view, sql, dates = [] }: Asked & { dates?: readonly string[] }): string {
+  return JSON.stringify([view, textOf(sql)?.replace?.(VALUES, "?"), dates]);
 }
 
 /** Returns the result of a query that still shows the rows of the last one. */
-export function standingIn<Row>(rows: readonly Row[]): LiveResult<Row> {
-  return { ...LOADING, rows };
+export function standingIn<Row>(last: LiveResult<Row>): LiveResult<Row> {
+  return { ...last, isLoading: true, isCurrent: false };
 }
 
 export class ChangingQuery {
@@ -22,7 +26,7 @@ export class ChangingQuery {
   #shape: string | undefined;
   #next: LiveRows<unknown> | undefined;
   #last: LiveRows<unknown> | undefined;
-  #standIn: LiveResult<unknown> = LOADING;
+  #standIn: { last: LiveResult<unknown>; shown: LiveResult<unknown> } | undefined;
 
   constructor(source: Source, changed: () => void) {
     this.#source = source;
@@ -35,9 +39,9 @@ export class ChangingQuery {
 
   get result(): LiveResult<unknown> {
     if (!this.#last) return this.#next?.result ?? LOADING;
-    const { rows } = this.#last.result;
-    if (rows !== this.#standIn.rows) this.#standIn = standingIn(rows);
-    return this.#standIn;
+    const { result } = this.#last;
+    if (result !== this.#standIn?.last) this.#standIn = { last: result, shown: standingIn(result) };
+    return this.#standIn.shown;
   }
 
   get rendered(): LiveResult<unknown> {

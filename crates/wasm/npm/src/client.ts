@@ -1,5 +1,5 @@
 import type { App } from "./app.js";
-import { coded } from "./border.js";
+import { coded, counted } from "./border.js";
 import type { Condition } from "./condition.js";
 import { type Upcasters, type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
@@ -21,13 +21,16 @@ import { type Token, currentLogin } from "./login.js";
 import { planOf } from "./plan.js";
 import type { PageWorker } from "./platform.js";
 import { Queries } from "./queries.js";
-import { applied } from "./change.js";
+import { applied, summaryOf } from "./change.js";
+import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates } from "./query.js";
 import { type Check, checker } from "./schema.js";
 import { type Running, start } from "./start.js";
-import { keyOf } from "./table.js";
+import { type Asked, type Table, keyOf } from "./table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./typing.js";
 import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./typing.js";
 import { Warnings } from "./warnings.js";
+
+type AnyQuery = RowQuery<AnyRow, Condition> | SelectQuery;
 
 export interface OpenOptions {
   /**
@@ -53,19 +56,6 @@ export interface OpenOptions {
   keep?: Keep | undefined;
   /** The rows that came with the page, from `fetchRows` of `everview/rows`. They show until the engine has caught up. */
   rows?: readonly SavedRows[] | undefined;
-}
-
-/** Which rows of a view are wanted. */
-export interface RowQuery<Row = Record<string, Cell>, Where = string> {
-  view: string;
-  /** The condition that rows must meet: an SQL expression over the view's columns. Put values into it with `sql`. */
-  where?: Where | undefined;
-  /** The columns to sort by, such as `total DESC, region`. */
-  orderBy?: string | undefined;
-  /** The most rows. */
-  limit?: number | undefined;
-  /** The columns with times that become `Date` objects. */
-  dates?: readonly (keyof Row & string)[] | undefined;
 }
 
 /** A command, as `post` gets it. */
@@ -258,19 +248,23 @@ export class Everview<Types extends AppTypes = any> {
     return reading;
   }
 
+  /** Returns the rows of a `SELECT`, which follow the events until its `close` is called. */
+  live<Row extends object = AnyRow>(query: SelectQuery<Row>): LiveQuery<Row>;
   /** Returns the rows of a query, which follow the events until its `close` is called. */
   live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     query: Checked<Types, Row, Name, Dates, Order>,
   ): LiveQuery<Found<Types, Row, Name, Dates>>;
-  live<Row extends object>({ dates = [], ...query }: RowQuery<Row, Condition>): LiveQuery<Row> {
+  live({ dates = [], ...query }: AnyQuery): LiveQuery<unknown> {
     const number = (this.#last += 1);
     const unwatch = () => void this.#engine.call("unwatch", number).catch(() => undefined);
-    const live = this.#queries.open<Row>(number, keyOf(query), dates, unwatch);
+    const live = this.#queries.open(number, keyOf(query), dates, unwatch);
     // Its errors come with its rows.
     void this.#engine.call("watch", number, query).catch((error) => this.#queries.fail(number, error));
     return live;
   }
 
+  /** Returns the rows of a `SELECT` once. */
+  query<Row extends object = AnyRow>(query: SelectQuery<Row>): Promise<Row[]>;
   /**
    * Returns the rows of a query once.
    *
@@ -279,27 +273,40 @@ export class Everview<Types extends AppTypes = any> {
   query<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     query: Checked<Types, Row, Name, Dates, Order>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
-  async query<Row extends object>({ dates = [], ...asked }: RowQuery<Row, Condition>): Promise<Row[]> {
-    const { columns, rows } = await this.#engine.call("query", asked);
-    return applied([], { columns, places: new Int32Array(rows.length).fill(-1), added: rows }, new Set<string>(dates));
+  async query(query: AnyQuery): Promise<unknown[]> {
+    return (await this.#page(query)).rows;
   }
 
+  /** Returns some rows of a `SELECT` once, with the number of all. */
+  page<Row extends object = AnyRow>(query: SelectQuery<Row>): Promise<RowPage<Row>>;
+  /** Returns some rows of a query once, with the number of all that match. It throws as `query` does. */
+  page<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    query: Checked<Types, Row, Name, Dates, Order>,
+  ): Promise<RowPage<Found<Types, Row, Name, Dates>>>;
+  page(query: AnyQuery): Promise<RowPage<unknown>> {
+    return this.#page({ ...query, count: true });
+  }
+
+  /** Returns the rows of a `SELECT` as they were at a position. */
+  queryAt<Row extends object = AnyRow>(position: number, query: SelectQuery<Row>): Promise<Row[]>;
   /** Returns the rows of a query as they were at a position. Live rows stay where they are. */
   queryAt<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     position: number,
     query: Checked<Types, Row, Name, Dates, Order>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
-  async queryAt(position: number, { dates = [], ...asked }: RowQuery<any, Condition>): Promise<unknown[]> {
-    const { columns, rows } = await this.#inquire("queryAt", position, asked);
-    return applied([], { columns, places: new Int32Array(rows.length).fill(-1), added: rows }, new Set(dates));
+  async queryAt(position: number, query: AnyQuery): Promise<unknown[]> {
+    return (await this.#page(query, counted(position ?? Number.NaN, "position"))).rows;
   }
 
   /** Returns aggregates over the rows of a query by their names, such as `{ orders: "COUNT(*)", cents: "SUM(cents)" }`. */
-  aggregate<Name extends string, const Given extends Readonly<Record<string, string>>>(
+  async aggregate<Name extends string, const Given extends Readonly<Record<string, string>>>(
     query: { view: ViewName<Types, Name>; where?: Condition | undefined },
     aggregates: Given & Aggregates<Given, RowOf<Types, Name>>,
   ): Promise<Record<keyof Given, Cell>> {
-    return this.#inquire("aggregate", query, aggregates) as never;
+    const { names, text } = aggregatesOf(aggregates);
+    const [cells] = (await this.#find(query, undefined, text)).rows;
+    if (cells?.length !== names.length) throw invalidAggregates();
+    return Object.fromEntries(names.map((name, at) => [name, cells[at]])) as never;
   }
 
   /** Returns the latest changes to a row up to `position`, 100 by default. */
@@ -458,8 +465,8 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Returns probable mistakes, a sentence each: refused records, event types that no view reads, and names in views
-   * that no event has. In development, the console shows each once.
+   * Returns probable mistakes, a sentence each: refused records, event types that no view reads, rows that queries
+   * lack, and names in views that no event has. In development, the console shows each once.
    */
   ignored(): Promise<string[]> {
     return this.#engine.call("ignored");
@@ -530,6 +537,17 @@ export class Everview<Types extends AppTypes = any> {
     }).finally(() => signal?.removeEventListener("abort", abort));
   }
 
+  async #page({ dates = [], ...query }: AnyQuery, position?: number): Promise<RowPage<unknown>> {
+    const table = await this.#find(query, position);
+    return { rows: applied([], table, new Set(dates)), ...summaryOf(table) } as RowPage<unknown>;
+  }
+
+  async #find(query: Asked, position?: number, aggregates?: string): Promise<Table> {
+    const table = await this.#engine.call("find", query, position, aggregates);
+    if (table.leftOut) this.#warnings.expect();
+    return table;
+  }
+
   async #inquire<Name extends keyof Inquiries>(name: Name, ...values: Values<Name>): Promise<ReturnType<Inquiries[Name]>> {
     return this.#engine.call("inquire", name, values) as never;
   }
@@ -569,7 +587,7 @@ export class Everview<Types extends AppTypes = any> {
     if (JSON.stringify(one) === JSON.stringify(other)) state.connection = one;
     this.#state = state;
     const tell = this.#queries.take(queries, state);
-    if (before.head !== state.head) this.#warnings.expect();
+    if (before.head !== state.head || queries.some(([, watch]) => "leftOut" in watch)) this.#warnings.expect();
     const isSame = before.position === state.position && before.head === state.head && before.reloads === state.reloads && one === state.connection;
     if (!isSame || keeping) this.#listeners.call();
     tell();

@@ -1,6 +1,8 @@
 export * from "./index.js";
 export { connect } from "./connect.js";
-export { Everview, type OpenOptions, type RowQuery, type SendOptions, type SentCommand } from "./client.js";
+export type { LeftOut } from "./change.js";
+export type { RowPage, RowQuery, SelectQuery } from "./query.js";
+export { Everview, type OpenOptions, type SendOptions, type SentCommand } from "./client.js";
 export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } from "./definitions.js";
 export type { EventInput } from "./events.js";
 export type { Added, Connection, Expected } from "./host.js";

@@ -1,11 +1,11 @@
 // The rows that a query shows before it has an answer.
 
 import { coded } from "./border.js";
-import { applied } from "./change.js";
+import { applied, type Summary, summaryOf } from "./change.js";
 import { fromJson, type JsonCell, type Table } from "./table.js";
 
 /** The rows of a live query, with what is known about them. */
-export interface LiveResult<Row> {
+export interface LiveResult<Row> extends Summary {
   readonly rows: readonly Row[];
   /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
   readonly isLoading: boolean;
@@ -16,7 +16,7 @@ export interface LiveResult<Row> {
 export const LOADING: LiveResult<never> = { rows: [], isLoading: true, isCurrent: false };
 
 /** The answer to a query at a position of a server, as plain JSON. */
-export interface SavedRows {
+export interface SavedRows extends Summary {
   readonly query: string;
   readonly position: number;
   readonly columns: readonly string[];
@@ -29,18 +29,17 @@ export class First {
   readonly table: Table;
   #results = new Map<string, LiveResult<unknown>>();
 
-  constructor({ position, columns, rows }: SavedRows) {
-    this.position = position;
-    this.table = { columns, rows: rows.map(fromJson) };
+  constructor(saved: SavedRows) {
+    this.position = saved.position;
+    this.table = { columns: saved.columns, rows: saved.rows.map(fromJson), ...summaryOf(saved) };
   }
 
   /** Returns the rows as objects, the same ones each time. */
   result<Row>(dates: ReadonlySet<string>): LiveResult<Row> {
     const key = JSON.stringify([...dates]);
     if (!this.#results.has(key)) {
-      const { columns, rows } = this.table;
-      const all = applied([], { columns, places: new Int32Array(rows.length).fill(-1), added: [...rows] }, dates);
-      this.#results.set(key, { rows: all, isLoading: false, isCurrent: false });
+      const rows = applied([], this.table, dates);
+      this.#results.set(key, { rows, isLoading: false, isCurrent: false, ...summaryOf(this.table) });
     }
     return this.#results.get(key) as LiveResult<Row>;
   }

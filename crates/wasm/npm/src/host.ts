@@ -2,18 +2,19 @@
 
 import type { App } from "./app.js";
 import { coded } from "./border.js";
-import { type Condition, textOf } from "./condition.js";
 import type { Definitions } from "./definitions.js";
-import { followWith, forgetUser, notePosted, showPosted } from "./everview_bg.js";
+import { findRows, followWith, forgetUser, notePosted, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
-import type { Answer, AtTime, Command, ContextDecider, Intake, Live, LoadProgress, Outcome, Query, ReadOptions } from "./exports.js";
+import type { AtTime, Command, ContextDecider, Intake, Live, LoadProgress, Outcome, ReadOptions } from "./exports.js";
 import { type Inquiries, inquiries } from "./inquiries.js";
 import { Keeper, type KeptConnection } from "./keep/keeper.js";
 import type { Keep } from "./keep/option.js";
 import type { Keeping, Submitted } from "./keep/state.js";
 import { loginOf } from "./login.js";
 import { Messages } from "./messages.js";
+import { MissingRows } from "./missing.js";
 import { withImported } from "./plan.js";
+import { type Asked, type Table, withTexts } from "./table.js";
 import { type Watch, Watched } from "./watched.js";
 import { type ZoneAnswer, ZoneWait } from "./zonewait.js";
 
@@ -56,8 +57,6 @@ export interface News {
   wantsZones?: boolean;
 }
 
-type Asked = Omit<Query, "where"> & { where?: Condition | undefined };
-
 /** The result of adding events. */
 export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
 
@@ -88,6 +87,7 @@ export class Host {
   #definitions: Definitions = { text: undefined, projectors: [] };
   #deciders: readonly ContextDecider[] = [];
   #queries = new Map<number, Watched>();
+  #missing = new MissingRows();
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
   #following: Following | undefined;
@@ -133,6 +133,7 @@ export class Host {
     const begun = performance.now();
     const queries = [...this.#queries].flatMap(([number, watched]) => {
       const change = watched.changed(this.#engine, this.#zones.explain);
+      if (change && "rows" in change) this.#missing.note(watched.query, change);
       return change ? [[number, change] as const] : [];
     });
     const ended = performance.now();
@@ -167,7 +168,7 @@ export class Host {
   }
 
   watch(number: number, query: Asked): void {
-    this.#queries.set(number, new Watched({ ...query, where: textOf(query.where) }));
+    this.#queries.set(number, new Watched(number, query));
   }
 
   unwatch(number: number): void {
@@ -175,8 +176,12 @@ export class Host {
     this.#queries.delete(number);
   }
 
-  query(query: Asked): Answer {
-    return this.#engine.query({ ...query, where: textOf(query.where) });
+  /** Returns the rows of a query, or aggregates over them, now or at a position. */
+  find(asked: Asked, position?: number, aggregates?: string): Table {
+    const query = withTexts(asked);
+    const table = findRows(this.#engine, query, position, aggregates);
+    this.#missing.note(query, table);
+    return table;
   }
 
   inquire(name: keyof Inquiries, values: unknown[]): unknown {
@@ -227,11 +232,11 @@ export class Host {
     };
   }
 
-  /** Returns refused records, event types that no view reads, and the notices of the engine, a sentence each. */
+  /** Returns refused records, event types that no view reads, missing rows and the notices of the engine, a sentence each. */
   ignored(): string[] {
     const refused = this.#engine.intake().refusals.map(({ reason, excerpt }) => `refused: ${reason}: ${excerpt}`);
     const unread = this.#engine.ignoredTypes().map((type) => `no view reads events of the type \`${type}\``);
-    return [...refused, ...unread, ...this.#engine.notices()];
+    return [...refused, ...unread, ...this.#missing.sentences, ...this.#engine.notices()];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */

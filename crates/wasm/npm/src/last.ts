@@ -76,7 +76,7 @@ export class LastRows {
       // A cell takes at least two characters.
       const mayFit = table.rows.length * table.columns.length * 2 < LONGEST;
       const rows = mayFit && table.rows.map(toJson);
-      const text = rows && JSON.stringify({ query, views, time: Date.now(), ...place, columns: table.columns, rows });
+      const text = rows && JSON.stringify({ query, views, time: Date.now(), ...place, ...table, rows });
       if (text && text.length <= LONGEST) {
         await store.put(ROWS, name, text);
         this.#lengths.set(name, text.length);

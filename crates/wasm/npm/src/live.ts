@@ -2,7 +2,7 @@ import { coded } from "./border.js";
 import type { Cell } from "./exports.js";
 import { type First, LOADING, type LiveResult } from "./first.js";
 import { Listeners } from "./listeners.js";
-import { type Change, applied, changeOf } from "./change.js";
+import { type Change, type LeftOut, type Summary, applied, edited, partsAmong, summaryOf } from "./change.js";
 import type { Table } from "./table.js";
 import type { Watch } from "./watched.js";
 
@@ -20,7 +20,11 @@ export interface LiveQuery<Row = Record<string, Cell>> {
   readonly isLoading: boolean;
   /** False for rows that were kept or came with the page, and while a followed server is not `live` or far ahead. */
   readonly isCurrent: boolean;
-  /** Calls a function whenever `rows`, `isLoading` or `isCurrent` has changed. Returns a function that ends this. */
+  /** The number of all rows that match, without regard to `offset` and `limit`. Present if the query has `count: true`. */
+  readonly count?: number | undefined;
+  /** Present while rows are missing because they could not be computed. */
+  readonly leftOut?: LeftOut | undefined;
+  /** Calls a function whenever one of the above has changed. Returns a function that ends this. */
   readonly subscribe: (listener: () => void) => () => void;
   /** Ends the query. Its rows stay as they are. */
   close(): void;
@@ -72,6 +76,14 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     return this.#result.isCurrent;
   }
 
+  get count(): number | undefined {
+    return this.#result.count;
+  }
+
+  get leftOut(): LeftOut | undefined {
+    return this.#result.leftOut;
+  }
+
   /** The same object until something has changed. While it is loading, the views may still come, so nothing is thrown. */
   get result(): LiveResult<Row> {
     if (this.#problem && !this.isLoading) throw this.#problem;
@@ -85,10 +97,8 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     this.#failure = "message" in watch ? coded(watch.code ?? "failed", watch.message) : undefined;
     if ("message" in watch) return;
     const before = this.answer;
-    let next = 0;
-    const rows = Array.from(watch.places, (place) => (place < 0 ? watch.added[next++] : before!.rows[place]));
-    this.answer = { columns: watch.columns, rows };
-    this.#change = before === this.#shown && !watch.places.every((place) => place < 0) ? watch : undefined;
+    this.answer = { ...watch, rows: edited(before?.rows ?? [], watch.rows, (row) => row) };
+    this.#change = before === this.#shown && !watch.rows.every(Array.isArray) ? watch : undefined;
   }
 
   /** Takes back first rows that are still shown. */
@@ -107,8 +117,9 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     }
     const isLoading = !this.isReady || standing === "partial";
     const isCurrent = isShown && standing === "current" && !this.#problem;
-    if (rows !== before.rows || isLoading !== before.isLoading || isCurrent !== before.isCurrent) {
-      this.#result = { rows, isLoading, isCurrent };
+    const isKnown = rows === before.rows && isLoading === before.isLoading && isCurrent === before.isCurrent;
+    if (!isKnown || !isSameSummary(before, this.#shown)) {
+      this.#result = { rows, isLoading, isCurrent, ...summaryOf(this.#shown) };
     }
     const isSame = before === this.#result && problem === this.#problem && wasReady === this.isReady;
     return isSame ? undefined : () => this.#listeners.call();
@@ -116,8 +127,12 @@ export class LiveRows<Row> implements LiveQuery<Row> {
 
   #rowsOf(answer: Table, rows: readonly Row[]): readonly Row[] {
     const known = this.#shown?.columns.join("\0") === answer.columns.join("\0") ? this.#shown.rows : undefined;
-    const change = this.#change ?? changeOf(known ?? [], answer.rows, answer.columns);
+    const change = this.#change ?? { ...answer, rows: partsAmong(known ?? [], answer.rows) };
     [this.#shown, this.#change] = [answer, undefined];
-    return change ? applied(rows, change, this.#dates) : known ? rows : LOADING.rows;
+    return applied(known ? rows : LOADING.rows, change, this.#dates);
   }
+}
+
+function isSameSummary({ count, leftOut }: Summary, other: Summary = {}): boolean {
+  return count === other.count && leftOut?.rows === other.leftOut?.rows && leftOut?.reason === other.leftOut?.reason;
 }

@@ -3,6 +3,7 @@ import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import { shapeOf, standingIn } from "./changing.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./first.js";
+import type { SelectQuery } from "./query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
@@ -10,6 +11,8 @@ import type { Asked } from "./table.js";
 import type { Timeline } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
 
+/** Returns the rows of a `SELECT`. */
+export function useLive<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row>): readonly Row[];
 /** Returns the rows of a query, and renders again when they have changed. Its errors are thrown during rendering. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
@@ -20,6 +23,8 @@ export function useLive(source: Source, query: Asked): readonly unknown[] {
   return useSyncExternalStore(subscribe, rows, () => rendered().rows);
 }
 
+/** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
+export function useLiveQuery<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row>): LiveResult<Row>;
 /** Returns the rows of a query with `isLoading` and `isCurrent`. Its errors are thrown during rendering. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
@@ -28,7 +33,7 @@ export function useLiveQuery<Row extends object = AnyRow, Name extends string = 
 export function useLiveQuery(source: Source, query: Asked): LiveResult<unknown> {
   const { shown, isStandIn } = useShown(source, query);
   const result = useSyncExternalStore(shown.subscribe, shown.result, shown.rendered);
-  return useMemo(() => (isStandIn ? standingIn(result.rows) : result), [isStandIn, result]);
+  return useMemo(() => (isStandIn ? standingIn(result) : result), [isStandIn, result]);
 }
 
 /** Returns the live query to show: after a change, the last one until the next has its rows. */

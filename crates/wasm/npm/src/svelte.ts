@@ -2,6 +2,7 @@ import { ChangingQuery } from "./changing.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./first.js";
 import { Listeners } from "./listeners.js";
+import type { SelectQuery } from "./query.js";
 import type { Rows } from "./rows/index.js";
 import { type ConnectionState, type Source, connectionOf } from "./source.js";
 import type { Asked } from "./table.js";
@@ -13,6 +14,8 @@ export interface Readable<Value> {
   subscribe(run: (value: Value) => void): () => void;
 }
 
+/** Returns the rows of a `SELECT`. */
+export function useLive<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row> | Readable<SelectQuery<Row>>): Readable<readonly Row[]>;
 /** Returns a store with the rows of a query. A query that changes is a store too. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
@@ -26,6 +29,8 @@ export function useLive(source: Source, query: Asked | Readable<Asked>): Readabl
   return storeOf(source, query, ({ rows }) => rows);
 }
 
+/** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
+export function useLiveQuery<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row> | Readable<SelectQuery<Row>>): Readable<LiveResult<Row>>;
 /** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,

@@ -1,10 +1,11 @@
 // The answer to a query as lists of cells, and as JSON.
 
 import { cellFromJson, cellToJson, type JsonCell } from "./cell.js";
+import type { Summary } from "./change.js";
 import { type Condition, textOf } from "./condition.js";
 import type { Cell } from "./exports.js";
 
-export interface Table {
+export interface Table extends Summary {
   readonly columns: readonly string[];
   readonly rows: readonly Cell[][];
 }
@@ -13,15 +14,25 @@ export type { JsonCell };
 
 /** The parts of a query that its answer depends on. */
 export interface Asked {
-  view: string;
+  view?: string | undefined;
+  sql?: Condition | undefined;
   where?: Condition | undefined;
   orderBy?: string | undefined;
+  offset?: number | undefined;
   limit?: number | undefined;
+  count?: boolean | undefined;
 }
 
 /** Returns a text that is equal for equal queries. */
-export function keyOf({ view, where, orderBy, limit }: Asked): string {
-  return JSON.stringify([view, textOf(where), orderBy, limit]);
+export function keyOf({ view, sql, where, orderBy, offset, limit, count }: Asked): string {
+  // Rows that were kept or rendered by an earlier release have only the first four.
+  const more = sql || offset || count ? [textOf(sql), offset || 0, Boolean(count)] : [];
+  return JSON.stringify([view, textOf(where), orderBy, limit, ...more]);
+}
+
+/** Returns a query as the engine reads it. */
+export function withTexts(query: Asked): Asked {
+  return { ...query, where: textOf(query.where), sql: textOf(query.sql) };
 }
 
 export function toJson(row: readonly Cell[]): JsonCell[] {

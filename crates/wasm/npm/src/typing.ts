@@ -1,9 +1,9 @@
 // The types that follow from definitions, and the checks of calls against them.
 
 import type { Nested } from "./cell.js";
-import type { RowQuery } from "./client.js";
 import type { Condition } from "./condition.js";
 import type { Cell } from "./exports.js";
+import type { RowQuery } from "./query.js";
 
 /** The rows of an application's views and the data of its commands, by their names. `any` allows every name. */
 export interface AppTypes {

@@ -5,12 +5,15 @@ import { ChangingQuery } from "./changing.js";
 import type { Everview } from "./client.js";
 import { LOADING, type LiveResult } from "./first.js";
 import type { LiveRows } from "./live.js";
+import type { SelectQuery } from "./query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
 import type { Asked } from "./table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
 
+/** Returns the rows of a `SELECT`. */
+export function useLive<Row extends object = AnyRow>(source: Everview, query: MaybeRefOrGetter<SelectQuery<Row>>): Readonly<ShallowRef<readonly Row[]>>;
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
@@ -20,6 +23,8 @@ export function useLive(source: Source, query: MaybeRefOrGetter<Asked>): Readonl
   return refOf(source, query, ({ rows }) => rows);
 }
 
+/** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
+export function useLiveQuery<Row extends object = AnyRow>(source: Everview, query: MaybeRefOrGetter<SelectQuery<Row>>): Readonly<ShallowRef<LiveResult<Row>>>;
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,

@@ -19,11 +19,11 @@ const FLOORS: [&[&str]; 8] = [
     &["lib", "main", "command_line"],
     &["server", "everview"],
     &["http"],
-    &["node", "reactions", "status", "region", "example"],
+    &["node", "reads", "reactions", "status", "region", "example"],
     &["writer"],
     &["views", "slices", "rules", "access", "cluster"],
     &["log", "feed", "transaction", "output"],
-    &["clock", "logging", "metrics", "traces", "tls", "machine", "watched"],
+    &["client", "clock", "logging", "metrics", "traces", "tls", "machine", "watched"],
 ];
 
 /// Returns the imports against the direction of the layers, and the files in circles of imports.

@@ -77,11 +77,7 @@ fn fields(records: &[String]) -> Vec<(Vec<String>, String)> {
 
 /// Returns a name as it is written in a mapping.
 fn quoted(name: &str) -> String {
-    if name.contains(['.', '"']) {
-        format!("\"{}\"", name.replace('"', "\"\""))
-    } else {
-        name.into()
-    }
+    if name.contains(['.', '"']) { everview_core::quote_name(name) } else { name.into() }
 }
 
 fn value(record: &str, path: &[String]) -> String {

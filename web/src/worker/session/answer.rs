@@ -18,7 +18,7 @@ use crate::worker::find::{find, onsets, set_aside};
 use crate::worker::list::detail;
 use crate::worker::moments::moments;
 use crate::worker::row::why;
-use crate::worker::saved::saved;
+use crate::worker::saved;
 use crate::worker::shell::{
     Shell, confirm, connect, forget, give_up, open_capsule, open_example, open_file, open_url,
     reopen, show_opening, tell_kept, wake,
@@ -86,9 +86,7 @@ impl Session {
             Request::Conflicts { after } => Reply::Onsets(self.conflicts_after(after)),
             Request::View(query) => Reply::View(self.view(&query)),
             Request::Chart(query) => Reply::Chart(chart(self.futures.engine(), &query)),
-            Request::Rows(query) => {
-                Reply::Rows(saved(&mut self.rows, self.futures.engine(), &query))
-            }
+            Request::Rows(query) => Reply::Rows(saved::file(self.futures.engine_mut(), &query)),
             Request::Board(request) => self.board(request),
             Request::Fields => Reply::Fields(fields(log)),
             Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.futures, &query)),

@@ -106,7 +106,6 @@ impl Session {
         self.futures.make_again();
         self.keep_budget();
         self.generation += 1;
-        self.rows.clear();
         self.diff.clear();
         if let Some(cluster) = &mut self.cluster {
             cluster.define(self.futures.root().definitions());

@@ -36,7 +36,6 @@ impl Session {
     pub(super) fn turn_aside(&mut self) {
         self.generation += 1;
         self.list.restart();
-        self.rows.clear();
         self.diff.clear();
     }
 }

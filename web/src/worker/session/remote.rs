@@ -269,7 +269,6 @@ impl Session {
         (self.is_following, self.previous) = (wanted.is_none(), None);
         // Some answers of the node were bounded.
         self.generation += 1;
-        self.rows.clear();
         self.diff.clear();
         self.answer_open(pending, deferred);
     }

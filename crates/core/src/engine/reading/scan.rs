@@ -2,18 +2,19 @@
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem::take;
 
 use crate::reading::{Compiled, ScanState};
-use crate::{Access, Answer, AsOf, Engine, Explain, Read, ReadError, Since};
+use crate::{Access, Answer, AsOf, Engine, Explain, Found, LeftOut, Read, ReadError, Selection};
 
 /// A query that is answered in steps by [`Engine::scan`], as of the position at which it began.
 #[derive(Debug)]
 pub struct Scan {
-    read: Read,
+    selection: Selection,
     as_of: AsOf,
+    /// The rows that the view left out when the scan began.
+    left_out: Option<LeftOut>,
     /// The views that it reads. Cells and slots of others mean something else.
     identity: Rc<()>,
     state: ScanState,
@@ -27,6 +28,8 @@ pub enum ScanStep {
     Partly,
     /// The answer, which is that of [`Engine::query`] when the scan began.
     Done(Box<Answer>),
+    /// The same as a step of [`Engine::find_step`] returns it.
+    Found(Box<Found>),
     /// The views were replaced, so the query must begin again.
     Outdated,
 }
@@ -39,18 +42,36 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::query`].
     pub fn begin_scan(&mut self, read: &Read, most: usize) -> Result<Option<Scan>, ReadError> {
-        let view = self.views.number(&read.view)?;
+        self.begin_find(&read.clone().into(), most)
+    }
+
+    /// Does the same for a selection. Returns none for a `SELECT`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::find`].
+    pub fn begin_find(
+        &mut self,
+        selection: &Selection,
+        most: usize,
+    ) -> Result<Option<Scan>, ReadError> {
+        if selection.select.is_some() {
+            return Ok(None);
+        }
+        let view = self.views.number(selection.view())?;
         if self.views.all[view].table.len() <= most {
             return Ok(None);
         }
         let state = self.views.with_source(view, |source, dictionary| {
-            let compiled = Compiled::new(read, source, dictionary)?;
-            let is_long = compiled.is_long(source, (read.after.is_some(), most), dictionary);
+            let compiled = Compiled::new(selection, source, dictionary)?;
+            let has_cursor = selection.read.after.is_some();
+            let is_long = compiled.is_long(source, (has_cursor, most), dictionary);
             Ok::<_, ReadError>(is_long.then(|| ScanState::new(source.table)))
         })?;
         Ok(state.map(|state| Scan {
-            read: read.clone(),
-            as_of: self.as_of(view, None),
+            selection: selection.clone(),
+            as_of: AsOf { digest: self.views.digest_of(view), ..self.as_of(None) },
+            left_out: self.views.left_out(view, selection),
             identity: Rc::clone(&self.views.identity),
             state,
         }))
@@ -62,28 +83,42 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::query`].
     pub fn scan(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
-        let Scan { read, as_of, identity, state } = scan;
+        Ok(match self.find_step(scan, rows)? {
+            ScanStep::Found(found) => ScanStep::Done(Box::new((*found).into())),
+            step => step,
+        })
+    }
+
+    /// Does the same, but ends with [`ScanStep::Found`].
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::find`].
+    pub fn find_step(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
+        let Scan { selection, as_of, left_out, identity, state } = scan;
         if !Rc::ptr_eq(identity, &self.views.identity) {
             return Ok(ScanStep::Outdated);
         }
-        self.views.with_source(self.views.number(&read.view)?, |source, dictionary| {
+        let view = self.views.number(selection.view())?;
+        let columns = self.views.all[view].columns();
+        self.views.with_source(view, |source, dictionary| {
             // The constants of a query leave the dictionary after each step.
-            let compiled = Compiled::new(read, source, dictionary)?;
-            let after =
-                read.after.as_deref().map(|text| compiled.open(text, source)).transpose()?;
+            let compiled = Compiled::new(selection, source, dictionary)?;
+            let after = selection.read.after.as_deref();
+            let after = after.map(|text| compiled.open(text, source)).transpose()?;
             if !compiled.scan(state, (source.table, after.as_ref()), rows.max(1), dictionary) {
                 return Ok(ScanStep::Partly);
             }
             let place = (as_of.position, as_of.digest);
-            Ok(ScanStep::Done(Box::new(Answer {
+            Ok(ScanStep::Found(Box::new(Found {
                 as_of: *as_of,
-                columns: Arc::clone(&source.table.columns),
+                columns,
                 next: compiled.cursor_after(state, place, source.table, dictionary),
+                keys: take(&mut state.keys),
                 rows: take(&mut state.rows),
-                since: after.map(|cursor| Since {
-                    position: cursor.position,
-                    has_changed: cursor.digest != as_of.digest,
-                }),
+                matching: compiled.matching(state),
+                since: after.map(|cursor| cursor.since(as_of.digest)),
+                left_out: LeftOut::of(state.errors.values(), left_out.take()),
                 errors: take(&mut state.errors).into_iter().collect(),
                 explain: Explain {
                     access: Access::Scan,

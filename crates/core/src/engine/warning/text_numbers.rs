@@ -53,7 +53,7 @@ impl Engine {
         let own = self.views.all.iter().filter(|part| part.definition() == view.name);
         let sources = own.flat_map(|part| match &part.fold {
             Fold::Query { sources, .. } => sources.as_slice(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => &[],
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => &[],
         });
         sources.map(|source| &self.views.all[*source]).chain([view])
     }

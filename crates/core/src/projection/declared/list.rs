@@ -5,7 +5,7 @@ use alloc::string::String;
 use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::json::Json;
-use crate::sql::{EvaluateError, write_json};
+use crate::sql::EvaluateError;
 
 /// Appends an element to a list, and removes as many from its start as exceed the limit. NULL is
 /// the empty list. Appending NULL changes nothing.
@@ -43,7 +43,7 @@ pub(super) fn append(
     };
     let kept = out.len() - 1;
     separate(&mut out);
-    write_json(&dictionary.value(value), is_json, &mut out);
+    dictionary.value(value).write_json(is_json, &mut out);
     out.push(']');
     Ok(dictionary.list(&out, limit.min(count + 1), (list, kept)))
 }

@@ -7,7 +7,7 @@ use core::cmp::Ordering;
 use super::bag::Bag;
 use crate::cell::{Cell, Dictionary};
 use crate::json::quote;
-use crate::sql::{EvaluateError, ListAggregate, ListForm, fits, write_json};
+use crate::sql::{EvaluateError, ListAggregate, ListForm, fits};
 use crate::table::{Slot, Table};
 
 /// A number for each entry that a list ever had. Its bag has these numbers.
@@ -92,7 +92,7 @@ impl ListEntries {
                         quote(&beside().to_string(), &mut out);
                         out.push(':');
                     }
-                    write_json(&value, is_json, &mut out);
+                    value.write_json(is_json, &mut out);
                 } else {
                     if is_later && !cells[1].is_null() {
                         out.push_str(&beside().to_string());

@@ -23,8 +23,10 @@ pub(crate) struct ScanState {
     best: Sorted<Slot>,
     /// The last of them, once they are enough.
     last: Option<Slot>,
-    /// The values of the first of them, once all rows were looked at.
+    /// The keys and values of the wanted ones, once all rows were looked at.
+    pub(crate) keys: Vec<Key>,
     pub(crate) rows: Vec<Row>,
+    matching: usize,
     pub(crate) errors: BTreeMap<Key, EvaluateError>,
 }
 
@@ -36,7 +38,9 @@ impl ScanState {
             examined: 0,
             best: Sorted::default(),
             last: None,
+            keys: Vec::new(),
             rows: Vec::new(),
+            matching: 0,
             errors: BTreeMap::new(),
         }
     }
@@ -58,7 +62,9 @@ impl Compiled {
         {
             return false;
         }
-        let is_page = self.limit < most;
+        // Counting looks at all rows that may match, however few are wanted.
+        let counts = self.is_counted && self.is_filtered();
+        let is_page = self.range.len() < most && !counts;
         let is_kept = self.is_natural && source.query.and_then(Query::ordered).is_some();
         if is_page && is_kept && self.filter.parts.is_empty() && !has_cursor {
             return false;
@@ -80,7 +86,7 @@ impl Compiled {
         });
         let rows = slots.iter().filter_map(|slot| table.row(*slot));
         let mut passing = rows.filter(|row| self.passes(row, dictionary));
-        most < slots.len() && !(found.is_sorted && passing.nth(self.limit).is_some())
+        most < slots.len() && (counts || !found.is_sorted || passing.nth(self.range.end).is_none())
     }
 
     /// Looks at up to `most` more rows. Returns true when the scan has all rows of the answer.
@@ -91,8 +97,8 @@ impl Compiled {
         most: usize,
         dictionary: &mut Dictionary,
     ) -> bool {
-        let ScanState { frozen, next, examined, best, last, rows, errors } = scan;
-        let terms = self.terms();
+        let ScanState { frozen, next, examined, best, last, keys, rows, matching, errors } = scan;
+        let terms = &self.sort_terms;
         let place = |slot: Slot| (frozen.row(slot).unwrap_or_default(), table.key(slot));
         let after = after.map(|cursor| Last::of(cursor, dictionary));
         let count = Slot::try_from(most).unwrap_or(Slot::MAX).min(frozen.slots() - *next);
@@ -100,7 +106,7 @@ impl Compiled {
         *next = slots.end;
         for (slot, row) in slots.filter_map(|slot| Some((slot, frozen.row(slot)?))) {
             *examined += 1;
-            let passes = self.filter.passes(row, &[], dictionary).unwrap_or_else(|error| {
+            let passes = self.test(row, dictionary).unwrap_or_else(|error| {
                 errors.insert(dictionary.values(table.key(slot)), error);
                 false
             });
@@ -109,10 +115,9 @@ impl Compiled {
                 let term = |at: usize| (one.0[terms[at].column], other.0[terms[at].column]);
                 compare(terms, term, (one.1, other.1), dictionary)
             };
-            let is_after = |cursor: &Last| {
-                let term = |at: usize| (row[terms[at].column], cursor.terms[at]);
-                compare(terms, term, (table.key(slot), &cursor.key), dictionary).is_gt()
-            };
+            let is_after =
+                |cursor: &Last| cursor.is_before(terms, row, table.key(slot), dictionary);
+            *matching += usize::from(passes);
             if !passes
                 || last.is_some_and(|last| by(last, slot).is_lt())
                 || !after.as_ref().is_none_or(is_after)
@@ -125,16 +130,26 @@ impl Compiled {
             if let Some(Ok(beyond)) = last.map(|last| best.find(|other| by(other, last))) {
                 best.remove(beyond);
             }
-            if self.limit < best.len() {
+            if self.range.end < best.len() {
                 *last = best.find(|_| Ordering::Less).err().and_then(|end| best.before(end));
             }
         }
         if 0 < count {
             return false;
         }
-        let left = best.iter().take(self.limit).skip(rows.len()).take(most);
-        rows.extend(left.map(|slot| dictionary.values(place(slot).0)));
-        rows.len() == best.len().min(self.limit)
+        let wanted = self.range.start..best.len().min(self.range.end);
+        let left =
+            best.iter_after(wanted.start + rows.len()).take(most.min(wanted.len() - rows.len()));
+        for slot in left {
+            keys.push(dictionary.values(table.key(slot)));
+            rows.push(dictionary.values(place(slot).0));
+        }
+        rows.len() == wanted.len()
+    }
+
+    /// Returns the number of rows that a finished scan has found to match, if the query counts them.
+    pub(crate) fn matching(&self, scan: &ScanState) -> Option<usize> {
+        self.is_counted.then_some(scan.matching)
     }
 
     /// Returns the cursor for the page after a finished scan, if there are more rows.
@@ -145,7 +160,7 @@ impl Compiled {
         table: &Table,
         dictionary: &Dictionary,
     ) -> Option<String> {
-        let slot = scan.last.and(scan.best.iter().nth(self.limit.checked_sub(1)?))?;
+        let slot = scan.last.and(scan.best.iter_after(self.range.end.checked_sub(1)?).next())?;
         self.cursor_at((scan.frozen.row(slot)?, table.key(slot)), at, dictionary)
     }
 
@@ -153,17 +168,10 @@ impl Compiled {
     pub(crate) const fn is_filtered(&self) -> bool {
         !self.filter.parts.is_empty()
     }
-
-    fn terms(&self) -> &[Term] {
-        match &self.order {
-            ReadOrder::Terms(terms) => terms,
-            ReadOrder::View => &[],
-        }
-    }
 }
 
 /// Compares two rows by their sort terms, and then by their keys. `term` returns the cells of both.
-pub(super) fn compare(
+pub(in crate::reading) fn compare(
     terms: &[Term],
     term: impl Fn(usize) -> (Cell, Cell),
     keys: (&[Cell], &[Cell]),

@@ -1,10 +1,9 @@
 //! Makes JSON from values.
 
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 
 use super::argument::text;
 use super::error::{EvaluateError, fits};
-use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::json::{Json, quote};
 use crate::sql::tree::function::Function;
@@ -45,7 +44,7 @@ impl JsonFunction {
                 out.push(if self == Self::Object && !is_name { ':' } else { ',' });
             }
             if !is_name {
-                write_json(&value, json & self.bit(index) != 0, &mut out);
+                value.write_json(json & self.bit(index) != 0, &mut out);
             } else if value.is_null() {
                 return Err(function.wrong("a name", &value));
             } else {
@@ -55,17 +54,5 @@ impl JsonFunction {
         }
         out.push_str(close);
         Ok(dictionary.version(&out))
-    }
-}
-
-/// Appends a value as JSON. With `is_json`, a text that is JSON is appended as that, not as a string.
-pub(crate) fn write_json(value: &Value, is_json: bool, out: &mut String) {
-    match value {
-        Value::Null => out.push_str("null"),
-        Value::Text(text) => match is_json.then(|| value.as_json()).flatten() {
-            Some(json) => json.write_compact(out),
-            None => quote(text, out),
-        },
-        other => out.push_str(&other.to_string()),
     }
 }

@@ -1,6 +1,6 @@
-use everview_core::Value;
+use everview_core::{Value, write_csv};
 
-use super::{csv_cell, json, table};
+use super::{json, table};
 
 fn rows() -> ([String; 3], [everview_core::Row; 2]) {
     let columns = ["name", "price", "note"].map(str::to_owned);
@@ -16,7 +16,7 @@ fn rows() -> ([String; 3], [everview_core::Row; 2]) {
 fn a_table_is_quoted_and_has_no_formulas() {
     let (columns, rows) = rows();
     assert_eq!(
-        table(&columns, &rows, ",", "\r\n", csv_cell),
+        table(&columns, &rows, write_csv),
         "name,price,note\r\n\"lamp, \"\"big\"\"\",-3,\r\n'=1+1,7,\"two\nlines\"\r\n"
     );
 }

@@ -1,6 +1,7 @@
 //! Fetches the keys of an issuer, on a thread of its own.
 
 use std::error::Error;
+use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,17 +9,17 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use axum::http::Uri;
 use jsonwebtoken::AlgorithmFamily;
 use serde_json::Value;
 use tokio::sync::watch;
-use ureq::Agent;
-use ureq::http::Uri;
+use tokio_rustls::rustls::ClientConfig;
 
 use super::algorithm::Algorithm;
 use super::keys::{self, SigningKey};
 use super::settings::{TokenSettings, invalid};
 use crate::access::AccessError;
-use crate::logging;
+use crate::{client, logging};
 
 /// The seconds after which keys are fetched again, unless the file sets them.
 const RENEW_SECONDS: u32 = 300;
@@ -65,7 +66,7 @@ struct Asked {
 
 /// The place of the keys, and the means to get them.
 struct Source {
-    agent: Agent,
+    tls: ClientConfig,
     /// The address of the keys, or of the discovery document.
     address: Uri,
     /// The issuer that the discovery document must name. None without discovery.
@@ -143,9 +144,9 @@ impl Source {
             address(issuer).and_then(|_| address(&document.concat())).map_err(hinted)
         }?;
         let trusted = trust.as_ref().map(|file| folder.join(file));
-        let agent = crate::tls::client::agent(trusted.as_deref(), None);
+        let tls = client::tls(trusted.as_deref(), None);
         Ok(Self {
-            agent: agent.map_err(|error| invalid("trust", &error.to_string()))?,
+            tls: tls.map_err(|error| invalid("trust", &error.to_string()))?,
             address,
             issuer: keys.is_none().then(|| issuer.clone()),
             algorithm: *algorithm,
@@ -210,22 +211,23 @@ impl Source {
     fn get(&self, address: &Uri, deadline: Instant) -> Result<Value, String> {
         let get = || -> Result<Value, Box<dyn Error>> {
             let left = deadline.saturating_duration_since(Instant::now());
-            let request = self.agent.get(address).header("connection", "close");
-            let mut config = request.config().timeout_global(Some(left));
-            if is_loopback(address) {
-                config = config.proxy(None);
-            }
-            let mut response = config.build().call()?;
+            let builder = client::builder(self.tls.clone());
+            let builder = if is_loopback(address) { builder.no_proxy() } else { builder };
+            let client = client::blocking(builder, None)?;
+            let response = client.get(address.to_string()).timeout(left).send()?;
             if response.status() != 200 {
                 return Err(format!("expected the status 200, found {}", response.status()).into());
             }
-            let bytes = response.body_mut().with_config().limit(MOST_BYTES).read_to_vec()?;
+            let mut bytes = Vec::new();
+            if response.take(MOST_BYTES + 1).read_to_end(&mut bytes)? as u64 > MOST_BYTES {
+                return Err(format!("expected at most {MOST_BYTES} bytes, found more").into());
+            }
             Ok(serde_json::from_slice(&bytes).map_err(|error| format!("expected JSON: {error}"))?)
         };
         // The rest of the address may have a password or a key.
         let (host, path) = (address.host().unwrap_or_default(), address.path());
         let port = address.port().map(|port| format!(":{port}")).unwrap_or_default();
-        get().map_err(|error| format!("{host}{port}{path}: {error}"))
+        get().map_err(|error| format!("{host}{port}{path}: {}", client::reason(&*error)))
     }
 }
 

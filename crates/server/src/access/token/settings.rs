@@ -23,7 +23,7 @@ pub(in crate::access) struct TokenSettings {
     pub(super) algorithm: Algorithm,
     /// The file or the address of the issuer's keys. Without it, the issuer is asked for the address.
     pub(super) keys: Option<String>,
-    /// A file with the certificates that vouch for the issuer, in place of the public authorities.
+    /// A file with the certificates that vouch for the issuer, in place of the system's and the public ones.
     pub(super) trust: Option<String>,
     /// The seconds after which keys are fetched again.
     pub(super) renew: Option<NonZeroU32>,

@@ -5,14 +5,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
+use reqwest::blocking::Client;
+use reqwest::header::HeaderMap;
 use serde_json::Value;
-use ureq::http::Response;
-use ureq::{Agent, Body};
 
 use super::{EventTarget, ImportError};
+use crate::client;
 use crate::log::{Arrival, MovedEvent};
 use crate::logging::printable;
-use crate::tls::client::{self, with_key};
 use crate::transaction::halves;
 
 /// How long a request may take, and for how long one that fails is repeated.
@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_mins(1);
 const PAUSE: Duration = Duration::from_millis(250);
 
 pub(super) struct RunningNode {
-    agent: Agent,
+    client: Client,
     /// The address that was given, and that of the events of the node that takes writes.
     name: String,
     events: String,
@@ -36,12 +36,13 @@ impl RunningNode {
         trust: Option<&Path>,
         own: Option<&[PathBuf]>,
     ) -> Result<Self, ImportError> {
-        let (agent, name) = (client::agent(trust, own)?, address.trim_end_matches('/').to_owned());
-        let mut node = Self { agent, events: format!("{name}/events"), name, head: 0 };
-        let request = with_key(node.agent.head(&node.events));
-        let answer = request.config().timeout_global(Some(PATIENCE)).build().call();
-        let answer = answer.map_err(|error| node.unreachable(&error))?;
-        let cursor = header(&answer, "everview-cursor").and_then(|it| it.split_once('.'));
+        let name = address.trim_end_matches('/').to_owned();
+        let client = client::blocking(client::builder(client::tls(trust, own)?), Some(PATIENCE));
+        let client = client.map_err(|error| unreachable(&name, &error))?;
+        let mut node = Self { client, events: format!("{name}/events"), name, head: 0 };
+        let answer = node.client.head(&node.events).headers(client::key()).send();
+        let answer = answer.map_err(|error| unreachable(&node.name, &error))?;
+        let cursor = header(answer.headers(), "everview-cursor").and_then(|it| it.split_once('.'));
         let head = cursor.and_then(|(_, position)| position.parse().ok());
         node.head = head.ok_or_else(|| node.refused(answer.status().as_u16(), &Value::Null))?;
         Ok(node)
@@ -49,13 +50,6 @@ impl RunningNode {
 
     fn failed(&self, problem: String) -> ImportError {
         ImportError::Node { node: self.name.clone(), problem }
-    }
-
-    fn unreachable(&self, error: &ureq::Error) -> ImportError {
-        self.failed(format!(
-            "did not answer: {error}. Name the running node with --node, and its certificate with \
-             --trust"
-        ))
     }
 
     fn refused(&self, status: u16, problem: &Value) -> ImportError {
@@ -72,24 +66,23 @@ impl RunningNode {
     fn post(&mut self, lines: &str) -> Result<(u16, Value), ImportError> {
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let request = with_key(self.agent.post(&self.events));
-            let has_key =
-                request.headers_ref().is_some_and(|all| all.contains_key("authorization"));
-            let request = request.content_type("application/x-ndjson").config();
-            let sent = request.timeout_global(Some(PATIENCE)).build().send(lines);
-            let answer = sent.and_then(|mut answer| Ok((answer.body_mut().read_to_vec()?, answer)));
+            let key = client::key();
+            let has_key = !key.is_empty();
+            let request = self.client.post(&self.events).headers(key).body(lines.to_owned());
+            let answer = request.header("content-type", "application/x-ndjson").send();
+            let answer = answer.and_then(|it| Ok((it.status(), it.headers().clone(), it.bytes()?)));
             let may_repeat = Instant::now() < deadline;
-            let (body, answer) = match answer {
+            let (status, headers, body) = match answer {
                 Ok(answer) => answer,
-                Err(error) if !may_repeat => return Err(self.unreachable(&error)),
+                Err(error) if !may_repeat => return Err(unreachable(&self.name, &error)),
                 Err(_) => {
                     self.events = format!("{}/events", self.name);
                     thread::sleep(PAUSE);
                     continue;
                 }
             };
-            let asked = header(&answer, "retry-after").and_then(|seconds| seconds.parse().ok());
-            match (answer.status().as_u16(), header(&answer, "location")) {
+            let asked = header(&headers, "retry-after").and_then(|seconds| seconds.parse().ok());
+            match (status.as_u16(), header(&headers, "location")) {
                 // A node passes a write with a key on itself, so the key goes to no other address.
                 (307, Some(leader)) if may_repeat && !has_key => self.events = leader.into(),
                 (429 | 502..=504, _) if may_repeat => {}
@@ -129,6 +122,14 @@ impl EventTarget for RunningNode {
     }
 }
 
-fn header<'a>(answer: &'a Response<Body>, name: &str) -> Option<&'a str> {
-    answer.headers().get(name)?.to_str().ok()
+fn unreachable(node: &str, error: &reqwest::Error) -> ImportError {
+    let problem = format!(
+        "did not answer: {}. Name the running node with --node, and its certificate with --trust",
+        client::reason(error)
+    );
+    ImportError::Node { node: node.to_owned(), problem }
+}
+
+fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
 }

@@ -188,7 +188,7 @@ impl Sending {
             () = sleep_until(self.heartbeat) => {}
             () = self.node.stopping() => return None,
         }
-        let is_current = || self.node.is_in_touch() && self.node.views.state().failure.is_none();
+        let is_current = || self.node.health().of_rows().is_none();
         (Instant::now() < self.heartbeat || is_current()).then_some(())?;
         Some((self.following.next()?, None))
     }

@@ -3,12 +3,13 @@
 use everview_core::{Engine, Position, Timestamp};
 use everview_protocol::definitions;
 use everview_protocol::inquiry::export::export;
+use everview_protocol::inquiry::grid::Grid;
 use everview_protocol::inquiry::list::{detail, later, row, search};
 use everview_protocol::inquiry::moments::moments;
 use everview_protocol::inquiry::playhead::playhead;
 use everview_protocol::inquiry::question::{Finding, Question};
 use everview_protocol::inquiry::row::{history, why};
-use everview_protocol::inquiry::rows::{RowCache, definition};
+use everview_protocol::inquiry::rows::definition;
 use everview_protocol::session::{DiffQuery, Filter, HistoryQuery, Sort, ViewQuery, WhyQuery};
 use everview_protocol::wire::Merger;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -77,12 +78,13 @@ impl Pair {
         serde_json::from_value(answer).unwrap()
     }
 
-    fn check_rows(&self) {
+    fn check_rows(&mut self) {
         let sort = |is_descending| Some(Sort { column: "sum".into(), is_descending });
         for (view, sort, filter, first) in [
             ("streams", None, "", 0),
             ("streams", None, "", 15_000),
             ("streams", sort(true), "", 40),
+            ("streams", sort(true), "", 15_000),
             ("streams", sort(false), "ÄPF", 3),
             ("streams", None, "0%", 0),
             ("streams", None, "'", 0),
@@ -90,15 +92,11 @@ impl Pair {
             ("sums", sort(true), "", 0),
             ("missing", None, "", 0),
         ] {
-            let is_cut = view == "streams" && sort.is_some() && filter.is_empty();
             let query =
                 ViewQuery { view: view.into(), sort, filter: filter.into(), first, count: 5 };
-            let mut own =
-                RowCache::default().page(&self.engine, &query, definition(&self.engine, view));
+            let definition = definition(&self.engine, view);
+            let own = Grid::default().page(&mut self.engine, &query, definition);
             let question = Question::View(query);
-            if let Some(own) = own.as_mut().filter(|_| is_cut) {
-                (own.matching, own.is_cut) = (10_000, true);
-            }
             assert_eq!(self.ask(&question), Finding::View(own), "{question:?}");
         }
     }

@@ -1,8 +1,7 @@
 // Keeps one query supplied, from whichever node answers.
 
 import { coded } from "../border.js";
-import type { Change } from "../change.js";
-import type { Cell } from "../exports.js";
+import { type Change, summaryOf } from "../change.js";
 import type { Connection } from "../host.js";
 import { type Asked, fromJson } from "../table.js";
 import type { Watch } from "../watched.js";
@@ -115,7 +114,8 @@ export class Feed {
       expect(`${node} does not answer${node.startsWith("http:") && globalThis.document ? ` (${HINT})` : ""}`);
       for await (const list of listsOf(node, this.#query, { token, after: this.#position, signal: request.signal })) {
         const change = list && this.#changeOf(list, length);
-        if (change) length = change.places.length;
+        if (change)
+          length = change.rows.reduce((sum, part) => sum + (Array.isArray(part) ? 1 : part.to - part.from), 0);
         if (length >= 0) {
           since ||= performance.now();
           // A node that fails after each first list must not be asked ever faster.
@@ -135,24 +135,18 @@ export class Feed {
   }
 
   /** Returns the change that a list makes to one with `length` rows; -1 stands for none. */
-  #changeOf({ position, columns, rows }: List, length: number): Change {
-    const [places, added]: [number[], Cell[][]] = [[], []];
-    const known = columns ? 0 : length;
+  #changeOf(list: List, length: number): Change {
+    const known = list.columns ? 0 : length;
     const wrong = () => coded("server-refused", "expected changes of the rows that were sent, found others");
-    if (known < 0 || !Array.isArray(rows)) throw wrong();
-    this.#columns = columns ?? this.#columns;
-    for (const part of rows) {
-      if (Array.isArray(part)) {
-        if (part.length !== this.#columns.length) throw wrong();
-        added.push(fromJson(part));
-        places.push(-1);
-      } else {
-        if (!(part?.from >= 0 && part.to <= known)) throw wrong();
-        for (let place = part.from; place < part.to; place += 1) places.push(place);
-      }
-    }
-    this.#position = position;
-    return { columns: this.#columns, places: Int32Array.from(places), added };
+    if (known < 0 || !Array.isArray(list.rows)) throw wrong();
+    this.#columns = list.columns ?? this.#columns;
+    const rows = list.rows.map((part) => {
+      if (Array.isArray(part) && part.length === this.#columns.length) return fromJson(part);
+      if (Array.isArray(part) || !(part?.from >= 0 && part.from <= part.to && part.to <= known)) throw wrong();
+      return part;
+    });
+    this.#position = list.position;
+    return { columns: this.#columns, rows, ...summaryOf(list) };
   }
 
   #tell(connection: Connection, watch?: Watch): void {

@@ -1,18 +1,19 @@
 // `everview/rows`: the live rows of a node, without an engine.
 
 import { coded } from "../border.js";
-import type { RowQuery } from "../client.js";
 import type { Condition } from "../condition.js";
 import { type First, firstOf, type SavedRows } from "../first.js";
 import type { Connection } from "../host.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows } from "../live.js";
+import type { RowQuery } from "../query.js";
 import { keyOf } from "../table.js";
 import type { AnyRow, AppTypes, Checked, Found } from "../typing.js";
 import type { Watch } from "../watched.js";
 import { Feed } from "./feed.js";
-import { addressesOf, type Nodes, type Token } from "./request.js";
+import { addressesOf, checkView, type Nodes, type Token } from "./request.js";
 
+export type { LeftOut } from "../change.js";
 export type { LiveResult, SavedRows } from "../first.js";
 export { sql } from "../sql.js";
 export { fetchRows, serializeRows } from "./render.js";
@@ -61,7 +62,7 @@ export class Rows<Types extends AppTypes = any> {
   /**
    * Returns the rows of a query, which follow the node until its `close` is called.
    *
-   * Throws `closed`.
+   * Throws `closed`, and `argument-invalid` for a `SELECT`.
    */
   live<
     Row extends object = AnyRow,
@@ -71,6 +72,7 @@ export class Rows<Types extends AppTypes = any> {
   >(query: Checked<Types, Row, Name, Dates, Order>): LiveQuery<Found<Types, Row, Name, Dates>>;
   live<Row extends object>({ dates = [], ...query }: RowQuery<Row, Condition>): LiveQuery<Row> {
     if (this.#connection?.status === "closed") throw coded("closed", "these Rows were closed");
+    checkView(query);
     const key = keyOf(query);
     const rendered = this.#rendered.get(key);
     const close = () => {

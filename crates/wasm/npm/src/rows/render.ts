@@ -1,10 +1,11 @@
 // Gets the rows that a server renders a page with.
 
 import { coded } from "../border.js";
+import { summaryOf } from "../change.js";
 import type { Signal } from "../exports.js";
 import type { SavedRows } from "../first.js";
 import { type Asked, type JsonCell, keyOf } from "../table.js";
-import { addressesOf, currentOf, listsOf, type Nodes, type Token } from "./request.js";
+import { addressesOf, checkView, currentOf, listsOf, type Nodes, type Token } from "./request.js";
 
 /** The time for which a silent node is waited for, in milliseconds. */
 const PATIENCE_MS = 5_000;
@@ -19,6 +20,7 @@ export async function fetchRows(
   queries: readonly Asked[],
   { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
 ): Promise<SavedRows[]> {
+  queries.forEach(checkView);
   const [addresses, current] = [addressesOf(nodes), await currentOf(token)];
   const fetched = async (query: Asked) => {
     let failure: unknown;
@@ -40,6 +42,7 @@ export async function fetchRows(
             position: list.position,
             columns: list.columns,
             rows: list.rows as JsonCell[][],
+            ...summaryOf(list),
           };
         }
         failure = coded("server-unreachable", `${node} has ended its answer`);

@@ -1,6 +1,7 @@
 // One request for the rows of a query and their changes.
 
 import { coded } from "../border.js";
+import { type Summary, summaryOf } from "../change.js";
 import { textOf } from "../condition.js";
 import type { Asked, JsonCell } from "../table.js";
 
@@ -11,7 +12,7 @@ export type Token = string | (() => string | null | undefined | Promise<string |
 export type Nodes = string | URL | readonly (string | URL)[];
 
 /** The data of a `rows` event. With `columns`, it has all rows. */
-export interface List {
+export interface List extends Summary {
   position: number;
   columns?: string[];
   rows: (JsonCell[] | { from: number; to: number })[];
@@ -52,6 +53,15 @@ function urlOf(address: string | URL, base: string | undefined): URL | undefined
   }
 }
 
+/** Throws `argument-invalid` for a `SELECT`, which needs an engine. */
+export function checkView({ sql }: Asked): void {
+  if (sql === undefined) return;
+  throw coded(
+    "argument-invalid",
+    "expected a query with `view`, found `sql`: define a view on the node, or use `Everview`",
+  );
+}
+
 export async function currentOf(token: Token | undefined): Promise<string | null | undefined> {
   try {
     return typeof token === "function" ? await token() : token;
@@ -66,16 +76,18 @@ export async function currentOf(token: Token | undefined): Promise<string | null
  */
 export async function* listsOf(
   node: string,
-  { view, where, orderBy, limit }: Asked,
+  { view, where, orderBy, offset, limit, count }: Asked,
   { token, after, signal }: { token: string | null | undefined; after: number; signal: AbortSignal },
 ): AsyncGenerator<List | undefined> {
-  const all = { list: true, where: textOf(where), order: orderBy, limit, heartbeat: HEARTBEAT_MS };
+  // Nodes of earlier releases refuse these two.
+  const paging = { offset: offset || undefined, count: count || undefined };
+  const all = { list: true, where: textOf(where), order: orderBy, limit, ...paging, heartbeat: HEARTBEAT_MS };
   const given = Object.entries(all).flatMap(([name, value]) =>
     value === undefined || value === null ? [] : [[name, `${value}`]],
   );
   const headers = { "last-event-id": `${after}`, ...(token && { authorization: `Bearer ${token}` }) };
   try {
-    const address = `${node}/views/${encodeURIComponent(view)}/changes?${new URLSearchParams(given)}`;
+    const address = `${node}/views/${encodeURIComponent(`${view}`)}/changes?${new URLSearchParams(given)}`;
     const answer = await fetch(address, { headers, signal, cache: "no-store" });
     const kind = answer.headers.get("content-type") ?? "";
     if (!answer.ok || !answer.body || !kind.startsWith("text/event-stream")) {
@@ -97,7 +109,7 @@ export async function* listsOf(
         if (line.startsWith("event: ")) name = line.slice(7).trim();
         if (!line.startsWith("data: ")) continue;
         if (name === "problem") throw refusal(JSON.parse(line.slice(6)), `${node} has ended its answer`);
-        if (name === "rows") yield JSON.parse(line.slice(6));
+        if (name === "rows") yield listOf(JSON.parse(line.slice(6)));
       }
       yield;
     }
@@ -107,6 +119,10 @@ export async function* listsOf(
     // In Node.js, only the cause has the reason.
     throw coded("server-unreachable", `${node} cannot be read: ${cause?.message || message}`, error);
   }
+}
+
+function listOf({ errors, error, ...list }: List & { errors?: number; error?: string }): List {
+  return { ...list, ...summaryOf({ leftOut: errors ? { rows: errors, reason: `${error}` } : undefined }) };
 }
 
 function refusal(problem: { code?: unknown; detail?: string; status?: number } | undefined, otherwise: string): Error {

@@ -1,0 +1,362 @@
+//! Live lists: the rows of a selection in their order, and the edits that keep a copy of them current.
+
+use alloc::collections::BTreeMap;
+use alloc::sync::{Arc, Weak};
+use alloc::vec;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use super::source::RowSource;
+use crate::engine::{Engine, ViewState, Views};
+use crate::reading::{Compiled, FoundRows, ListState, SlotEdit};
+use crate::{
+    Access, Columns, Contribution, Explain, Found, LeftOut, OverBudget, Position, ReadError, Row,
+    Selection, Value, WhyError,
+};
+
+/// A selection that an engine follows until this is dropped.
+///
+/// ```
+/// use everview_core::{Definitions, Engine, ListEdit, Selection, ViewDefinition};
+///
+/// let views = vec![("answer".into(), ViewDefinition::Query("SELECT 42 AS n".into()))];
+/// let mut engine = Engine::default();
+/// engine.define(&Definitions { views, ..Definitions::default() })?;
+/// let list = engine.open_list(&Selection::new("answer").order("n DESC").limit(50))?;
+///
+/// let first = engine.poll_list(&list)?.unwrap();
+/// assert_eq!(first.edits, [ListEdit::Insert([42.into()].into())]);
+/// assert_eq!(engine.poll_list(&list)?, None);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Debug)]
+pub struct LiveList {
+    number: Arc<u64>,
+}
+
+/// The changes of a [`LiveList`] since its last poll.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ListUpdate {
+    /// The position that the rows reflect.
+    pub position: Position,
+    /// The columns.
+    pub columns: Columns,
+    /// True if the edits keep no row: the first time, after an error, and with other columns.
+    pub is_reset: bool,
+    /// The parts of the new list, in order.
+    pub edits: Vec<ListEdit>,
+    /// The number of all rows that match, if the selection is [counted](Selection::counted).
+    pub matching: Option<usize>,
+    /// Present if rows may be missing, because they could not be computed.
+    pub left_out: Option<LeftOut>,
+}
+
+/// The update that gives these rows to a reader who has none.
+impl From<Found> for ListUpdate {
+    fn from(Found { as_of, columns, rows, matching, left_out, .. }: Found) -> Self {
+        let edits = rows.into_iter().map(ListEdit::Insert).collect();
+        Self { position: as_of.position, columns, is_reset: true, edits, matching, left_out }
+    }
+}
+
+/// A part of a new list.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ListEdit {
+    /// The rows that the list had at these indexes.
+    Keep(Range<usize>),
+    /// A row that is new or has changed.
+    Insert(Row),
+}
+
+/// The lists of an engine, by number.
+#[derive(Debug, Clone, Default)]
+pub(super) struct OpenLists {
+    next: u64,
+    all: BTreeMap<u64, OpenList>,
+}
+
+#[derive(Debug, Clone)]
+struct OpenList {
+    handle: Weak<u64>,
+    selection: Selection,
+    /// None after the views were replaced, until the list is used again.
+    bound: Option<(RowSource, Compiled)>,
+    /// A `SELECT` that has outgrown its budget is not tried again with the same views.
+    failure: Option<OverBudget>,
+    rows: ListState,
+    /// What the last poll has said beside the rows. None if the reader has nothing.
+    told: Option<ListSummary>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct ListSummary {
+    columns: Columns,
+    matching: Option<usize>,
+    left_out: Option<LeftOut>,
+}
+
+/// A list that is up to date, with the view that has its rows.
+struct CurrentList<'a> {
+    views: &'a mut Views,
+    view: usize,
+    query: &'a Compiled,
+    selection: &'a Selection,
+    rows: &'a mut ListState,
+}
+
+impl Engine {
+    /// Begins to follow a selection. An event then costs time for the rows that it changes, and the
+    /// memory of a view's list follows its limit. No row is read before the first poll.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the selection is invalid, or begins after a cursor.
+    pub fn open_list(&mut self, selection: &Selection) -> Result<LiveList, ReadError> {
+        if selection.read.after.is_some() {
+            return Err(ReadError::SubscribeAfter);
+        }
+        let lists = &mut self.subscriptions.lists;
+        let number = Arc::new(lists.next);
+        let mut list = OpenList {
+            handle: Arc::downgrade(&number),
+            selection: selection.clone(),
+            bound: None,
+            failure: None,
+            rows: ListState::default(),
+            told: None,
+        };
+        list.bound = Some(list.bind(&mut self.views)?);
+        lists.drop_closed();
+        lists.all.insert(lists.next, list);
+        lists.next += 1;
+        Ok(LiveList { number })
+    }
+
+    /// Returns the changes of a list since its last poll, if there are any. The first poll returns all
+    /// rows. Lists go on through seeks, rewinds and new definitions.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the list belongs to another engine, or while its selection does not fit the views.
+    pub fn poll_list(&mut self, list: &LiveList) -> Result<Option<ListUpdate>, ReadError> {
+        let position = self.position();
+        self.subscriptions.lists.get(list)?.poll(&mut self.views, position)
+    }
+
+    /// Returns the present rows of a list that have these indexes. This does not count as a poll.
+    /// [`Explain::examined`] is the number of rows that the list has looked at since it was opened.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::poll_list`].
+    pub fn read_list(&mut self, list: &LiveList, part: Range<usize>) -> Result<Found, ReadError> {
+        let mut as_of = self.as_of(None);
+        let CurrentList { views, view, query, selection, rows } =
+            self.subscriptions.lists.get(list)?.refresh(&mut self.views)?;
+        let found = FoundRows {
+            slots: rows.slots(query, part),
+            has_more: false,
+            matching: rows.matching,
+            errors: rows.errors.clone().into_iter().collect(),
+            explain: Explain {
+                access: Access::View,
+                equal: Vec::new(),
+                range: None,
+                is_filtered: query.is_filtered(),
+                is_sorted: true,
+                examined: rows.examined,
+            },
+        };
+        as_of.digest = views.digest_of(view);
+        let keys = views.keys(view, &found.slots);
+        Ok(Found { keys, ..views.found(view, selection, found, as_of) })
+    }
+
+    /// Returns about how many rows the next poll or read of a list has to look at.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::poll_list`].
+    pub fn list_backlog(&mut self, list: &LiveList) -> Result<usize, ReadError> {
+        let list = self.subscriptions.lists.get(list)?;
+        let bound = list.bound.take().map_or_else(|| list.bind(&mut self.views), Ok)?;
+        Ok(match &list.bound.insert(bound).0 {
+            RowSource::View(view) => {
+                list.rows.backlog().unwrap_or(self.views.all[*view].table.len())
+            }
+            RowSource::Select(select) => select.backlog(&self.views),
+        })
+    }
+
+    /// Returns the [contributions](crate::Why::contributions) to a cell of a list, at most `most`, and
+    /// the number of the others. [`Engine::why`] explains their rows in turn.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::poll_list`], and an error if there is no such row or column.
+    pub fn list_contributions(
+        &mut self,
+        list: &LiveList,
+        key: &[Value],
+        column: &str,
+        most: usize,
+    ) -> Result<(Vec<Contribution>, usize), WhyError> {
+        let position = self.position();
+        let CurrentList { views, view, .. } =
+            self.subscriptions.lists.get(list)?.refresh(&mut self.views)?;
+        Ok(views.contributions(views.locate(view, key, column, position)?, most))
+    }
+}
+
+impl OpenLists {
+    fn get(&mut self, list: &LiveList) -> Result<&mut OpenList, ReadError> {
+        let number = *list.number;
+        let is_own = |open: &&mut OpenList| open.handle.as_ptr() == Arc::as_ptr(&list.number);
+        self.all.get_mut(&number).filter(is_own).ok_or(ReadError::UnknownSubscription { number })
+    }
+
+    fn drop_closed(&mut self) {
+        self.all.retain(|_, list| list.handle.strong_count() > 0);
+    }
+
+    /// Returns true if a list needs the changes of a view.
+    pub(super) fn reads(&self, view: usize) -> bool {
+        self.all.values().filter_map(|list| list.bound.as_ref()).any(|(it, _)| it.reads(view))
+    }
+
+    /// Takes note of the changes that the last settling found.
+    pub(super) fn follow(&mut self, views: &mut Views) {
+        if self.all.is_empty() {
+            return;
+        }
+        self.drop_closed();
+        for list in self.all.values_mut() {
+            match &mut list.bound {
+                Some((RowSource::View(view), query)) => list.rows.follow_in(views, *view, query),
+                Some((RowSource::Select(select), _)) => select.follow(views),
+                None => {}
+            }
+        }
+    }
+
+    /// Detaches the lists from views that are about to be replaced.
+    pub(super) fn detach(&mut self, views: &mut Views) {
+        for list in self.all.values_mut() {
+            list.detach(views);
+            list.failure = None;
+        }
+    }
+
+    /// Returns their memory in bytes, roughly.
+    pub(super) fn memory(&self) -> usize {
+        let of_list = |list: &OpenList| match &list.bound {
+            Some((RowSource::Select(select), _)) => list.rows.memory() + select.memory(),
+            _ => list.rows.memory(),
+        };
+        self.all.values().filter(|list| list.handle.strong_count() > 0).map(of_list).sum()
+    }
+}
+
+impl ListState {
+    fn follow_in(&mut self, views: &mut Views, view: usize, query: &Compiled) {
+        let ViewState { table, fold, .. } = &views.all[view];
+        let mark = views.dictionary.mark();
+        self.follow(query, table, fold.query(), &mut views.dictionary);
+        views.dictionary.forget_since(mark);
+    }
+}
+
+impl OpenList {
+    fn bind(&self, engine: &mut Views) -> Result<(RowSource, Compiled), ReadError> {
+        if let Some(reason) = self.failure {
+            return Err(ReadError::SelectFailed(reason));
+        }
+        let mut source = RowSource::of(&self.selection, engine)?;
+        let (views, view) = source.views(engine);
+        let query = views.compile_selection(view, &self.selection)?;
+        Ok((source, query))
+    }
+
+    fn detach(&mut self, engine: &mut Views) {
+        let Some((mut source, _)) = self.bound.take() else { return };
+        let (views, view) = source.views(engine);
+        if views.all[view].failure.is_some() {
+            return self.forget();
+        }
+        self.rows.detach(&views.all[view].table, &views.dictionary);
+    }
+
+    /// Starts again with a reader who has no rows.
+    fn forget(&mut self) {
+        self.rows = ListState::default();
+        self.told = None;
+    }
+
+    /// Returns its source with the rows at the playhead.
+    fn updated_source(&mut self, engine: &mut Views) -> Result<(RowSource, Compiled), ReadError> {
+        if matches!(&self.bound, Some((RowSource::Select(select), _)) if select.is_wasteful()) {
+            self.detach(engine);
+        }
+        let (mut source, query) = self.bound.take().map_or_else(|| self.bind(engine), Ok)?;
+        source.update(engine)?;
+        if let RowSource::Select(select) = &mut source {
+            let result = select.result();
+            self.rows.follow_in(&mut select.views, result, &query);
+        }
+        Ok((source, query))
+    }
+
+    fn refresh<'a>(&'a mut self, engine: &'a mut Views) -> Result<CurrentList<'a>, ReadError> {
+        let bound = self.updated_source(engine).inspect_err(|error| {
+            self.forget();
+            if let ReadError::SelectFailed(reason) = error {
+                self.failure = Some(*reason);
+            }
+        })?;
+        let (source, query) = self.bound.insert(bound);
+        let (views, view) = source.views(engine);
+        views.with_source(view, |source, dictionary| self.rows.refresh(query, source, dictionary));
+        Ok(CurrentList { views, view, query, selection: &self.selection, rows: &mut self.rows })
+    }
+
+    fn poll(
+        &mut self,
+        engine: &mut Views,
+        position: Position,
+    ) -> Result<Option<ListUpdate>, ReadError> {
+        let before = self.told.take();
+        let CurrentList { views, view, query, selection, rows } = self.refresh(engine)?;
+        let summary = ListSummary {
+            columns: views.all[view].columns(),
+            matching: rows.matching,
+            left_out: LeftOut::of(rows.errors.values(), views.left_out(view, selection)),
+        };
+        let (table, dictionary) = (&views.all[view].table, &views.dictionary);
+        let is_reset = before.as_ref().is_none_or(|before| before.columns != summary.columns);
+        let mut edits = rows.take_edits(query, table, dictionary);
+        if is_reset {
+            edits =
+                Some(rows.slots(query, 0..usize::MAX).into_iter().map(SlotEdit::Insert).collect());
+        } else if edits.is_none() && before.as_ref() != Some(&summary) {
+            let all = 0..rows.len(query);
+            edits = Some(if all.is_empty() { Vec::new() } else { vec![SlotEdit::Keep(all)] });
+        }
+        let edit = |edit| match edit {
+            SlotEdit::Keep(range) => ListEdit::Keep(range),
+            SlotEdit::Insert(slot) => {
+                ListEdit::Insert(dictionary.values(table.row(slot).unwrap_or_default()))
+            }
+        };
+        let update = edits.map(|edits| ListUpdate {
+            position,
+            columns: summary.columns.clone(),
+            is_reset,
+            edits: edits.into_iter().map(edit).collect(),
+            matching: summary.matching,
+            left_out: summary.left_out.clone(),
+        });
+        self.told = Some(summary);
+        Ok(update)
+    }
+}

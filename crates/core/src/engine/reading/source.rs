@@ -1,0 +1,99 @@
+//! The view that a selection reads: one of the engine, or a `SELECT` of its own.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::select::PrivateSelect;
+use crate::engine::Views;
+use crate::reading::{Compiled, FoundRows};
+use crate::{AsOf, Found, LeftOut, ReadError, Selection};
+
+#[derive(Debug, Clone)]
+pub(super) enum RowSource {
+    View(usize),
+    Select(Box<PrivateSelect>),
+}
+
+impl RowSource {
+    pub(super) fn of(selection: &Selection, engine: &Views) -> Result<Self, ReadError> {
+        Ok(match &selection.select {
+            Some(sql) => Self::Select(PrivateSelect::new(sql, selection.budget, engine)?.into()),
+            None => Self::View(engine.number(selection.view())?),
+        })
+    }
+
+    /// Returns true if it reads a view of the engine.
+    pub(super) fn reads(&self, view: usize) -> bool {
+        match self {
+            Self::View(own) => *own == view,
+            Self::Select(select) => select.reads(view),
+        }
+    }
+
+    /// Makes its rows those at the playhead.
+    pub(super) fn update(&mut self, engine: &Views) -> Result<(), ReadError> {
+        match self {
+            Self::View(view) => engine.check(*view),
+            Self::Select(select) => select.update(engine),
+        }
+    }
+
+    /// Returns the views that have its rows, and its index among them.
+    pub(super) fn views<'a>(&'a mut self, engine: &'a mut Views) -> (&'a mut Views, usize) {
+        match self {
+            Self::View(view) => (engine, *view),
+            Self::Select(select) => {
+                let result = select.result();
+                (&mut select.views, result)
+            }
+        }
+    }
+}
+
+impl Views {
+    /// Returns the rows that a view leaves out. A reader of some groups is not told, since nobody knows
+    /// the group of a row that does not exist.
+    pub(super) fn left_out(&self, view: usize, selection: &Selection) -> Option<LeftOut> {
+        let name = &self.all[view].name;
+        let own = self.all.iter().filter(|other| other.definition() == name);
+        let queries = own.filter_map(|view| view.fold.query());
+        let (_, error) = queries.clone().find_map(|query| query.errors().next())?;
+        let rows = queries.map(|query| query.errors().len()).sum();
+        let left_out = LeftOut { rows, error: error.clone(), is_of_view: true };
+        selection.within.is_none().then_some(left_out)
+    }
+
+    /// Returns the values of rows that were found in a view, without their keys.
+    pub(super) fn found(
+        &self,
+        view: usize,
+        selection: &Selection,
+        rows: FoundRows,
+        as_of: AsOf,
+    ) -> Found {
+        let table = &self.all[view].table;
+        let cells = rows.slots.iter().filter_map(|slot| table.row(*slot));
+        let errors = rows.errors.iter().map(|(_, error)| error);
+        Found {
+            as_of,
+            columns: self.all[view].columns(),
+            keys: Vec::new(),
+            rows: cells.map(|row| self.dictionary.values(row)).collect(),
+            matching: rows.matching,
+            next: None,
+            since: None,
+            left_out: LeftOut::of(errors, self.left_out(view, selection)),
+            errors: rows.errors,
+            explain: rows.explain,
+        }
+    }
+
+    /// Compiles a query that is followed. Its constants stay in the dictionary.
+    pub(in crate::engine) fn compile_selection(
+        &mut self,
+        view: usize,
+        selection: &Selection,
+    ) -> Result<Compiled, ReadError> {
+        Compiled::new(selection, &self.all[view].source(), &mut self.dictionary)
+    }
+}

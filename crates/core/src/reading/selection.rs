@@ -1,0 +1,106 @@
+//! The rows that a reader asks for.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use super::Read;
+use crate::Value;
+
+/// Some rows of a view or of a `SELECT`, in an order. [`Engine::find`](crate::Engine::find) returns them
+/// once, and [`Engine::open_list`](crate::Engine::open_list) follows them.
+///
+/// ```
+/// use everview_core::Selection;
+///
+/// let third_page = Selection::new("orders").order("total DESC").skip(40).limit(20).counted();
+/// let regions = Selection::select("SELECT region, SUM(total) AS total FROM orders GROUP BY region");
+/// # let _ = (third_page, regions);
+/// ```
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub struct Selection {
+    pub(crate) read: Read,
+    /// The `SELECT` that is read in place of a view, and the most bytes that it may take.
+    pub(crate) select: Option<String>,
+    pub(crate) budget: Option<u64>,
+    skip: usize,
+    /// The text that a row must contain, in lower case.
+    pub(super) text: Option<String>,
+    pub(crate) within: Option<(String, Vec<Value>)>,
+    pub(super) is_counted: bool,
+}
+
+impl From<Read> for Selection {
+    fn from(read: Read) -> Self {
+        Self { read, ..Self::default() }
+    }
+}
+
+impl Selection {
+    /// Selects all rows of a view.
+    pub fn new(view: impl Into<String>) -> Self {
+        Read::new(view).into()
+    }
+
+    /// Selects all rows of a `SELECT` over the views. It is computed as a derived view is, but is in no
+    /// digest, snapshot or list of views.
+    pub fn select(sql: impl Into<String>) -> Self {
+        Self { select: Some(sql.into()), ..Self::default() }
+    }
+
+    /// Returns the name of the view. It is empty for a `SELECT`.
+    pub fn view(&self) -> &str {
+        &self.read.view
+    }
+
+    /// Keeps the rows that meet a condition, in SQL over the columns.
+    pub fn filter(self, condition: impl Into<String>) -> Self {
+        Self { read: self.read.filter(condition), ..self }
+    }
+
+    /// Keeps the rows in which a cell [contains a text](Value::contains), in any case.
+    pub fn containing(self, text: &str) -> Self {
+        Self { text: (!text.is_empty()).then(|| text.to_lowercase()), ..self }
+    }
+
+    /// Keeps the rows that have one of these values in a column. This is tested first, so neither the
+    /// other conditions nor their errors tell of further rows.
+    pub fn within(
+        self,
+        column: impl Into<String>,
+        values: impl IntoIterator<Item = Value>,
+    ) -> Self {
+        Self { within: Some((column.into(), values.into_iter().collect())), ..self }
+    }
+
+    /// Sorts the rows, as `ORDER BY` does. Equal rows are in the order of their keys.
+    pub fn order(self, columns: impl Into<String>) -> Self {
+        Self { read: self.read.order(columns), ..self }
+    }
+
+    /// Leaves out the first rows.
+    pub fn skip(self, rows: usize) -> Self {
+        Self { skip: rows, ..self }
+    }
+
+    /// Keeps at most this many rows.
+    pub fn limit(self, rows: usize) -> Self {
+        Self { read: self.read.limit(rows), ..self }
+    }
+
+    /// Also asks for the number of all rows that match, without regard to `skip`, `limit` and a cursor.
+    pub fn counted(self) -> Self {
+        Self { is_counted: true, ..self }
+    }
+
+    /// Lets a `SELECT` take at most so many bytes. It never gets more than a
+    /// [view's budget](crate::Engine::view_budget).
+    pub fn budget(self, bytes: u64) -> Self {
+        Self { budget: Some(bytes), ..self }
+    }
+
+    /// Returns the indexes of the wanted rows among those that match.
+    pub(super) fn range(&self) -> Range<usize> {
+        self.skip..self.skip.saturating_add(self.read.limit.unwrap_or(usize::MAX))
+    }
+}

@@ -1,0 +1,68 @@
+//! What is wrong with a node. `/readyz`, `/status`, the metrics and its followers all ask this.
+
+use everview_core::Position;
+
+use super::Node;
+
+/// A reason why a node is not ready.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum NodeTrouble {
+    /// The log takes no events.
+    #[error("{0}")]
+    Writes(String),
+    #[error("the shared log does not answer")]
+    OutOfTouch,
+    #[error("{0}")]
+    Rules(String),
+    /// A reader has found a damaged event.
+    #[error("{0}")]
+    Damage(String),
+    /// The views cannot go on.
+    #[error("{0}")]
+    Views(String),
+    #[error("the views are at event {position} of {head}")]
+    Folding { position: Position, head: Position },
+}
+
+/// All troubles of a node at one time, the gravest first.
+#[derive(Debug, Clone)]
+pub(crate) struct Health(Vec<NodeTrouble>);
+
+impl Health {
+    pub(crate) const fn is_ready(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns why the node is not ready.
+    pub(crate) fn gravest(&self) -> Option<&NodeTrouble> {
+        self.0.first()
+    }
+
+    /// Does the same, unless the node only has events to fold.
+    pub(crate) fn fault(&self) -> Option<&NodeTrouble> {
+        self.gravest().filter(|trouble| !matches!(trouble, NodeTrouble::Folding { .. }))
+    }
+
+    /// Returns why the views may lack events, and cannot get them now.
+    pub(crate) fn of_rows(&self) -> Option<&NodeTrouble> {
+        self.0
+            .iter()
+            .find(|trouble| matches!(trouble, NodeTrouble::OutOfTouch | NodeTrouble::Views(_)))
+    }
+}
+
+impl Node {
+    pub(crate) fn health(&self) -> Health {
+        let views = self.views.state();
+        let folding = || NodeTrouble::Folding { position: views.position, head: self.feed.head() };
+        let troubles = [
+            self.writer.trouble().map(NodeTrouble::Writes),
+            (!self.is_in_touch()).then_some(NodeTrouble::OutOfTouch),
+            self.writer.rules.borrow().trouble.clone().map(NodeTrouble::Rules),
+            self.readers.damage().map(NodeTrouble::Damage),
+            views.failure.clone().map(NodeTrouble::Views),
+            (!views.is_current).then(folding),
+        ];
+        Health(troubles.into_iter().flatten().collect())
+    }
+}

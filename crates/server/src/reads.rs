@@ -1,0 +1,80 @@
+//! The one entrance for reads of rows.
+//!
+//! It gets a selection, a position and the rights of the caller. It decides between the latest rows and the
+//! past, lets long queries take turns, and conceals what tells of the rows of other groups.
+
+mod keyed;
+mod rights;
+mod shared;
+
+use everview_core::{AtTime, Engine, Found, ReadError, Selection};
+
+use crate::slices::Slice;
+use crate::views::{PastError, PointInTime, Stopped, Views};
+pub(crate) use keyed::{KeyedChanges, KeyedFollower};
+pub(crate) use rights::group_column;
+use rights::narrow;
+pub(crate) use shared::{ListChange, ListFollower, SharedLists};
+
+/// The reason why a caller gets no rows.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RowsError {
+    #[error("users may read only views that name their column of groups, or are granted")]
+    Closed,
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error(transparent)]
+    Past(#[from] PastError),
+}
+
+impl From<Stopped> for RowsError {
+    fn from(stopped: Stopped) -> Self {
+        PastError::Stopped(stopped).into()
+    }
+}
+
+/// Returns the rows of a selection that a slice opens, or all without one. They are the latest, or those
+/// at a point. For a time, it also returns what the log has there.
+pub(crate) async fn find(
+    views: &Views,
+    selection: Selection,
+    at: Option<PointInTime>,
+    slice: Option<Slice>,
+) -> Result<(Found, Option<AtTime>), RowsError> {
+    let has_slice = slice.is_some();
+    // The rights are those of the head, also for the past.
+    let narrowed = move |engine: &Engine| {
+        narrow(engine, &selection, slice.as_ref().map(Slice::groups).as_ref())
+    };
+    let (mut found, at_time) = if let Some(at) = at {
+        if has_slice {
+            // Nobody learns the head, or makes the node fold its past, for rows that are closed.
+            let narrowed = narrowed.clone();
+            views.run_on_latest(move |engine| narrowed(engine)).await??;
+        }
+        let ask = move |engine: &mut Engine, at_time| {
+            Ok::<_, RowsError>((engine.find(&narrowed(engine)?, None)?, at_time))
+        };
+        views.run_at(at, ask).await??
+    } else {
+        let found = views.find(Box::new(move |engine| narrowed(engine).ok())).await?;
+        (found.ok_or(RowsError::Closed)??, None)
+    };
+    if has_slice {
+        found.conceal_digest();
+    }
+    Ok((found, at_time))
+}
+
+/// Runs a closure that shapes rows for a screen, on the latest views or those at a point. It gets all rows,
+/// so the caller must have no slice.
+pub(crate) async fn run<T: Send + 'static>(
+    views: &Views,
+    at: Option<PointInTime>,
+    task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+) -> Result<T, PastError> {
+    match at {
+        Some(at) => views.run_at(at, |engine, _| task(engine)).await,
+        None => views.run_on_latest(task).await.map_err(PastError::Stopped),
+    }
+}

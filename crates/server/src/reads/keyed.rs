@@ -1,0 +1,109 @@
+//! Follows the rows of a selection by their keys, without an order.
+
+use std::sync::Arc;
+
+use everview_core::{Batch, Columns, Digest, Engine, Selection};
+use tokio::sync::watch;
+
+use super::{RowsError, narrow};
+use crate::slices::Slice;
+use crate::views::{Stopped, Views, ViewsState};
+
+/// The net changes of some rows.
+#[derive(Debug)]
+pub(crate) struct KeyedChanges {
+    pub(crate) batch: Batch,
+    pub(crate) columns: Columns,
+    /// True if these are all rows.
+    pub(crate) is_reset: bool,
+}
+
+/// A subscription of the engine. Dropping this ends it.
+pub(crate) struct KeyedFollower {
+    views: Views,
+    states: watch::Receiver<ViewsState>,
+    subscribed: Arc<Subscribed>,
+}
+
+struct Subscribed {
+    number: u64,
+    asked: Selection,
+    slice: Option<Slice>,
+    /// The rows of `asked` that the slice has opened, and the columns that the client was told.
+    opened: Selection,
+    columns: Columns,
+}
+
+impl KeyedFollower {
+    /// Subscribes, and also returns all rows.
+    pub(crate) async fn open(
+        views: &Views,
+        asked: Selection,
+        slice: Option<Slice>,
+    ) -> Result<(Self, KeyedChanges), RowsError> {
+        let (own, states) = (views.clone(), views.states());
+        let opened = views.run_on_latest(move |engine| {
+            let opened = narrow(engine, &asked, slice.as_ref().map(Slice::groups).as_ref())?;
+            let number = engine.subscribe_to(&opened)?;
+            let columns = columns(engine, &asked);
+            let subscribed = Arc::new(Subscribed { number, asked, slice, opened, columns });
+            // Created here, so that it also ends if the client has hung up meanwhile.
+            let follower = Self { views: own, states, subscribed };
+            let rows = KeyedChanges { is_reset: true, ..follower.subscribed.poll(engine)? };
+            Ok((follower, rows))
+        });
+        opened.await?
+    }
+
+    /// Waits until the rows may have changed. Nothing is lost if this is cancelled.
+    pub(crate) async fn wait(&mut self) -> Result<(), Stopped> {
+        self.states.changed().await.map_err(|_| Stopped)
+    }
+
+    /// Returns the changes since the last ones, if there are any. With other columns or groups, these are
+    /// all rows.
+    pub(crate) async fn poll(&mut self) -> Result<Option<KeyedChanges>, RowsError> {
+        let subscribed = Arc::clone(&self.subscribed);
+        let polled = self.views.run_on_latest(move |engine| {
+            let has_news = engine.has_news(subscribed.number)?;
+            let news = has_news.then(|| subscribed.poll(engine)).transpose()?;
+            Ok::<_, RowsError>(subscribed.is_current(engine)?.then_some(news))
+        });
+        if let Some(news) = polled.await?? {
+            return Ok(news.filter(|news| !news.batch.deltas.is_empty()));
+        }
+        let Subscribed { asked, slice, .. } = &*self.subscribed;
+        let (follower, rows) = Self::open(&self.views, asked.clone(), slice.clone()).await?;
+        *self = follower;
+        Ok(Some(rows))
+    }
+}
+
+impl Subscribed {
+    fn poll(&self, engine: &mut Engine) -> Result<KeyedChanges, RowsError> {
+        let mut batch = engine.poll(self.number, None)?;
+        if self.slice.is_some() {
+            batch.as_of.digest = Digest::default();
+        }
+        Ok(KeyedChanges { batch, columns: self.columns.clone(), is_reset: false })
+    }
+
+    /// Returns true if the groups and the columns are still those that it began with.
+    fn is_current(&self, engine: &Engine) -> Result<bool, RowsError> {
+        let opened = narrow(engine, &self.asked, self.slice.as_ref().map(Slice::groups).as_ref())?;
+        Ok(opened == self.opened && columns(engine, &opened) == self.columns)
+    }
+}
+
+fn columns(engine: &Engine, selection: &Selection) -> Columns {
+    engine.view(selection.view()).map(Columns::from).unwrap_or_default()
+}
+
+impl Drop for KeyedFollower {
+    fn drop(&mut self) {
+        let number = self.subscribed.number;
+        self.views.run_detached_on_latest(move |engine| {
+            engine.unsubscribe(number);
+        });
+    }
+}

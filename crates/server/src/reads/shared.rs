@@ -1,0 +1,204 @@
+//! One live list for all connections with equal selections and equal groups.
+//!
+//! The list is polled and joined on the thread of the views. So a follower gets exactly the changes
+//! after its first rows. One that falls behind, or whose groups have changed, joins again.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+
+use bytes::Bytes;
+use everview_core::{Engine, ListUpdate, LiveList, Selection};
+use tokio::runtime::Handle;
+use tokio::sync::{broadcast, watch};
+use tokio::task::AbortHandle;
+
+use super::{RowsError, narrow};
+use crate::slices::Slice;
+use crate::views::Views;
+
+/// The most changes that wait for a follower.
+const MAX_WAITING: usize = 32;
+
+/// The lists that are followed on a node.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SharedLists(Arc<Mutex<HashMap<ListKey, Weak<SharedList>>>>);
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct ListKey {
+    selection: Selection,
+    /// None for callers without a slice.
+    groups: Option<BTreeSet<String>>,
+}
+
+/// A change of a list.
+#[derive(Debug)]
+pub(crate) struct ListChange {
+    pub(crate) update: ListUpdate,
+    /// The bytes that its first follower has written for it.
+    pub(crate) written: OnceLock<Bytes>,
+}
+
+/// A list with followers. It ends with the last one.
+#[derive(Debug)]
+struct SharedList {
+    feed: Arc<ListFeed>,
+    polling: AbortHandle,
+    lists: SharedLists,
+}
+
+#[derive(Debug)]
+struct ListFeed {
+    key: ListKey,
+    /// The engine's list, and the selection that the groups have opened for it.
+    open: Mutex<Option<(Selection, LiveList)>>,
+    /// None tells the followers to join again.
+    changes: broadcast::Sender<Option<Arc<ListChange>>>,
+    /// Marked after each poll, when the rights are those of the same position.
+    polled: watch::Sender<()>,
+}
+
+/// A connection that follows a list.
+pub(crate) struct ListFollower {
+    views: Views,
+    slice: Option<Slice>,
+    list: Arc<SharedList>,
+    changes: broadcast::Receiver<Option<Arc<ListChange>>>,
+    polled: watch::Receiver<()>,
+}
+
+impl SharedLists {
+    /// Begins to follow the rows of a selection that a slice opens, and returns all of them.
+    pub(crate) async fn follow(
+        &self,
+        views: &Views,
+        selection: Selection,
+        slice: Option<Slice>,
+    ) -> Result<(ListFollower, Arc<ListChange>), RowsError> {
+        let (lists, own, runtime) = (self.clone(), views.clone(), Handle::current());
+        let joined = views.run_on_latest(move |engine| {
+            let key = ListKey { selection, groups: slice.as_ref().map(Slice::groups) };
+            let list = lists.list(key, &own, &runtime);
+            let rows = list.feed.all_rows(engine)?;
+            let (changes, polled) = (list.feed.changes.subscribe(), list.feed.polled.subscribe());
+            Ok((ListFollower { views: own, slice, list, changes, polled }, rows))
+        });
+        joined.await?
+    }
+
+    fn list(&self, key: ListKey, views: &Views, runtime: &Handle) -> Arc<SharedList> {
+        let mut all = lock(&self.0);
+        if let Some(list) = all.get(&key).and_then(Weak::upgrade) {
+            return list;
+        }
+        let feed = Arc::new(ListFeed {
+            key: key.clone(),
+            open: Mutex::default(),
+            changes: broadcast::Sender::new(MAX_WAITING),
+            polled: watch::Sender::new(()),
+        });
+        let polling = runtime.spawn(keep_polling(Arc::clone(&feed), views.clone())).abort_handle();
+        let list = Arc::new(SharedList { feed, polling, lists: self.clone() });
+        all.insert(key, Arc::downgrade(&list));
+        list
+    }
+}
+
+/// Returns a future that polls a list after each change of the views from now on.
+fn keep_polling(feed: Arc<ListFeed>, views: Views) -> impl Future<Output = ()> {
+    let mut states = views.states();
+    async move {
+        while states.changed().await.is_ok() {
+            let feed = Arc::clone(&feed);
+            // Followers learn of an error when they join again.
+            if views.run_on_latest(move |engine| drop(feed.poll(engine))).await.is_err() {
+                return;
+            }
+        }
+    }
+}
+
+impl ListFeed {
+    /// Tells the followers what has changed, and returns it.
+    fn poll(&self, engine: &mut Engine) -> Result<Option<Arc<ListChange>>, RowsError> {
+        let change = self.update(engine).map(|update| update.map(shared));
+        // Sending fails only if nobody follows.
+        match &change {
+            Ok(None) => {}
+            Ok(Some(change)) => drop(self.changes.send(Some(Arc::clone(change)))),
+            Err(_) => drop(self.changes.send(None)),
+        }
+        self.polled.send_replace(());
+        change
+    }
+
+    fn update(&self, engine: &mut Engine) -> Result<Option<ListUpdate>, RowsError> {
+        let mut open = lock(&self.open);
+        let known = open.take();
+        // New definitions may name another column of groups.
+        let selection = narrow(engine, &self.key.selection, self.key.groups.as_ref())?;
+        let list = match known {
+            Some((opened, list)) if opened == selection => list,
+            _ => engine.open_list(&selection)?,
+        };
+        let update = engine.poll_list(&list)?;
+        *open = Some((selection, list));
+        Ok(update)
+    }
+
+    fn all_rows(&self, engine: &mut Engine) -> Result<Arc<ListChange>, RowsError> {
+        if let Some(change) = self.poll(engine)?.filter(|change| change.update.is_reset) {
+            return Ok(change);
+        }
+        let open = lock(&self.open);
+        let (_, list) = open.as_ref().ok_or(RowsError::Closed)?;
+        Ok(shared(engine.read_list(list, 0..usize::MAX)?.into()))
+    }
+}
+
+impl ListFollower {
+    /// Waits for the next change. Returns none if the follower has to [join again](Self::join_again).
+    /// Nothing is lost if this is cancelled.
+    pub(crate) async fn wait(&mut self) -> Option<Arc<ListChange>> {
+        loop {
+            let change = tokio::select! {
+                change = self.changes.recv() => Some(change.ok()??),
+                _ = self.polled.changed(), if self.slice.is_some() => None,
+            };
+            // The rights are at least as new as the change, so no row goes to a former member.
+            if self.slice.as_ref().map(Slice::groups) != self.list.feed.key.groups {
+                return None;
+            }
+            if change.is_some() {
+                return change;
+            }
+        }
+    }
+
+    /// Returns all rows, which later changes then refer to.
+    pub(crate) async fn join_again(&mut self) -> Result<Arc<ListChange>, RowsError> {
+        let selection = self.list.feed.key.selection.clone();
+        let (follower, rows) =
+            self.list.lists.follow(&self.views, selection, self.slice.clone()).await?;
+        *self = follower;
+        Ok(rows)
+    }
+}
+
+impl Drop for SharedList {
+    fn drop(&mut self) {
+        self.polling.abort();
+        let mut all = lock(&self.lists.0);
+        // A new list may have taken its place already.
+        if all.get(&self.feed.key).is_some_and(|list| list.strong_count() == 0) {
+            all.remove(&self.feed.key);
+        }
+    }
+}
+
+fn shared(update: ListUpdate) -> Arc<ListChange> {
+    Arc::new(ListChange { update, written: OnceLock::new() })
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
