@@ -539,7 +539,7 @@ export class Everview<Types extends AppTypes = any> {
 
   async #page({ dates = [], ...query }: AnyQuery, position?: number): Promise<RowPage<unknown>> {
     const table = await this.#find(query, position);
-    return { rows: applied([], table, new Set(dates)), ...summaryOf(table) } as RowPage<unknown>;
+    return { rows: applied<unknown>([], table, new Set(dates)), ...summaryOf(table) } as RowPage<unknown>;
   }
 
   async #find(query: Asked, position?: number, aggregates?: string): Promise<Table> {
