@@ -1,4 +1,5 @@
 mod laws;
+mod lists;
 mod sequences;
 
 use alloc::format;

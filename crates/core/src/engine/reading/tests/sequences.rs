@@ -8,7 +8,7 @@ use super::{definitions, found, happen, index, place, read};
 use crate::{Definitions, Engine, Position, Read, Rng, Row, ViewDefinition};
 
 /// `DIR` is a direction, which new definitions change.
-const LISTS: [&str; 9] = [
+pub(super) const LISTS: [&str; 9] = [
     "SELECT subject FROM orders ORDER BY total DIR",
     "SELECT subject FROM orders ORDER BY total DIR LIMIT 4",
     "SELECT subject FROM orders ORDER BY total DIR LIMIT 3 OFFSET 2",
@@ -21,13 +21,13 @@ const LISTS: [&str; 9] = [
      ORDER BY total DIR",
 ];
 
-fn with_list(sql: &str, direction: &str) -> Definitions {
+pub(super) fn with_list(sql: &str, direction: &str) -> Definitions {
     let mut all = definitions(Vec::new());
     all.views.push(("list".into(), ViewDefinition::Query(sql.replace("DIR", direction))));
     all
 }
 
-fn take_step(engine: &mut Engine, sql: &str, rng: &mut Rng) {
+pub(super) fn take_step(engine: &mut Engine, sql: &str, rng: &mut Rng) {
     let order = format!("o{}", rng.below(8));
     let position = Position::new(rng.below(engine.head().get() + 1));
     match rng.below(24) {
