@@ -10,7 +10,7 @@ import { pathToFileURL } from "node:url";
 import { Server, event } from "./server.mjs";
 
 const entry = join(process.env.CONSUMER, "node_modules/everview/everview.js");
-const { Engine, Everview, connect, init } = await import(pathToFileURL(entry).href);
+const { Engine, Everview, connect, init, sql } = await import(pathToFileURL(entry).href);
 
 const views = { orders: { key: "subject", on: { OrderPlaced: { set: { cents: "data.cents", placed: "time" } } } } };
 const placed = (subject, cents, more) => ({ type: "OrderPlaced", subject, data: { cents }, ...more });
@@ -61,6 +61,46 @@ test("rows are objects, and the same ones until something has changed", async (c
   assert.deepEqual(await shop.query({ view: "orders", where: "cents = 0" }), [
     { subject: "c", cents: 0, placed: null },
   ]);
+});
+
+test("a SELECT with values is answered once, live and in the past", async (context) => {
+  const shop = await opened(context);
+  const large = sql`SELECT COUNT(*) AS orders, SUM(cents) AS cents FROM orders WHERE cents > ${1}`;
+  const live = shop.live(large);
+  await shop.add([placed("a", 3), placed("b", 2), placed("c", 1)]);
+  assert.deepEqual(live.rows, [{ orders: 2, cents: 5 }]);
+
+  await shop.add(placed("c", 10));
+  assert.deepEqual(live.rows, [{ orders: 3, cents: 15 }]);
+  assert.deepEqual(await shop.query(large), live.rows);
+  assert.deepEqual(await shop.queryAt(1, { sql: large }), [{ orders: 1, cents: 3 }]);
+});
+
+test("a page has the number of all rows that match", async (context) => {
+  const shop = await opened(context);
+  const second = { view: "orders", where: "cents > 1", orderBy: "cents DESC", offset: 2, limit: 2 };
+  const live = shop.live({ ...second, count: true });
+  await shop.add([1, 2, 3, 4, 5, 6].map((amount) => placed(`o${amount}`, amount)));
+  const page = await shop.page(second);
+  assert.deepEqual([cents(page), page.count], [{ o4: 4, o3: 3 }, 5]);
+  assert.deepEqual([live.rows, live.count], [page.rows, 5]);
+
+  const { rows } = live;
+  await shop.add(placed("o0", 2));
+  assert.deepEqual([live.rows === rows, live.count], [true, 6]);
+});
+
+test("a query tells of rows that it cannot compute, until it can", async (context) => {
+  const shop = await opened(context);
+  const query = { view: "orders", where: "6 / cents > 1" };
+  const live = shop.live(query);
+  await shop.add([placed("a", 0), placed("b", 2)]);
+  assert.deepEqual([cents(live), live.leftOut.rows], [{ b: 2 }, 1]);
+  assert.match(live.leftOut.reason, /zero/);
+  assert.deepEqual((await shop.page(query)).leftOut, live.leftOut);
+
+  await shop.add(placed("a", 1));
+  assert.deepEqual([cents(live), live.leftOut], [{ a: 1, b: 2 }, undefined]);
 });
 
 test("a live query ends when it is closed", async (context) => {
