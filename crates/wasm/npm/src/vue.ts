@@ -12,6 +12,13 @@ import type { Asked } from "./table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
 
+// The overload for views comes first, since TypeScript widens the names in a getter for the first overload that it
+// tries. It also comes last, since `Parameters` and `ReturnType` read the last one.
+/** Returns a ref with the rows of a query. The query may be a ref or a getter. */
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
+): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
 /** Returns the rows of a `SELECT`. */
 export function useLive<Row extends object = AnyRow>(source: Everview, query: MaybeRefOrGetter<SelectQuery<Row>>): Readonly<ShallowRef<readonly Row[]>>;
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
@@ -23,6 +30,11 @@ export function useLive(source: Source, query: MaybeRefOrGetter<Asked>): Readonl
   return refOf(source, query, ({ rows }) => rows);
 }
 
+/** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
+): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow>(source: Everview, query: MaybeRefOrGetter<SelectQuery<Row>>): Readonly<ShallowRef<LiveResult<Row>>>;
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
