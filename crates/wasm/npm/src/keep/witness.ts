@@ -3,8 +3,16 @@
 import type { Keep } from "./option.js";
 import { nameOf, placeOf } from "./store.js";
 
+/** The latest call. Digests finish in any order, so without turns an older number could replace a newer one. */
+let latest = Promise.resolve(0);
+
 /** Returns the number of a user, after setting it if one is given. It is 0 where there is no such storage. */
-export async function witness(keep: Keep, count?: number): Promise<number> {
+export function witness(keep: Keep, count?: number): Promise<number> {
+  latest = latest.then(() => exchange(keep, count));
+  return latest;
+}
+
+async function exchange(keep: Keep, count?: number): Promise<number> {
   try {
     const name = `everview-${await nameOf(placeOf(keep).user)}`;
     // Node.js warns about its own `localStorage`.
