@@ -177,7 +177,8 @@ impl Engine {
         source.update(&self.views)?;
         let (views, view) = source.views(&mut self.views);
         as_of.digest = views.digest_of(view);
-        let (state, of_view) = (&views.all[view], views.left_out(view, selection));
+        let state = &views.all[view];
+        let of_view = views.left_out(view, selection);
         let (nesting, order) = (state.nesting().to_vec(), state.shape().order.map(<[_]>::to_vec));
         views.with_source(view, |source, dictionary| {
             let (_, _, found) = find(selection, source, dictionary)?;

@@ -65,7 +65,8 @@ impl Filter {
         let mut filter = Self::default();
         if let Some((name, values)) = &selection.within {
             let column = columns.iter().position(|column| column == name).ok_or_else(|| {
-                let (name, known) = (name.clone(), columns.join(", "));
+                let name = name.clone();
+                let known = columns.join(", ");
                 SqlError { offset: 0, problem: SqlProblem::UnknownColumn { name, known } }
             })?;
             filter.add_among(column, values, dictionary);
@@ -179,7 +180,8 @@ pub fn contains_in_any_case(text: &str, lower: &str) -> bool {
     if !lower.is_ascii() {
         return text.to_lowercase().contains(lower);
     }
-    let (bytes, wanted) = (text.as_bytes(), lower.as_bytes());
+    let bytes = text.as_bytes();
+    let wanted = lower.as_bytes();
     memchr2_iter(first, first.to_ascii_uppercase(), bytes).any(|at| {
         bytes.get(at..at + wanted.len()).is_some_and(|found| found.eq_ignore_ascii_case(wanted))
     })

@@ -139,7 +139,8 @@ impl ListState {
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) {
-        let (table, mut arriving) = (source.table, Vec::new());
+        let table = source.table;
+        let mut arriving = Vec::new();
         self.examined += backlog.len();
         for (slot, has_matched) in backlog {
             let matches = self.test(slot, query, table, dictionary);

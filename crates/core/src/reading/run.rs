@@ -86,7 +86,8 @@ impl Compiled {
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Result<Self, ReadError> {
-        let (read, columns) = (&selection.read, &source.table.columns);
+        let read = &selection.read;
+        let columns = &source.table.columns;
         let place = |place| move |problem| ReadError::Sql { place, problem };
         let filter =
             Filter::new(selection, source.name, columns, dictionary).map_err(place("where"))?;

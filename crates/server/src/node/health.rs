@@ -1,4 +1,4 @@
-//! What is wrong with a node. `/readyz`, `/status`, the metrics and its followers all ask this.
+//! The health of a node. `/readyz`, `/status`, the metrics and its followers all read it.
 
 use everview_core::Position;
 

@@ -1,4 +1,4 @@
-// What a page can ask for.
+// The queries of a page.
 
 import { coded } from "./border.js";
 import type { LeftOut } from "./change.js";

@@ -85,7 +85,7 @@ struct OpenList {
     /// A `SELECT` that has outgrown its budget is not tried again with the same views.
     failure: Option<OverBudget>,
     rows: ListState,
-    /// What the last poll has said beside the rows. None if the reader has nothing.
+    /// The summary that the last poll returned. None if the reader has nothing.
     told: Option<ListSummary>,
 }
 
@@ -332,7 +332,8 @@ impl OpenList {
             matching: rows.matching,
             left_out: LeftOut::of(rows.errors.values(), views.left_out(view, selection)),
         };
-        let (table, dictionary) = (&views.all[view].table, &views.dictionary);
+        let table = &views.all[view].table;
+        let dictionary = &views.dictionary;
         let is_reset = before.as_ref().is_none_or(|before| before.columns != summary.columns);
         let mut edits = rows.take_edits(query, table, dictionary);
         if is_reset {

@@ -32,7 +32,7 @@ pub(super) struct PrivateSelect {
     first_bytes: Option<usize>,
 }
 
-/// What a query needs to know of a copied view, beside its table.
+/// The properties of a copied view that a query needs beside its table.
 #[derive(Debug, Clone)]
 pub(in crate::engine) struct CopiedShape {
     pub(in crate::engine) nesting: Vec<Nesting>,
@@ -157,7 +157,8 @@ impl Views {
         source: &CopiedSource,
         slots: impl Iterator<Item = Slot>,
     ) {
-        let (original, table) = (&engine.all[source.view].table, &mut self.all[copy].table);
+        let original = &engine.all[source.view].table;
+        let table = &mut self.all[copy].table;
         let mut translated = |cell: &Cell| self.dictionary.cell_from(*cell, &engine.dictionary);
         let mut key = Vec::new();
         let mut row = vec![Cell::NULL; original.columns.len()];

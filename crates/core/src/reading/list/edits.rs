@@ -98,7 +98,8 @@ fn same_row((key, row): &(Key, Row), table: &Table, dictionary: &Dictionary) -> 
 fn edits(before: &[Slot], after: &[Slot], outdated: &BTreeSet<Slot>) -> Vec<SlotEdit> {
     // Most rows follow the one that they followed before, so this is seldom needed.
     let mut indexes: Option<HashMap<Slot, usize, FixedState>> = None;
-    let (mut edits, mut next) = (Vec::new(), 0);
+    let mut edits = Vec::new();
+    let mut next = 0;
     for &slot in after {
         while before.get(next) == Some(&GONE) {
             next += 1;

@@ -68,7 +68,8 @@ fn selections(sql: &str) -> [Selection; 10] {
 #[test]
 fn edits_give_the_rows_of_a_fresh_query() {
     for (seed, sql) in (0..).zip(LISTS) {
-        let (mut engine, mut rng) = (Engine::default(), Rng::new(seed));
+        let mut engine = Engine::default();
+        let mut rng = Rng::new(seed);
         engine.define(&with_list(sql, "ASC")).unwrap();
         let mut readers = selections(sql).map(|it| Reader::new(&mut engine, it));
         for step in 0..200 {
@@ -127,6 +128,7 @@ fn a_hundred_times_the_rows_make_a_top_list_look_at_no_more_than_twice_as_many()
         }
         engine.read_list(&reader.list, 0..0).unwrap().explain.examined - first
     };
-    let (few, many) = (examined(1_000), examined(100_000));
+    let few = examined(1_000);
+    let many = examined(100_000);
     assert!(few > 0 && many <= 2 * few, "{few} against {many}");
 }
