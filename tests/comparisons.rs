@@ -42,17 +42,17 @@ pub(crate) fn query(name: &str, sql: &str) -> String {
     format!("[views.{name}]\nsql = \"{sql}\"\n")
 }
 
-fn rows(engine: &mut Engine, read: &Read) -> String {
+pub(crate) fn rows(engine: &mut Engine, read: &Read) -> String {
     let rows = engine.query(read, None).unwrap().rows;
     rows.iter().map(|row| row[0].to_string()).collect::<Vec<_>>().join(" ")
 }
 
-fn select(sql: &str, data: &[&str]) -> String {
+pub(crate) fn select(sql: &str, data: &[&str]) -> String {
     rows(&mut engine(&query("q", sql), data), &Read::new("q"))
 }
 
 /// Requires the same rows of a derived view, of a clause, and of a query through an index.
-fn require(condition: &str, data: &[&str], expected: &str) {
+pub(crate) fn require(condition: &str, data: &[&str], expected: &str) {
     let when = format!("data.v {condition}");
     let clause = format!(
         "[views.c]\nkey = \"subject\"\non.T = {{ when = \"{when}\", set = {{ n = \"1\" }} }}\n"

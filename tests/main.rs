@@ -13,6 +13,8 @@ mod docs;
 mod fuzz;
 mod laws;
 #[cfg(not(target_family = "wasm"))]
+mod letters;
+#[cfg(not(target_family = "wasm"))]
 mod many_types;
 #[cfg(not(target_family = "wasm"))]
 mod nested_rows;
@@ -20,6 +22,8 @@ mod nested_rows;
 mod nursery;
 #[cfg(not(target_family = "wasm"))]
 mod oracle;
+#[cfg(not(target_family = "wasm"))]
+mod postgres_forms;
 #[cfg(not(target_family = "wasm"))]
 mod real_logs;
 mod records;

@@ -17,7 +17,7 @@ use hashbrown::HashMap;
 use crate::text::{Texts, hash};
 use crate::time::{TEXT_BYTES, moment};
 use crate::value::number_of;
-use crate::{Decimal, Timestamp, Value};
+use crate::{Decimal, Timestamp, Value, letters};
 use lists::{Lists, ListsMark};
 
 /// A value in a table. The lowest three bits are its kind, and the others are the value or its
@@ -451,6 +451,15 @@ impl Dictionary {
         match (a.kind(), b.kind()) {
             (MOMENT, MOMENT) => a.content().cmp(&b.content()),
             _ => self.with_texts(a, b, moment::compare_meaning),
+        }
+    }
+
+    /// Returns the order of two values, with texts in the order of a dictionary.
+    pub(crate) fn collate(&self, a: Cell, b: Cell) -> Ordering {
+        if a.is_text() && b.is_text() {
+            self.with_texts(a, b, letters::compare)
+        } else {
+            self.compare(a, b)
         }
     }
 

@@ -16,6 +16,7 @@ mod event;
 mod hashed;
 mod input;
 pub mod json;
+mod letters;
 mod limits;
 mod log;
 mod order;

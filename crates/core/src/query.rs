@@ -57,6 +57,8 @@ pub(crate) struct Query {
     inputs: Vec<(usize, usize)>,
     /// The extent to which each column is JSON.
     pub(crate) nesting: Vec<Nesting>,
+    /// See [`SourceShape::identity`].
+    pub(crate) identity: u64,
     result: ResultRows,
     errors: Rc<Errors>,
     /// True until it has read the rows of its sources.

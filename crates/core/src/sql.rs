@@ -14,11 +14,13 @@ pub use evaluation::error::EvaluateError;
 pub(crate) use evaluation::error::fits;
 pub(crate) use evaluation::expr::Scope;
 pub(crate) use evaluation::operator::binary;
+pub(crate) use evaluation::step::StepTime;
 pub(crate) use syntax::expression::parse_expr;
-pub(crate) use syntax::select::{parse_order, parse_select, parse_select_over};
+pub(crate) use syntax::select::{parse_select, parse_select_over};
+pub(crate) use syntax::terms::parse_order;
 pub(crate) use tree::aggregate::{Choice, ListAggregate, ListForm, Percentile, Spread};
 pub(crate) use tree::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, SortTerm};
-pub(crate) use tree::function::Function;
+pub(crate) use tree::function::{CastType, Function};
 pub(crate) use tree::json::JsonFunction;
 pub(crate) use tree::nesting::{Nesting, OF_EACH, VALUE_AS_JSON};
 pub(crate) use tree::over::{Frame, OverCall, OverFunction, first_over};
@@ -26,6 +28,7 @@ pub(crate) use tree::select::{
     FromItem, HIDDEN, Inner, JoinConstraint, MAX_COLUMNS, Reads, Select, SelectItem, Statement,
     too_many_columns,
 };
+pub(crate) use tree::zone::ZoneStep;
 
 #[cfg(test)]
 mod tests;

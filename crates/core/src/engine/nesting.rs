@@ -33,7 +33,13 @@ impl ViewState {
         };
         let (columns, key_width) = (&self.table.columns, self.table.key_width());
         let key_columns = if self.key_columns == key_width { key_width } else { 0 };
-        SourceShape { columns, key_width, key_columns, nesting: self.nesting(), order }
+        let identity = match &self.fold {
+            Fold::Query { query, .. } => query.identity,
+            Fold::Copied(shape) => shape.identity,
+            _ if key_columns < u64::BITS as usize => (1 << key_columns) - 1,
+            _ => 0,
+        };
+        SourceShape { columns, key_width, key_columns, identity, nesting: self.nesting(), order }
     }
 }
 

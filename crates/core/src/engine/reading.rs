@@ -187,6 +187,7 @@ impl Engine {
                 columns,
                 key_width,
                 key_columns: 0,
+                identity: 0,
                 nesting: &nesting,
                 order: order.as_deref(),
             };

@@ -26,7 +26,6 @@ use crate::table::{Clock, Moment, Retention, Slot};
 use crate::version::unread;
 use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position};
 use blob::{Blob, Writer};
-use outdated::RULES;
 use packed::Flaw;
 
 /// The first bytes of every snapshot.
@@ -195,8 +194,7 @@ impl Engine {
                 out.number(version);
             },
         );
-        let rules = (!self.views.all.iter().any(|view| view.is_outdated)).then_some(RULES);
-        out.list(rules.into_iter().chain(self.log.sequences()), |out, (source, sequence)| {
+        out.list(self.marks().chain(self.log.sequences()), |out, (source, sequence)| {
             out.text(source);
             out.option(sequence);
         });
@@ -396,9 +394,9 @@ impl Engine {
             return Err(blob.damaged("streams with more or fewer events than the log"));
         }
         let mut sequences = blob.list(|blob| Ok((blob.text()?.to_string(), blob.option()?)))?;
-        let is_current =
-            sequences.first().is_some_and(|(name, number)| (&**name, *number) == RULES);
-        sequences.drain(..usize::from(is_current));
+        let mut lacking = outdated::take_marks(&mut sequences, head);
+        lacking.retain(|correction| self.needs(*correction));
+        let is_current = lacking.is_empty();
         let mut seen = Seen::new(self.limits.duplicate_window);
         blob.list(|blob| {
             let key = EventKey::of(u128::from_le_bytes(blob.array()?));
@@ -422,7 +420,7 @@ impl Engine {
         if found != digest && !engine.views.all.iter().any(may_differ) {
             return Err(RestoreError::Digest { expected: digest, found });
         }
-        if is_current { Ok(engine) } else { engine.corrected(events) }
+        if is_current { Ok(engine) } else { engine.corrected(&lacking, events) }
     }
 
     /// Reads the receipts and the events from which commands are decided. Returns the events.

@@ -1,13 +1,18 @@
 //! Warnings about views whose rows are missing, or may not be what their author meant.
 
+mod spellings;
 mod text_numbers;
 
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::{Engine, ViewState};
-use crate::{OverBudget, Position, Timestamp};
+use super::corrections::{is_local, may_be_local};
+use super::{Engine, Fold, ViewState};
+use crate::{OverBudget, Position, Timestamp, Value};
+
+/// The number of rows that are looked at.
+const SAMPLE: usize = 1_000;
 
 /// A warning about a view.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,8 +53,18 @@ pub enum Concern {
         /// One of these texts.
         example: String,
     },
-    /// The rows come from a snapshot without events, and comparisons were corrected since.
+    /// The rows come from a snapshot without events, and results were corrected since.
     Outdated,
+    /// A column has local times and moments, so that one day or hour may be two groups.
+    MixedTimes {
+        /// The column.
+        column: String,
+    },
+    /// The view has a spelling that means something else in `PostgreSQL`.
+    OtherMeaning {
+        /// What it means here, and what to write instead.
+        advice: &'static str,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -80,9 +95,17 @@ impl fmt::Display for Warning {
             ),
             Concern::Outdated => write!(
                 f,
-                "view `{view}`: its rows come from a snapshot of a release that compared dates with moments \
-                 and texts with numbers wrongly; read the events again to be sure"
+                "view `{view}`: its rows come from a snapshot of a release that had wrong results for some \
+                 comparisons, for ILIKE or for local times; read the events again to be sure"
             ),
+            Concern::MixedTimes { column } => write!(
+                f,
+                "view `{view}`: `{column}` has times with and without an offset, which are never one group; \
+                 write ::TIMESTAMPTZ after the value if all are in UTC"
+            ),
+            Concern::OtherMeaning { advice } => {
+                write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
+            }
         }
     }
 }
@@ -101,10 +124,59 @@ impl Engine {
             let concerns = (view.failure.map(Concern::Failed).into_iter())
                 .chain(self.far_ahead(view))
                 .chain(view.is_outdated.then_some(Concern::Outdated))
-                .chain(self.text_numbers(view));
+                .chain(self.text_numbers(view))
+                .chain(self.mixed_times(view))
+                .chain(self.other_meanings(view));
             warnings.extend(concerns.map(|concern| Warning { view: view.name.clone(), concern }));
         }
         warnings
+    }
+
+    /// Returns the sources of a view and of its nested SELECTs, and then the view itself.
+    fn read_by<'a>(&'a self, view: &'a ViewState) -> impl Iterator<Item = &'a ViewState> {
+        let own = self.views.all.iter().filter(|part| part.definition() == view.name);
+        let sources = own.flat_map(|part| match &part.fold {
+            Fold::Query { sources, .. } => sources.as_slice(),
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => &[],
+        });
+        sources.map(|source| &self.views.all[*source]).chain([view])
+    }
+
+    /// Returns the first values of each column with this name that a view reads or has.
+    fn samples<'a>(
+        &'a self,
+        view: &'a ViewState,
+        column: &'a str,
+    ) -> impl Iterator<Item = Vec<Value>> {
+        self.read_by(view).filter_map(move |source| {
+            let mut names = source.table.columns.iter();
+            let column = names.position(|name| name.eq_ignore_ascii_case(column))?;
+            Some(self.first_values(source, column).collect())
+        })
+    }
+
+    pub(super) fn first_values<'a>(
+        &'a self,
+        view: &'a ViewState,
+        column: usize,
+    ) -> impl Iterator<Item = Value> {
+        let rows = view.table.rows().take(SAMPLE).filter_map(|(.., row)| row);
+        rows.map(move |row| self.views.dictionary.value(row[column]))
+    }
+
+    fn mixed_times(&self, view: &ViewState) -> Option<Concern> {
+        let is_moment = |value: Value| match &value {
+            Value::Text(text) => text.strip_suffix('Z').is_some_and(|it| is_local(&it.into())),
+            _ => false,
+        };
+        let is_mixed = |column: &usize| {
+            self.first_values(view, *column).any(|value| is_local(&value))
+                && self.first_values(view, *column).any(is_moment)
+        };
+        let columns = &view.table.columns;
+        let column =
+            self.has_node(view, may_be_local).then(|| (0..columns.len()).find(is_mixed))??;
+        Some(Concern::MixedTimes { column: columns[column].clone() })
     }
 
     fn far_ahead(&self, view: &ViewState) -> Option<Concern> {

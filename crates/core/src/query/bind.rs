@@ -1,6 +1,7 @@
 //! Turns a parsed `SELECT` into a [`Query`] over the columns of its sources.
 
 mod conditions;
+mod identity;
 mod join;
 mod names;
 mod nesting;
@@ -39,6 +40,8 @@ pub(crate) struct SourceShape<'a> {
     pub(crate) key_width: usize,
     /// The number of its first columns that are known to identify a row, or 0.
     pub(crate) key_columns: usize,
+    /// A bit for each of the columns that together identify a row, or 0 if none are known.
+    pub(crate) identity: u64,
     /// The extent to which the first columns are JSON. The others are plain.
     pub(crate) nesting: &'a [Nesting],
     /// The columns that it is sorted by before its keys, or none if it is sorted by more.
@@ -92,6 +95,7 @@ pub(crate) fn bind(
     let order = is_ordered.then(|| top(limit));
     let skipped = (skipped > 0).then(|| top(Some(skipped)));
     let width = bound.iter().map(|bound| bound.branch.items.exprs.len()).max().unwrap_or(0);
+    let identity = if let [only] = bound.as_slice() { only.identity } else { 0 };
     let (mut branches, mut qualify, mut overs) = (Vec::new(), Vec::new(), None);
     let mut nesting = vec![Nesting::Plain; columns.len()];
     for one in bound {
@@ -107,7 +111,17 @@ pub(crate) fn bind(
     let result = ResultRows::new(columns.len(), width, qualify, [order, skipped], overs);
     let errors = Rc::default();
     Ok((
-        Query { branches, inputs, nesting, result, errors, is_new: true, computed: 0, work: 0 },
+        Query {
+            branches,
+            inputs,
+            nesting,
+            identity,
+            result,
+            errors,
+            is_new: true,
+            computed: 0,
+            work: 0,
+        },
         columns,
     ))
 }
@@ -142,7 +156,7 @@ fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<Term>, 
     let term = |term: &SortTerm| {
         if let Expr::Literal(number) = &term.expr {
             let column = numbered(number, columns.len(), term.offset)?;
-            return Ok(Term { column, is_downwards: term.is_downwards });
+            return Ok(Term::new(column, term.is_downwards));
         }
         let Expr::Leaf(Leaf::Name(name)) = &term.expr else {
             let construct = "anything but a column in ORDER BY after UNION ALL";
@@ -153,7 +167,7 @@ fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<Term>, 
             _ => None,
         };
         let column = column.ok_or_else(|| SqlError::unknown_column(name, columns))?;
-        Ok(Term { column, is_downwards: term.is_downwards })
+        Ok(Term::new(column, term.is_downwards))
     };
     statement.order.iter().map(term).collect()
 }
@@ -178,6 +192,7 @@ struct BoundSelect {
     branch: Branch,
     columns: Vec<String>,
     nesting: Vec<Nesting>,
+    identity: u64,
     qualify: Option<Top>,
     overs: Option<Overs>,
     terms: Vec<Term>,
@@ -227,6 +242,7 @@ fn bind_select(
         None => (None, qualified_from),
     };
     let Wide { exprs, names } = wide;
+    let identity = if overs.is_none() { names.identity(&exprs[..columns.len()]) } else { 0 };
     // Views joined for subqueries are last in a key, and match each row at most once. So the keys
     // of the other sources identify a row.
     let own = select.sources().zip(shapes).filter(|(source, _)| !source.is_helper);
@@ -259,7 +275,7 @@ fn bind_select(
         stage: 0,
     };
     joins.finish(&mut branch, shapes);
-    Ok(BoundSelect { branch, columns, nesting, qualify, overs, terms })
+    Ok(BoundSelect { branch, columns, nesting, identity, qualify, overs, terms })
 }
 
 fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'a>>, SqlError> {
@@ -272,7 +288,14 @@ fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'
             return Err(SqlError { offset, problem: SqlProblem::SameQualifier { name } });
         }
         let (columns, is_helper, merged) = (shape.columns, *is_helper, Vec::new());
-        inputs.push(Input { qualifier: name, columns, start, is_helper, merged });
+        inputs.push(Input {
+            qualifier: name,
+            columns,
+            start,
+            is_helper,
+            merged,
+            identity: shape.identity,
+        });
         start += shape.columns.len();
     }
     Ok(inputs)
@@ -314,9 +337,9 @@ impl Wide<'_> {
         if has_other_nulls {
             // `… IS NULL` is sorted by first: false comes before true.
             let column = self.column(Expr::IsNull(Box::new(expr.clone())));
-            terms.push(Term { column, is_downwards });
+            terms.push(Term::new(column, is_downwards));
         }
-        terms.push(Term { column: self.column(expr), is_downwards });
+        terms.push(Term::new(self.column(expr), is_downwards));
     }
 
     /// Returns the index of an expression. Adds the expression if it is new.

@@ -7,7 +7,7 @@ use super::stream::StreamChange;
 use super::{Operand, QueryContext, RowScope, passes};
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
-use crate::sql::{EvaluateError, Expr, Function};
+use crate::sql::{EvaluateError, Expr, Function, StepTime};
 use crate::table::{Slot, Table};
 
 /// The groups of a query.
@@ -125,8 +125,8 @@ impl Group {
         for expr in &self.keys {
             if let Expr::Call(function @ Function::Hop { .. }, arguments) = expr {
                 self.windows.0 = self.key.len();
-                let moment = arguments[0].evaluate(scope)?;
-                windows(*function, moment, scope.dictionary, &mut self.windows.1)?;
+                let time = arguments[0].time(*function, scope)?;
+                windows(*function, time, scope.dictionary, &mut self.windows.1)?;
                 self.key.push(Cell::NULL);
                 continue;
             }
@@ -240,19 +240,18 @@ impl Group {
 #[inline(never)]
 fn windows(
     hop: Function,
-    moment: Cell,
-    dictionary: &Dictionary,
+    time: Option<StepTime>,
+    dictionary: &mut Dictionary,
     starts: &mut Vec<Cell>,
 ) -> Result<(), EvaluateError> {
     let Function::Hop { slide, size } = hop else { return Ok(()) };
-    if moment.is_null() {
+    let Some(time) = time else {
         starts.push(Cell::NULL);
         return Ok(());
-    }
-    let micros = hop.micros(moment, dictionary)?;
-    let mut start = slide.start(micros);
-    while micros < start.saturating_add(size.micros()) {
-        starts.push(hop.within(start)?);
+    };
+    let mut start = slide.start(time.micros);
+    while time.micros < start.saturating_add(size.micros()) {
+        starts.push(time.window(start, hop)?.cell(dictionary));
         start -= slide.micros();
     }
     Ok(())

@@ -17,6 +17,14 @@ use crate::table::{Slot, Table};
 pub(crate) struct Term {
     pub(crate) column: usize,
     pub(crate) is_downwards: bool,
+    /// True if a query sorts its texts as a dictionary does. A derived view computes a column for that.
+    pub(crate) is_collated: bool,
+}
+
+impl Term {
+    pub(crate) const fn new(column: usize, is_downwards: bool) -> Self {
+        Self { column, is_downwards, is_collated: false }
+    }
 }
 
 /// The result rows, shown or not, by their slots in the result's table.

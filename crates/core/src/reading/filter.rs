@@ -8,7 +8,8 @@ use memchr::memchr2_iter;
 use super::Selection;
 use super::interval::{Intervals, is_open_for_texts};
 use crate::cell::{Cell, Dictionary};
-pub(super) use crate::query::Operand;
+pub(super) use crate::letters::has_only_ascii_cases;
+use crate::query::Operand;
 use crate::query::RowScope;
 use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, SqlError};
 use crate::{SqlProblem, Value, order, sql};
@@ -234,7 +235,10 @@ fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFil
                 checks_texts: a.checks_texts || b.checks_texts,
             })
         }
-        Expr::Call(Function::Like, arguments) => like(arguments, dictionary),
+        Expr::Call(Function::Like, arguments) => like(arguments, |_| true, dictionary),
+        Expr::Call(Function::LikeInAnyCase, arguments) => {
+            like(arguments, has_only_ascii_cases, dictionary)
+        }
         Expr::Binary(Operator::Equal, a, b) if matches!(**a, Expr::Call(..)) => {
             prefix(a, b, dictionary)
         }
@@ -330,15 +334,21 @@ fn with_numbers(intervals: Intervals, include: bool, dictionary: &mut Dictionary
 }
 
 /// Handles `column LIKE pattern`. The text before the first wildcard is a prefix in any combination
-/// of upper and lower case.
-fn like(arguments: &[Expr<Operand>], dictionary: &mut Dictionary) -> Option<ColumnFilter> {
+/// of upper and lower case, as far as `is_known` accepts its letters.
+fn like(
+    arguments: &[Expr<Operand>],
+    is_known: fn(char) -> bool,
+    dictionary: &mut Dictionary,
+) -> Option<ColumnFilter> {
     const MOST: usize = 64;
     let [column, pattern] = arguments else { return None };
     let column = column_of(column)?;
     let pattern = constant(pattern, dictionary)?;
     let Value::Text(pattern) = dictionary.value(pattern) else { return None };
     let mut prefixes = alloc::vec![String::new()];
-    for letter in pattern.chars().take_while(|letter| !matches!(letter, '%' | '_')) {
+    for letter in
+        pattern.chars().take_while(|letter| !matches!(letter, '%' | '_') && is_known(*letter))
+    {
         let (lower, upper) = (letter.to_ascii_lowercase(), letter.to_ascii_uppercase());
         let cases = if lower == upper { &[lower][..] } else { &[lower, upper] };
         if prefixes.len() * cases.len() > MOST {

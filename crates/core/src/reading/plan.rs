@@ -103,6 +103,9 @@ impl Wanted<'_> {
         is_single: fn(&Intervals) -> bool,
     ) -> bool {
         let ReadOrder::Terms(terms) = self.order else { return false };
+        if terms.iter().any(|term| term.is_collated) {
+            return false;
+        }
         let mut terms = terms.as_slice();
         let mut key = self.key;
         let mut fixed: Vec<usize> = Vec::new();

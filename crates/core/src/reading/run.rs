@@ -15,7 +15,7 @@ use super::{ReadError, Selection};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::query::{Query, Term};
-use crate::sql::{Expr, Leaf, SortTerm, SqlError, parse_order};
+use crate::sql::{Expr, Function, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position};
 pub(crate) use scan::ScanState;
@@ -469,12 +469,18 @@ impl QueryRun<'_> {
 
 /// Parses the terms of an ORDER BY.
 fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<Term>, SqlError> {
-    let term = |SortTerm { expr, is_downwards, offset, nulls }| match expr {
-        _ if nulls.is_some() => Err(SqlError::unsupported("NULLS", nulls.unwrap_or(offset))),
-        Expr::Leaf(Leaf::Name(name)) => {
-            Ok(Term { column: filter::column(&name, view, columns)?, is_downwards })
+    let term = |SortTerm { expr, is_downwards, offset, nulls }| {
+        if let Some(offset) = nulls {
+            return Err(SqlError::unsupported("NULLS", offset));
         }
-        _ => Err(SqlError::unsupported("sorting by what is no column", offset)),
+        let (expr, is_collated) = match &expr {
+            Expr::Call(Function::Collate, sorted) => (&sorted[0], true),
+            expr => (expr, false),
+        };
+        let Expr::Leaf(Leaf::Name(name)) = expr else {
+            return Err(SqlError::unsupported("sorting by what is no column", offset));
+        };
+        Ok(Term { column: filter::column(name, view, columns)?, is_downwards, is_collated })
     };
     parse_order(text)?.into_iter().map(term).collect()
 }

@@ -21,4 +21,5 @@ mod scope;
 pub(super) mod select;
 mod source;
 mod subquery;
+pub(super) mod terms;
 mod zone;

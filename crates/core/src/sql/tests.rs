@@ -180,12 +180,12 @@ fn date_functions_work_in_utc() {
         ("date_trunc('month', '1969-12-31')", "1969-12-01T00:00:00.000Z"),
         ("tumble('2024-02-29T23:59:59Z', INTERVAL '15 minutes')", "2024-02-29T23:45:00.000Z"),
         ("'2024-02-28T23:00:00Z' + INTERVAL '1 day 2 hours'", "2024-03-01T01:00:00.000Z"),
-        ("'2024-03-01' - INTERVAL '1 millisecond'", "2024-02-29T23:59:59.999Z"),
+        ("'2024-03-01' - INTERVAL '1 millisecond'", "2024-02-29T23:59:59.999"),
         ("date(x)", "NULL"),
         ("date('2026-01-31', '+1 month')", "2026-03-03"),
         ("date('2026-01-31' + INTERVAL '1 month')", "2026-02-28"),
-        ("'2024-02-29' - INTERVAL '1 year' + INTERVAL 2 DAYS", "2023-03-02T00:00:00.000Z"),
-        ("'2026-01-02' + INTERVAL '1' QUARTER", "2026-04-02T00:00:00.000Z"),
+        ("'2024-02-29' - INTERVAL '1 year' + INTERVAL 2 DAYS", "2023-03-02T00:00:00.000"),
+        ("'2026-01-02' + INTERVAL '1' QUARTER", "2026-04-02T00:00:00.000"),
         ("datetime('2026-03-15T10:00:00Z', 'start of month', '-1.5 days')", "2026-02-27 12:00:00"),
         (
             "date('2026-01-02', 'weekday 0') || date('2026-01-02', 'WEEKDAY 5')",
@@ -379,7 +379,7 @@ fn a_select_outside_the_subset_is_refused_by_name_and_place() {
         (
             "SELECT a FROM v WHERE a IN (SELECT b FROM w WHERE w.b < v.a LIMIT 2)",
             "the outer column `v.a` in a SELECT with UNION, LIMIT, OFFSET, QUALIFY or OVER is not \
-             supported at byte 56; write a JOIN",
+             supported at byte 56; write a JOIN, with QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) <= n for the first rows of each",
         ),
         (
             "SELECT a FROM v WHERE EXISTS (SELECT 1 FROM w WHERE EXISTS (SELECT 1 FROM x WHERE b < v.a))",

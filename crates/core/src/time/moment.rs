@@ -27,6 +27,14 @@ pub(crate) const fn may_be(text: &[u8]) -> bool {
     matches!(text, [_, _, _, _, b'-', _, _, b'-', _, _, b'T' | b't' | b' ', _, _, b':', _, _, ..])
 }
 
+/// Returns true if a text is a local time as functions write it, such as `2026-01-02T10:00:00.000`.
+pub(crate) fn is_local_form(text: &[u8]) -> bool {
+    let fraction = text.get(19..).and_then(|rest| rest.strip_prefix(b"."));
+    may_be(text)
+        && text[DATE_BYTES] == b'T'
+        && fraction.is_some_and(|digits| digits.iter().all(u8::is_ascii_digit))
+}
+
 /// Returns the key of a text that is a date with a time of day. Without an offset, it is in UTC.
 pub(crate) fn key(text: &[u8]) -> Option<MomentKey> {
     if !may_be(text) {

@@ -86,9 +86,17 @@ fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
         Some(ViewsNotice::plain(text.clone(), text))
     });
     let differing = engine.view(slices::STREAMS).map(|_| slices::notices(engine.definitions()));
+    let corrected = engine.view(slices::STREAMS).map(|_| engine.corrected_views());
+    let corrected = corrected.into_iter().flatten().map(|(view, used)| {
+        format!(
+            "the view `{view}` uses {used}, whose results were corrected: pages with an npm package \
+             from before that may compute other rows for their slice. Update the package"
+        )
+    });
     let differing = differing
         .into_iter()
         .flatten()
+        .chain(corrected)
         .chain(slices.differences())
         .map(|text| ViewsNotice::plain(text.clone(), text));
     let line = "errors close streams or groups of slices: see /views";

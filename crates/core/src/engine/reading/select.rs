@@ -37,6 +37,7 @@ pub(super) struct PrivateSelect {
 pub(in crate::engine) struct CopiedShape {
     pub(in crate::engine) nesting: Vec<Nesting>,
     pub(in crate::engine) order: Option<Vec<Term>>,
+    pub(in crate::engine) identity: u64,
 }
 
 #[derive(Debug, Clone)]
@@ -145,7 +146,11 @@ impl Views {
         let original = &engine.all[view];
         let shape = original.shape();
         let order = shape.order.map(<[Term]>::to_vec);
-        let copied = Rc::new(CopiedShape { nesting: shape.nesting.to_vec(), order });
+        let copied = Rc::new(CopiedShape {
+            nesting: shape.nesting.to_vec(),
+            order,
+            identity: shape.identity,
+        });
         let table = Table::new(shape.columns.to_vec(), shape.key_width);
         self.add(&original.name, original.key_columns, table, Fold::Copied(copied))
     }

@@ -1,31 +1,70 @@
-//! Snapshots of releases whose comparisons were corrected since.
+//! Snapshots of releases whose results were corrected since.
 //!
 //! Derived views are computed anew from any snapshot. The rows of table views are stored, so those
 //! that may be wrong are folded again from the snapshot's events. Without events, they get a warning.
+//!
+//! A snapshot marks each correction that its rows have as a source with a sequence number. Earlier
+//! releases pass over such an entry, so they can still read the snapshot.
 
-use crate::engine::unmatched::expressions;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::Position;
+use crate::engine::corrections::Correction;
 use crate::engine::{Engine, RestoreError};
-use crate::sql::{Expr, Function, Leaf, parse_expr};
-use crate::time::moment;
-use crate::{Value, ViewDefinition};
 
-/// The revision of the rules of expressions, as a source with a sequence number. Earlier releases
-/// pass over such an entry, so they can still read the snapshot.
-pub(super) const RULES: (&str, Option<u64>) = ("everview:rules", Some(1));
+/// The names of the marks.
+const MARKS: [(Correction, &str); 2] = [
+    (Correction::Comparisons, "everview:rules"),
+    (Correction::LettersAndLocalTimes, "everview:rules:2"),
+];
+
+/// Returns the number of a mark. A release that does not know the second mark copies it into its own
+/// snapshots, so that one holds only at the position that it names.
+fn number(correction: Correction, head: Position) -> u64 {
+    if correction == Correction::Comparisons { 1 } else { head.get() }
+}
+
+/// Removes the marks from the sources of a snapshot, and returns the corrections that it lacks.
+pub(super) fn take_marks(
+    sequences: &mut Vec<(String, Option<u64>)>,
+    head: Position,
+) -> Vec<Correction> {
+    let is_lacking = |(correction, mark): &(Correction, &str)| {
+        let place = sequences.iter().position(|(name, _)| name == mark);
+        place.is_none_or(|place| sequences.remove(place).1 != Some(number(*correction, head)))
+    };
+    MARKS.into_iter().filter(is_lacking).map(|(correction, _)| correction).collect()
+}
 
 impl Engine {
-    /// Returns the engine that a snapshot of earlier rules and its events lead to.
-    pub(super) fn corrected(mut self, events: &[u8]) -> Result<Self, RestoreError> {
-        let mut lifted =
-            self.definitions.upcasters.iter().flat_map(|(_, upcaster)| &upcaster.compute);
-        let is_lifted = lifted.any(|(_, text)| may_differ(text));
-        for view in &mut self.views.all {
-            if let Some(ViewDefinition::Table(table)) = self.definitions.view(&view.name) {
-                let mut clauses = table.on.iter().flat_map(|(_, clause)| expressions(clause));
-                view.is_outdated = is_lifted
-                    || table.key.iter().any(|text| may_differ(text))
-                    || clauses.any(|(_, text)| may_differ(text));
-            }
+    /// Returns the marks for a snapshot. The second is left out where it says nothing.
+    pub(super) fn marks(&self) -> impl Iterator<Item = (&str, Option<u64>)> {
+        let is_current = !self.views.all.iter().any(|view| view.is_outdated);
+        let is_needed = move |(correction, _): &(Correction, &str)| {
+            is_current && (*correction == Correction::Comparisons || self.needs(*correction))
+        };
+        let marks = MARKS.into_iter().filter(is_needed);
+        marks.map(|(correction, mark)| (mark, Some(number(correction, self.head()))))
+    }
+
+    /// Returns true if a correction may have changed the rows of any view.
+    pub(super) fn needs(&self, correction: Correction) -> bool {
+        // The first correction also changed joins and subqueries, which no expression shows.
+        correction == Correction::Comparisons
+            || self.views.all.iter().any(|view| self.is_corrected(view, correction))
+    }
+
+    /// Returns the engine that a snapshot without these corrections and its events lead to.
+    pub(super) fn corrected(
+        mut self,
+        lacking: &[Correction],
+        events: &[u8],
+    ) -> Result<Self, RestoreError> {
+        for index in 0..self.views.all.len() {
+            let view = &self.views.all[index];
+            self.views.all[index].is_outdated = !view.is_derived()
+                && lacking.iter().any(|correction| self.is_corrected(view, *correction));
         }
         if events.is_empty() || !self.views.all.iter().any(|view| view.is_outdated) {
             return Ok(self);
@@ -48,28 +87,4 @@ impl Engine {
         }
         Ok(folded)
     }
-}
-
-/// Returns true if an expression may compare a date with a moment, or order a text and a number.
-fn may_differ(text: &str) -> bool {
-    let is_no_time = |expr: &Expr<Leaf>| match expr {
-        Expr::Literal(Value::Text(text)) => moment::edges(text).is_none(),
-        other => matches!(other, Expr::Literal(_)),
-    };
-    let mut differs = false;
-    let Ok(expr) = parse_expr(text) else { return false };
-    expr.for_each_node(&mut |node| {
-        differs |= match node {
-            Expr::Binary(operator, a, b) if operator.comparison().is_some() => {
-                operator.is_ordering() || !is_no_time(a) && !is_no_time(b)
-            }
-            Expr::In(_, rest) => !rest.iter().all(is_no_time),
-            Expr::Call(Function::Is | Function::NullIf, arguments) => {
-                !arguments.iter().any(is_no_time)
-            }
-            Expr::Call(Function::Least | Function::Greatest, _) => true,
-            _ => false,
-        };
-    });
-    differs
 }

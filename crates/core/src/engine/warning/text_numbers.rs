@@ -7,13 +7,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::Concern;
-use crate::engine::{Engine, Fold, ViewState};
+use crate::engine::{Engine, ViewState};
 use crate::sql::{Aggregation, Expr, Function, Leaf, PathStep, parse_select};
 use crate::value::{amount_of, number_of};
 use crate::{Value, ViewDefinition};
-
-/// The number of rows that are looked at.
-const SAMPLE: usize = 1_000;
 
 /// The way in which a view uses a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,31 +37,13 @@ impl Engine {
         };
         let mut concerns = Vec::new();
         for (column, usage) in uses {
-            let concern = self
-                .read_by(view)
-                .find_map(|source| concern(&column, usage, &self.sample(source, &column)?));
+            let concern = self.samples(view, &column).find_map(|values| {
+                let texts = values.iter().filter(|value| matches!(value, Value::Text(_)));
+                concern(&column, usage, &texts.map(Value::to_string).collect::<Vec<_>>())
+            });
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
         }
         concerns
-    }
-
-    /// Returns the sources of a view and of its nested SELECTs, and then the view itself.
-    fn read_by<'a>(&'a self, view: &'a ViewState) -> impl Iterator<Item = &'a ViewState> {
-        let own = self.views.all.iter().filter(|part| part.definition() == view.name);
-        let sources = own.flat_map(|part| match &part.fold {
-            Fold::Query { sources, .. } => sources.as_slice(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => &[],
-        });
-        sources.map(|source| &self.views.all[*source]).chain([view])
-    }
-
-    /// Returns the texts in the first rows of a column, if the view has that column.
-    fn sample(&self, view: &ViewState, column: &str) -> Option<Vec<String>> {
-        let column =
-            view.table.columns.iter().position(|name| name.eq_ignore_ascii_case(column))?;
-        let cells = view.table.rows().take(SAMPLE).filter_map(|(.., row)| Some(row?[column]));
-        let texts = cells.filter(|cell| cell.text_code().is_some());
-        Some(texts.map(|cell| self.views.dictionary.value(cell).to_string()).collect())
     }
 }
 

@@ -132,6 +132,7 @@ impl Starts<'_> {
                 | Function::DateTrunc(_)
                 | Function::Floor
                 | Function::Like
+                | Function::LikeInAnyCase
                 | Function::Lower
                 | Function::Round
                 | Function::Shift(_)

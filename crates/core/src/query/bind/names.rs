@@ -25,6 +25,8 @@ pub(super) struct Input<'a> {
     pub(super) is_helper: bool,
     /// The columns that USING merged with those of an earlier source.
     pub(super) merged: Vec<usize>,
+    /// See [`super::SourceShape::identity`].
+    pub(super) identity: u64,
 }
 
 impl Input<'_> {
@@ -339,7 +341,11 @@ impl<'a> SelectNames<'a> {
                                          in a SELECT in FROM";
                         return Err(SqlError::unsupported(construct, name.offset));
                     }
-                    if self.column(name).is_ok() {
+                    if let Ok(column) = self.column(name) {
+                        if self.is_fixed_by_group(column) {
+                            // All rows of the group have the same value.
+                            return self.aggregate(Aggregation::Min, Some(node)).map(Some);
+                        }
                         let problem = SqlProblem::NotGrouped { name: name.to_string() };
                         return Err(SqlError { offset: name.offset, problem });
                     }

@@ -177,9 +177,13 @@ pub(in crate::reading) fn compare(
     keys: (&[Cell], &[Cell]),
     dictionary: &Dictionary,
 ) -> Ordering {
-    let by_term = terms.iter().enumerate().map(|(at, Term { is_downwards, .. })| {
+    let by_term = terms.iter().enumerate().map(|(at, Term { is_downwards, is_collated, .. })| {
         let (one, other) = term(at);
-        let upwards = dictionary.compare(one, other);
+        let upwards = if *is_collated {
+            dictionary.collate(one, other)
+        } else {
+            dictionary.compare(one, other)
+        };
         if *is_downwards { upwards.reverse() } else { upwards }
     });
     let by_key = keys.0.iter().zip(keys.1).map(|(one, other)| dictionary.compare(*one, *other));

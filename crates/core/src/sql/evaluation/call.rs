@@ -6,10 +6,10 @@ use core::fmt::Write as _;
 
 use super::error::EvaluateError;
 use super::operator::{compare, order};
-use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::function::Function;
 use crate::value::amount_of;
+use crate::{Value, letters};
 
 impl Function {
     /// Calls the function. `coalesce` is evaluated elsewhere, since it must not evaluate the
@@ -111,6 +111,10 @@ impl Function {
                 };
                 values.into_iter().min_by(order).unwrap_or_default()
             }
+            Self::Collate => match &values[0] {
+                Value::Text(text) => Value::text(&letters::sort_key(text)),
+                other => other.clone(),
+            },
             Self::Member | Self::Part => self.of_json(&values[0], &values[1])?,
             _ => self.of_texts(&values)?,
         })

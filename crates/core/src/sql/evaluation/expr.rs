@@ -2,9 +2,10 @@
 
 use alloc::vec::Vec;
 
+use super::days::part_of_difference;
 use super::error::EvaluateError;
 use super::operator::binary;
-use super::zone::{StepTime, cell_of};
+use super::step::StepTime;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::expr::{Expr, Operator};
 use crate::sql::tree::function::Function;
@@ -65,18 +66,27 @@ impl<L> Expr<L> {
                 }
                 Cell::NULL
             }
-            Self::Call(function @ Function::Zoned(..), _) => {
-                let time = time_of(self, *function, scope)?;
-                cell_of(time, scope.dictionary())
-            }
+            Self::Call(function, _) if function.is_step() => self
+                .time(*function, scope)?
+                .map_or(Cell::NULL, |time| time.cell(scope.dictionary())),
             Self::Call(function, arguments) => {
+                if let (Function::DatePart(part), [Self::Binary(Operator::Subtract, a, b)]) =
+                    (function, arguments.as_slice())
+                {
+                    let operands = [a.evaluate(scope)?, b.evaluate(scope)?];
+                    return part_of_difference(*part, operands, scope.dictionary());
+                }
                 let (mut few, mut many) = ([Cell::NULL; 4], Vec::new());
                 let values = few.get_mut(..arguments.len()).unwrap_or_else(|| {
                     many.resize(arguments.len(), Cell::NULL);
                     &mut many
                 });
                 for (value, argument) in values.iter_mut().zip(arguments) {
-                    *value = argument.evaluate(scope)?;
+                    *value = if argument.is_step() && function.reads_digits() {
+                        argument.time(*function, scope)?.map_or(Cell::NULL, StepTime::digits)
+                    } else {
+                        argument.evaluate(scope)?
+                    };
                 }
                 function.call(values, scope.dictionary())?
             }
@@ -162,20 +172,4 @@ fn one_of<L>(
         }
     }
     Ok(if unknown { Cell::NULL } else { Cell::FALSE })
-}
-
-/// Returns the time that an expression stands for, or `None` for NULL. Errors name `caller`.
-#[inline(never)]
-fn time_of<L>(
-    expr: &Expr<L>,
-    caller: Function,
-    scope: &mut impl Scope<L>,
-) -> Result<Option<StepTime>, EvaluateError> {
-    let Expr::Call(function @ Function::Zoned(..), arguments) = expr else {
-        let cell = expr.evaluate(scope)?;
-        return caller.step_time(cell, scope.dictionary());
-    };
-    let Some(time) = time_of(&arguments[0], *function, scope)? else { return Ok(None) };
-    let name = arguments.get(1).map(|name| name.evaluate(scope)).transpose()?;
-    function.step(time, name, scope.dictionary())
 }

@@ -3,6 +3,7 @@
 use alloc::format;
 use core::cmp::Ordering;
 
+use super::days::with_days;
 use super::error::{EvaluateError, fits};
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::expr::Operator;
@@ -66,6 +67,12 @@ pub(crate) fn binary(
         };
     }
     let Some(holds) = operator.comparison() else {
+        if (a.is_text() || b.is_text())
+            && matches!(operator, Operator::Add | Operator::Subtract)
+            && let Some(result) = with_days(operator, [a, b], dictionary)?
+        {
+            return Ok(result);
+        }
         let (a, b) = (dictionary.value(a), dictionary.value(b));
         let result = match operator {
             Operator::Concat => {

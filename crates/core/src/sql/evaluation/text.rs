@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::argument::{self, text};
 use super::error::{EvaluateError, fits};
 use crate::Value;
+use crate::letters::folded;
 use crate::sql::tree::function::Function;
 
 impl Function {
@@ -47,9 +48,11 @@ impl Function {
             Self::SplitPart => {
                 Value::text(split_part(text, &second(), self.integer(&arguments[2])?))
             }
-            Self::Like => {
+            Self::Like | Self::LikeInAnyCase => {
                 let escape = arguments.get(2).map(|escape| self.escape(escape)).transpose()?;
-                is_like(text, &second(), escape).into()
+                let fold: fn(char) -> char =
+                    if self == Self::Like { |letter| letter.to_ascii_lowercase() } else { folded };
+                is_like(text, &second(), escape, fold).into()
             }
             Self::Replace => self.replace(text, &second(), &argument::text(&arguments[2]))?,
             Self::Trim | Self::TrimEnd | Self::TrimStart => {
@@ -145,13 +148,13 @@ fn split_part<'a>(text: &'a str, between: &str, number: i64) -> &'a str {
     usize::try_from(index).ok().and_then(|index| parts().nth(index)).unwrap_or("")
 }
 
-/// Returns true if a text matches a pattern. `%` stands for any characters and `_` for one. As in
-/// `SQLite`, ASCII letters match in either case.
+/// Returns true if a text matches a pattern. `%` stands for any characters and `_` for one. Two
+/// letters match if `fold` makes them equal.
 ///
 /// Only the last `%` is tried again, one character further on. An earlier `%` need not be, because
 /// the last one can match whatever the earlier one would. So the time is at most the product of the
 /// two lengths.
-fn is_like(text: &str, pattern: &str, escape: Option<char>) -> bool {
+fn is_like(text: &str, pattern: &str, escape: Option<char>, fold: fn(char) -> char) -> bool {
     let (mut text, mut pattern) = (text.chars(), pattern.chars());
     let mut again = None;
     loop {
@@ -168,9 +171,7 @@ fn is_like(text: &str, pattern: &str, escape: Option<char>) -> bool {
                 continue;
             }
             (None, None) => return !is_escaped,
-            (Some(wanted), Some(c))
-                if wanted == '_' && !is_escaped || wanted.eq_ignore_ascii_case(&c) =>
-            {
+            (Some(wanted), Some(c)) if wanted == '_' && !is_escaped || fold(wanted) == fold(c) => {
                 text.next();
                 pattern = rest;
                 continue;

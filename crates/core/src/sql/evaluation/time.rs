@@ -1,5 +1,4 @@
-//! Evaluates functions of moments. A moment is a text with a date or time, and all of them count in
-//! UTC.
+//! Evaluates the functions that read a time, which is a text with a date. They count in UTC.
 
 use alloc::format;
 use alloc::string::String;
@@ -16,7 +15,7 @@ use crate::{Decimal, Timestamp, Value};
 
 impl Function {
     /// Returns the moment in a cell, in microseconds since 1970.
-    pub(crate) fn micros(self, cell: Cell, dictionary: &Dictionary) -> Result<i64, EvaluateError> {
+    pub(super) fn micros(self, cell: Cell, dictionary: &Dictionary) -> Result<i64, EvaluateError> {
         if let Some(time) = dictionary.time(cell) {
             return Ok(time.micros());
         }
@@ -53,15 +52,6 @@ impl Function {
     ) -> Result<Option<Cell>, EvaluateError> {
         let moment = |dictionary: &Dictionary| self.modified(arguments, dictionary);
         Ok(Some(match self {
-            Self::Tumble(size) => self.within(size.start(moment(dictionary)?))?,
-            Self::DateTrunc(unit) => self.within(unit.truncate(moment(dictionary)?))?,
-            Self::Shift(span) => {
-                let overflow = EvaluateError::Overflow { operation: self.name() };
-                self.within(span.after(moment(dictionary)?, true).ok_or(overflow)?)?
-            }
-            Self::Cast(CastType::Moment | CastType::ZonedMoment) => {
-                self.within(moment(dictionary)?)?
-            }
             Self::DatePart(unit) => {
                 let part = unit.part(moment(dictionary)?);
                 dictionary.integer(part)
@@ -121,7 +111,7 @@ impl Function {
     }
 
     /// Returns the cell of a moment, or an error if it is outside the years 0000 to 9999.
-    pub(crate) fn within(self, micros: i64) -> Result<Cell, EvaluateError> {
+    pub(super) fn within(self, micros: i64) -> Result<Cell, EvaluateError> {
         let time = Timestamp::from_micros(micros);
         if time.micros() != micros {
             return Err(EvaluateError::Overflow { operation: self.name() });

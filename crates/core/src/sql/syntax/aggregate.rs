@@ -6,10 +6,11 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::parser::Parser;
-use super::select::order_terms;
+use super::terms::order_terms;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::sql::tree::aggregate::{Choice, ListAggregate, ListForm, Percentile, Spread};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf, SortTerm};
+use crate::sql::tree::function::Function;
 use crate::sql::tree::json::JsonFunction;
 use crate::sql::tree::nesting::Nesting;
 use crate::{Decimal, Value};
@@ -172,6 +173,9 @@ impl AggregateCall {
                     percentile.choice = Choice::Former;
                 }
                 Some(value)
+            }
+            (None, Some(SortTerm { expr: Expr::Call(Function::Collate, _), .. })) => {
+                return Err(refused("with COLLATE; write ORDER BY with LIMIT and OFFSET"));
             }
             (None, Some(term)) => {
                 percentile.is_downwards = term.is_downwards;

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::lexer::TokenKind;
 use super::parser::Parser;
 use super::refusal::no_function;
-use super::zone::{of_local, zoned};
+use super::zone::zoned;
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf};
@@ -68,7 +68,6 @@ impl Parser<'_> {
                     .unwrap_or_else(|| self.function(word, offset)),
             },
         }?;
-        let expr = of_local(expr);
         let expr = if self.take_word("FILTER") { self.filtered(expr)? } else { expr };
         self.refuse(&["WITHIN"])?;
         if self.take_word("OVER") { self.over_aggregate(expr, offset) } else { Ok(expr) }
@@ -335,7 +334,8 @@ impl Parser<'_> {
             self.expect_symbol(")", "`)`")?;
         }
         if has_keyword && (self.is_symbol("*") || self.is_symbol("/")) {
-            let construct = "a multiple of an INTERVAL; write datetime(moment, days || ' days')";
+            let construct = "a multiple of an INTERVAL; write moment + days, or datetime(moment, hours \
+                             || ' hours')";
             return Err(SqlError::unsupported(construct, self.offset()));
         }
         Ok(span)

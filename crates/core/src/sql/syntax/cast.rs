@@ -5,7 +5,6 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::parser::Parser;
-use super::zone::of_local;
 use crate::Value;
 use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Expr, Leaf};
@@ -27,8 +26,7 @@ impl Parser<'_> {
         let offset = self.offset();
         let name = self.identifier("a type")?;
         if name.eq_ignore_ascii_case("INTERVAL") {
-            let construct = "CAST AS INTERVAL; write moment + INTERVAL '1 day', or date(moment, days \
-                             || ' days')";
+            let construct = "CAST AS INTERVAL; write moment + INTERVAL '1 day', or moment + days";
             return Err(SqlError::unsupported(construct, offset));
         }
         if name.eq_ignore_ascii_case("JSON") || name.eq_ignore_ascii_case("JSONB") {
@@ -59,7 +57,7 @@ impl Parser<'_> {
             (CastType::Decimal, [_, digits]) if is_exact => cut(Function::Round, *digits),
             (CastType::Decimal, [_]) if is_exact => cut(Function::Round, 0),
             (CastType::Text, [length]) => cut(Function::Left, *length),
-            _ => of_local(cast),
+            _ => cast,
         })
     }
 

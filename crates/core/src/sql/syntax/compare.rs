@@ -50,32 +50,47 @@ impl Parser<'_> {
             let below = binary(Operator::LessOrEqual, first, high);
             return Ok(negate_if(negated, binary(Operator::And, above, below)));
         }
-        // `LIKE` ignores the case of letters already.
+        let like = if self.is_word("LIKE") { Function::Like } else { Function::LikeInAnyCase };
         if self.take_word("LIKE") || self.take_word("ILIKE") {
             let mut arguments = vec![first, self.sum()?];
             if self.take_word("ESCAPE") {
                 arguments.push(self.sum()?);
             }
-            return Ok(negate_if(negated, Expr::Call(Function::Like, arguments)));
+            return Ok(negate_if(negated, Expr::Call(like, arguments)));
         }
         self.refuse(&[
             "GLOB; write LIKE with % and _",
             "REGEXP; write LIKE with % and _",
             "MATCH; write LIKE with % and _",
             "SIMILAR; write LIKE with % and _",
-            "COLLATE; write lower(…) on both sides",
         ])?;
         if negated {
             return Err(self.unexpected("IN, LIKE or BETWEEN"));
         }
         let Some(operator) = self.comparison_operator() else { return Ok(first) };
+        self.compared_by(operator, first)
+    }
+
+    /// Parses what follows an operator such as `=`.
+    fn compared_by(
+        &mut self,
+        operator: Operator,
+        first: Expr<Leaf>,
+    ) -> Result<Expr<Leaf>, SqlError> {
         let is_all = self.is_word("ALL");
         if (is_all || self.is_word("ANY") || self.is_word("SOME"))
             && *self.peek_second() == TokenKind::Symbol("(")
         {
             return self.quantified(first, operator, is_all);
         }
-        let comparison = binary(operator, first, self.sum()?);
+        let comparison = match first {
+            // No value is a length of time, so `a - b > INTERVAL …` becomes `a > b + INTERVAL …`.
+            Expr::Binary(Operator::Subtract, later, earlier) if self.is_word("INTERVAL") => {
+                let shift = Function::Shift(self.span(Some)?);
+                binary(operator, *later, Expr::Call(shift, vec![*earlier]))
+            }
+            first => binary(operator, first, self.sum()?),
+        };
         let offset = self.offset();
         if self.is_word("IS") || self.comparison_operator().is_some() {
             let construct = "a row of comparisons; write AND between them, or parentheses";

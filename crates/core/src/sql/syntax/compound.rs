@@ -59,7 +59,8 @@ impl Parser<'_> {
         let (offset, mut names, mut columns) = (right.offset, Vec::new(), Vec::new());
         for item in items {
             let SelectItem::Column { name, .. } = item else {
-                let construct = "EXCEPT ALL or INTERSECT ALL after `*`; write the columns";
+                let construct = "EXCEPT ALL or INTERSECT ALL after `*` or parentheses; write the \
+                                 columns, as in SELECT a, b FROM (…)";
                 return Err(SqlError::unsupported(construct, offset));
             };
             let column = Name::of(vec![name.clone()], offset);

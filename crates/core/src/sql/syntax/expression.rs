@@ -7,15 +7,14 @@ use alloc::vec::Vec;
 use super::lexer::TokenKind;
 use super::literal::number;
 use super::parser::{Parser, binary, is_reserved};
-use super::zone::of_local;
 use crate::Value;
 use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Expr, Leaf, Name, Operator, PathStep};
 use crate::sql::tree::function::Function;
 use crate::sql::tree::time::TimeSpan;
 
-const LONE_INTERVAL: &str = "INTERVAL; write it after a moment and a + or -, or compare \
-                             unixepoch(later) - unixepoch(earlier) with seconds";
+const LONE_INTERVAL: &str = "INTERVAL; write it after a moment and a + or -, or as in \
+                             later - earlier > INTERVAL '1 day'";
 
 /// Parses a text that consists of one scalar expression.
 pub(crate) fn parse_expr(text: &str) -> Result<Expr<Leaf>, SqlError> {
@@ -67,8 +66,7 @@ impl Parser<'_> {
                     let construct = "AT TIME ZONE after an INTERVAL; put the sum in parentheses";
                     return Err(SqlError::unsupported(construct, self.offset()));
                 }
-                expr =
-                    of_local(Expr::Call(Function::Shift(span), vec![self.row(expr, &mut rest)?]));
+                expr = Expr::Call(Function::Shift(span), vec![self.row(expr, &mut rest)?]);
             } else {
                 rest.push((operator, self.product()?));
             }
@@ -85,7 +83,7 @@ impl Parser<'_> {
         if !self.take_symbol("+") {
             return Err(SqlError::unsupported(LONE_INTERVAL, offset));
         }
-        Ok(of_local(Expr::Call(Function::Shift(span), vec![self.product()?])))
+        Ok(Expr::Call(Function::Shift(span), vec![self.product()?]))
     }
 
     fn product(&mut self) -> Result<Expr<Leaf>, SqlError> {

@@ -8,6 +8,7 @@ use super::parser::Parser;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 use crate::sql::tree::expr::{Expr, Leaf};
 use crate::sql::tree::function::{CastType, Function};
+use crate::time::written::has_offset;
 use crate::{Timestamp, Value};
 
 pub(super) fn number(text: String, offset: usize) -> Result<Value, SqlError> {
@@ -48,9 +49,8 @@ impl Parser<'_> {
             }
             Some(kind @ (CastType::Moment | CastType::ZonedMoment)) => {
                 let usual = moment(&text, "a moment such as '2026-01-31 10:00:00'")?;
-                // Without an offset it is a local time there, which the usual form would hide.
-                let is_converted = kind == CastType::Moment && self.is_before_zone();
-                literal(Some(if is_converted { text.trim() } else { &usual }))
+                let is_local = kind == CastType::Moment && !has_offset(text.as_bytes());
+                literal(if is_local { usual.strip_suffix('Z') } else { Some(&usual) })
             }
             Some(kind) => Expr::Call(Function::Cast(kind), alloc::vec![literal(Some(&text))]),
             None if word.eq_ignore_ascii_case("TIME") => {

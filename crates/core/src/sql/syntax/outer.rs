@@ -5,11 +5,16 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::scope::Nested;
+use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Expr, Leaf, Name, PathStep, SortTerm};
-use crate::sql::tree::select::{FromItem, JoinConstraint, Reads, Select, SelectItem};
+use crate::sql::tree::select::{FromItem, JoinConstraint, Reads, Select, SelectItem, Statement};
 
 /// The most outer names of a subquery. Further ones are refused as unknown columns.
 const MAX_OUTER: usize = 256;
+
+/// What to write instead of a LIMIT for each outer row.
+pub(super) const FIRST_OF_EACH: &str =
+    "QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) <= n for the first rows of each";
 
 impl Nested {
     /// Returns the names in a SELECT and its order that are no columns of its sources or its result.
@@ -58,6 +63,31 @@ impl Nested {
             self.is_own(around, name) || self.depth > 1 && plain(name).is_none_or(is_known)
         });
         names
+    }
+
+    /// Returns an error if a subquery of `around` reads a SELECT with a LIMIT for each outer row.
+    pub(super) fn refuse_limit_for_each(
+        &self,
+        subquery: &Statement,
+        around: &Select,
+    ) -> Result<(), SqlError> {
+        let sources = subquery.selects.iter().flat_map(Select::sources);
+        let limited = sources.filter_map(|source| match source.reads {
+            Reads::Inner(inner) => {
+                Some(&self.made[inner].statement).filter(|it| it.limit.is_some())
+            }
+            _ => None,
+        });
+        let selects = limited.flat_map(|statement| &statement.selects);
+        let mut names = selects.flat_map(|select| self.foreign_names(select, &[]));
+        let outer = names.find(|name| name.qualifier().is_some() && self.is_own(around, name));
+        outer.map_or(Ok(()), |name| {
+            let construct = alloc::format!(
+                "the outer column `{name}` in a SELECT in FROM; move the condition out of it, and \
+                 write {FIRST_OF_EACH}"
+            );
+            Err(SqlError::unsupported(construct, name.offset))
+        })
     }
 
     /// Returns true if a name means a column of a source of this SELECT.

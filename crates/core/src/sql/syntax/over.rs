@@ -3,7 +3,8 @@
 use alloc::vec::Vec;
 
 use super::parser::Parser;
-use super::select::{partition_and_order, whole};
+use super::select::whole;
+use super::terms::partition_and_order;
 use crate::Value;
 use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf, Name};

@@ -32,15 +32,15 @@ RLIKE: write LIKE with % and _
 SYMMETRIC: write BETWEEN least(a, b) AND greatest(a, b)
 OVERLAPS: write a_start < b_end AND b_start < a_end
 ARRAY: write IN (…), json_array(…) or json_group_array(…)
-COLLATE: write lower(…)
+COLLATE: write it in ORDER BY, and compare with ILIKE
 MATCH_RECOGNIZE: write a table view with a clause for each step
 EMIT: a view is always up to date, so leave it out";
 
 /// The same for functions.
 const FUNCTIONS: &str = "\
 to_char date_format format_date format_timestamp: write strftime('%Y-%m-%d', moment)
-datediff date_diff julianday timestampdiff age: write unixepoch(later) - unixepoch(earlier), which is in seconds
-dateadd date_add date_sub timestampadd adddate: write moment + INTERVAL '1 day'
+datediff date_diff julianday timestampdiff age: write later - earlier for days, or extract(epoch FROM later - earlier) for seconds
+dateadd date_add date_sub timestampadd adddate: write moment + days, or moment + INTERVAL '1 hour'
 to_timestamp from_unixtime: write datetime(seconds, 'unixepoch')
 convert_tz convert_timezone from_utc_timestamp to_utc_timestamp: write moment AT TIME ZONE 'Europe/Berlin'
 unix_timestamp epoch: write unixepoch(moment)
@@ -151,7 +151,7 @@ pub(super) fn explained(error: SqlError, tokens: &[Token]) -> SqlError {
             "VALUE; write json_object('name', value, …)".into()
         }
         Some(TokenKind::Word(_)) if is_after("INTERVAL") => {
-            "an INTERVAL that is computed; write datetime(moment, days || ' days')".into()
+            "an INTERVAL that is computed; write moment + days, or datetime(moment, hours || ' hours')".into()
         }
         Some(TokenKind::Symbol("[")) => {
             "`[` here; write a name in double quotes, a list as IN (…), and an element as ->> 0"

@@ -8,6 +8,7 @@ use super::lexer::TokenKind;
 use super::parser::Parser;
 use super::scope::Nested;
 use super::source::{alias, values, view};
+use super::terms::{order_terms, partition_and_order, terms};
 use crate::Value;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::sql::tree::expr::{Expr, Leaf, PathStep, SortTerm};
@@ -446,89 +447,6 @@ fn qualify(parser: &mut Parser<'_>) -> Result<Qualify, SqlError> {
         return Err(SqlError::unsupported(form, offset));
     }
     Ok(Qualify { partition, order, limit: number.saturating_sub(is_strict.into()) })
-}
-
-/// Parses what may stand first after `OVER (`.
-pub(super) fn partition_and_order(
-    parser: &mut Parser<'_>,
-) -> Result<(Vec<Expr<Leaf>>, Vec<SortTerm>), SqlError> {
-    let partition = if parser.take_word("PARTITION") {
-        parser.expect_word("BY")?;
-        terms(parser, "PARTITION BY")?
-    } else {
-        Vec::new()
-    };
-    let mut order = Vec::new();
-    if parser.take_word("ORDER") {
-        parser.expect_word("BY")?;
-        order = order_terms(parser, false)?;
-    }
-    Ok((partition, order))
-}
-
-fn terms(parser: &mut Parser<'_>, clause: &'static str) -> Result<Vec<Expr<Leaf>>, SqlError> {
-    let mut terms = Vec::new();
-    loop {
-        terms.push(term(parser, clause, clause == "GROUP BY")?);
-        parser.check_columns(terms.len())?;
-        if !parser.take_symbol(",") {
-            return Ok(terms);
-        }
-    }
-}
-
-/// Parses an expression to group, partition or sort by. Only some clauses accept the number of a
-/// column.
-fn term(
-    parser: &mut Parser<'_>,
-    clause: &'static str,
-    may_be_number: bool,
-) -> Result<Expr<Leaf>, SqlError> {
-    let offset = parser.offset();
-    let term = parser.expr()?;
-    let is_number = |expr: &Expr<Leaf>| matches!(expr, Expr::Literal(_));
-    if may_be_number && matches!(term, Expr::Literal(Value::Int(_))) {
-        return Ok(term);
-    }
-    if is_number(&term) || matches!(&term, Expr::Negate(inner) if is_number(inner)) {
-        return Err(SqlError::unsupported(
-            alloc::format!("a constant in {clause}; write a column or an expression"),
-            offset,
-        ));
-    }
-    Ok(term)
-}
-
-/// Parses a text that consists of the terms of an ORDER BY.
-pub(crate) fn parse_order(text: &str) -> Result<Vec<SortTerm>, SqlError> {
-    Parser::new(text)?.all(|parser| order_terms(parser, false))
-}
-
-pub(super) fn order_terms(
-    parser: &mut Parser<'_>,
-    has_numbers: bool,
-) -> Result<Vec<SortTerm>, SqlError> {
-    let mut terms = Vec::new();
-    loop {
-        let offset = parser.offset();
-        let expr = term(parser, "ORDER BY", has_numbers)?;
-        let is_downwards = !parser.take_word("ASC") && parser.take_word("DESC");
-        let place = parser.offset();
-        let mut nulls = None;
-        if parser.take_word("NULLS") {
-            let is_last = parser.take_word("LAST");
-            if !is_last {
-                parser.expect_word("FIRST")?;
-            }
-            // NULL is the least value, so it comes last in descending order.
-            nulls = (is_last != is_downwards).then_some(place);
-        }
-        terms.push(SortTerm { expr, is_downwards, offset, nulls });
-        parser.check_columns(terms.len())?;
-        if !parser.take_symbol(",") {
-            return Ok(terms);
-        }
-    }
 }
 
 /// Parses `LIMIT count OFFSET skipped` or one of its other forms. Returns the count and the number

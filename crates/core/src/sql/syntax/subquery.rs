@@ -12,6 +12,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::correlation::{Correlated, aggregate, column, items, key};
+use super::outer::FIRST_OF_EACH;
 use super::outer::{has_name, is_named, plain};
 use super::parser::{Parser, binary};
 use super::scope::{Nested, Subquery, SubqueryKind};
@@ -302,6 +303,7 @@ impl Parser<'_> {
         around: &Select,
         offset: usize,
     ) -> Result<(Select, Vec<SortTerm>), SqlError> {
+        self.nested.refuse_limit_for_each(&statement, around)?;
         let is_cut = match kind {
             SubqueryKind::Holds(_) => statement.limit.is_some(),
             SubqueryKind::Exists | SubqueryKind::Value => statement.limit == Some(0),
@@ -318,7 +320,7 @@ impl Parser<'_> {
             if let Some(name) = self.nested.outer_names(select, &[], around).first() {
                 let construct = format!(
                     "the outer column `{name}` in a SELECT with UNION, LIMIT, OFFSET, QUALIFY or \
-                     OVER; write a JOIN"
+                     OVER; write a JOIN, with {FIRST_OF_EACH}"
                 );
                 return Err(SqlError::unsupported(construct, name.offset));
             }

@@ -4,13 +4,12 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 
-use super::lexer::TokenKind;
 use super::parser::Parser;
 use crate::Value;
 use crate::closest::closest;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::sql::tree::expr::{Expr, Leaf};
-use crate::sql::tree::function::{CastType, Function};
+use crate::sql::tree::function::Function;
 use crate::sql::tree::zone::ZoneStep;
 use crate::time::zone::{Zone, missing_zones};
 
@@ -18,12 +17,6 @@ impl Parser<'_> {
     /// Returns true if `AT` and this word come next. Alone, `at` is a name.
     pub(super) fn is_at(&self, second: &str) -> bool {
         self.is_word("AT") && self.is_word_at(1, second)
-    }
-
-    /// Returns true if `AT TIME ZONE` follows the next token, perhaps after a parenthesis.
-    pub(super) fn is_before_zone(&self) -> bool {
-        let at = 1 + usize::from(*self.peek_at(1) == TokenKind::Symbol(")"));
-        self.is_word_at(at, "AT") && self.is_word_at(at + 1, "TIME")
     }
 
     /// Parses each `AT TIME ZONE` that follows a time. The caller restores the depth.
@@ -48,10 +41,6 @@ impl Parser<'_> {
         let offset = self.offset();
         let zone = self.expr()?;
         self.expect_symbol(",", "`,`")?;
-        if self.is_word("TIMESTAMP") && matches!(self.peek_at(1), TokenKind::Text(_)) {
-            // As a text, it stays a local time if it has no offset.
-            self.advance();
-        }
         let time = self.expr()?;
         self.expect_symbol(")", "`)`")?;
         zoned(ZoneStep::Convert, time, zone, offset)
@@ -63,19 +52,12 @@ impl Parser<'_> {
 #[inline(never)]
 pub(super) fn zoned(
     step: ZoneStep,
-    mut time: Expr<Leaf>,
+    time: Expr<Leaf>,
     zone: Expr<Leaf>,
     offset: usize,
 ) -> Result<Expr<Leaf>, SqlError> {
     if missing_zones().is_some() {
         return Err(SqlError { offset, problem: SqlProblem::ZonesMissing });
-    }
-    // A TIMESTAMP without an offset is a local time here. The cast would put it into UTC.
-    if let (ZoneStep::Convert, Expr::Call(Function::Cast(CastType::Moment), cast)) =
-        (step, &mut time)
-        && let Some(written) = cast.pop()
-    {
-        time = written;
     }
     let name = match zone {
         Expr::Literal(Value::Text(name)) => name,
@@ -114,36 +96,4 @@ fn hint(name: &str) -> String {
         Some(known) => format!("the closest is '{known}'"),
         None => "write a name such as 'Europe/Berlin'".into(),
     }
-}
-
-/// Adapts a call whose time comes from a step, and so may be a local time. Other expressions stay.
-///
-/// The argument stays as it is, since GROUP BY may have it too.
-#[inline(never)]
-pub(super) fn of_local(mut expr: Expr<Leaf>) -> Expr<Leaf> {
-    let Expr::Call(function, arguments) = &mut expr else { return expr };
-    let place = usize::from(*function == Function::Strftime);
-    let is_step = |time: &&mut Expr<Leaf>| matches!(time, Expr::Call(Function::Zoned(step, _), _) if *step != ZoneStep::Read);
-    let Some(time) = arguments.get_mut(place).filter(is_step) else { return expr };
-    let mut take = || core::mem::replace(time, Expr::Literal(Value::Null));
-    let step = match *function {
-        Function::DateTrunc(part) => ZoneStep::Truncate(part),
-        Function::Tumble(size) => ZoneStep::Tumble(size),
-        Function::Shift(span) => ZoneStep::Shift(span),
-        Function::Cast(CastType::Moment) => return take(),
-        Function::Cast(CastType::Date | CastType::ZonedMoment)
-        | Function::Date
-        | Function::DatePart(_)
-        | Function::DateTime
-        | Function::Hop { .. }
-        | Function::Strftime
-        | Function::Time
-        | Function::UnixEpoch => {
-            *time = Expr::Call(Function::Zoned(ZoneStep::Read, None), vec![take()]);
-            return expr;
-        }
-        _ => return expr,
-    };
-    *function = Function::Zoned(step, None);
-    expr
 }

@@ -8,7 +8,7 @@ use super::eval;
 fn literals_and_functions_agree_with_postgresql() {
     for (text, value) in [
         ("DATE '2026-02-01'", "2026-02-01"),
-        ("timestamp '2026-02-01 10:00'", "2026-02-01T10:00:00.000Z"),
+        ("timestamp '2026-02-01 10:00'", "2026-02-01T10:00:00.000"),
         ("TIMESTAMP WITH TIME ZONE '2026-02-01 10:00:00+01:00'", "2026-02-01T09:00:00.000Z"),
         ("INTERVAL '1' YEAR + DATE '2024-02-29' = DATE '2025-02-28'", "true"),
         ("TIME '10:00' || DECIMAL '1.5'", "10:00:001.5"),

@@ -13,6 +13,8 @@ pub(crate) enum Function {
     Cast(CastType),
     Ceil,
     Coalesce,
+    /// The text by which `COLLATE unicode` sorts another.
+    Collate,
     /// Maps values that are equal to each other to the same value, so that they fall into one
     /// group.
     Common,
@@ -43,6 +45,8 @@ pub(crate) enum Function {
     Left,
     Length,
     Like,
+    /// `ILIKE`.
+    LikeInAnyCase,
     Lower,
     /// `->>`: a part of a JSON text, as a value.
     Member,
@@ -75,7 +79,7 @@ pub(crate) enum Function {
     Tumble(TimeSpan),
     UnixEpoch,
     Upper,
-    /// A step with a time. Its zone, if it has one, is here or else the second argument.
+    /// A step with a time. Its zone is here, or else the second argument.
     Zoned(ZoneStep, Option<Zone>),
 }
 
@@ -88,7 +92,7 @@ pub(crate) enum CastType {
     Integer,
     Moment,
     Text,
-    /// `TIMESTAMPTZ`. It differs from `Moment` only beside `AT TIME ZONE`.
+    /// `TIMESTAMPTZ`. It reads a local time as UTC, whereas `Moment` keeps it.
     ZonedMoment,
 }
 
@@ -163,6 +167,7 @@ impl Function {
             Self::Cast(_) => "CAST",
             Self::Ceil => "ceil",
             Self::Coalesce => "coalesce",
+            Self::Collate => "COLLATE",
             Self::Common | Self::Identity => "=",
             Self::Concat => "concat",
             Self::ConcatWith => "concat_ws",
@@ -182,6 +187,7 @@ impl Function {
             Self::Left => "left",
             Self::Length => "length",
             Self::Like => "LIKE",
+            Self::LikeInAnyCase => "ILIKE",
             Self::Lower => "lower",
             Self::Member => "->>",
             Self::Mod => "mod",
@@ -245,6 +251,35 @@ impl Function {
             Self::Concat => (1, 64, "1 to 64 arguments"),
             _ => (1, 1, "1 argument"),
         }
+    }
+
+    /// Returns true if it makes a time of another, which is its first argument.
+    pub(crate) const fn is_step(self) -> bool {
+        matches!(
+            self,
+            Self::Cast(CastType::Moment | CastType::ZonedMoment)
+                | Self::DateTrunc(_)
+                | Self::Shift(_)
+                | Self::Tumble(_)
+                | Self::Zoned(..)
+        )
+    }
+
+    /// Returns true if it gives a local time for a local time, and a moment for a moment.
+    pub(crate) const fn keeps_kind(self) -> bool {
+        matches!(
+            self,
+            Self::Cast(CastType::Moment)
+                | Self::DateTrunc(_)
+                | Self::Hop { .. }
+                | Self::Shift(_)
+                | Self::Tumble(_)
+        )
+    }
+
+    /// Returns true if it reads the digits of a time, whether that is local or not.
+    pub(in crate::sql) const fn reads_digits(self) -> bool {
+        self.takes_modifiers() || matches!(self, Self::Cast(CastType::Date) | Self::DatePart(_))
     }
 
     /// Returns true if modifiers may follow the moment.
