@@ -3,14 +3,13 @@
 use alloc::string::ToString as _;
 
 use super::error::EvaluateError;
-use super::operator::{arithmetic, binary};
 use super::step::StepTime;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::expr::Operator;
 use crate::sql::tree::function::Function;
 use crate::sql::tree::time::{DAY, DatePart, SECOND};
 use crate::time::moment;
-use crate::{Timestamp, Value};
+use crate::{Decimal, Timestamp, Value};
 
 /// Returns the time in a cell. Other forms than ISO 8601 do not count, so `'20260702' + 1` stays an
 /// error.
@@ -42,7 +41,8 @@ pub(super) fn with_days(
             let days = if is_date(a, dictionary) && is_date(b, dictionary) {
                 Value::Int(micros / DAY)
             } else {
-                arithmetic(Operator::Divide, &Value::Decimal(micros.into()), &DAY.into())?
+                let days = Decimal::from(micros).checked_div(DAY.into());
+                Value::Decimal(days.ok_or(EvaluateError::Overflow { operation })?)
             };
             return Ok(Some(dictionary.cell(&days)));
         }
@@ -71,20 +71,17 @@ pub(super) fn with_days(
     }))
 }
 
-/// Evaluates `extract(part FROM a - b)`. Between two times, the parts are those of a length of time.
-#[inline(never)]
-pub(super) fn part_of_difference(
+/// Returns a part of the length of time `a - b`, or `None` unless both are times.
+pub(super) fn part_between(
     part: DatePart,
     [a, b]: [Cell; 2],
-    dictionary: &mut Dictionary,
-) -> Result<Cell, EvaluateError> {
-    let extract = Function::DatePart(part);
+    dictionary: &Dictionary,
+) -> Result<Option<i64>, EvaluateError> {
     let (Some(later), Some(earlier)) = (time_in(a, dictionary), time_in(b, dictionary)) else {
-        let difference = binary(Operator::Subtract, a, b, dictionary)?;
-        return extract.call(&[difference], dictionary);
+        return Ok(None);
     };
     let seconds = (later.micros - earlier.micros) / SECOND;
-    Ok(dictionary.integer(match part {
+    Ok(Some(match part {
         DatePart::Epoch => seconds,
         DatePart::Day => seconds / 86_400,
         DatePart::Hour => seconds / 3_600 % 24,
@@ -92,7 +89,7 @@ pub(super) fn part_of_difference(
         DatePart::Second => seconds % 60,
         _ => {
             let (expected, found) = ("a time", "a length of time, which has no such part");
-            return Err(EvaluateError::Type { operation: extract.name(), expected, found });
+            return Err(EvaluateError::Type { operation: "extract", expected, found });
         }
     }))
 }

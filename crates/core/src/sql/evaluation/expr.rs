@@ -2,13 +2,14 @@
 
 use alloc::vec::Vec;
 
-use super::days::part_of_difference;
+use super::days::part_between;
 use super::error::EvaluateError;
 use super::operator::binary;
 use super::step::StepTime;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::expr::{Expr, Operator};
 use crate::sql::tree::function::Function;
+use crate::sql::tree::time::DatePart;
 use crate::{Decimal, Value};
 
 /// Supplies the values of an expression's leaves.
@@ -73,8 +74,11 @@ impl<L> Expr<L> {
                 if let (Function::DatePart(part), [Self::Binary(Operator::Subtract, a, b)]) =
                     (function, arguments.as_slice())
                 {
-                    let operands = [a.evaluate(scope)?, b.evaluate(scope)?];
-                    return part_of_difference(*part, operands, scope.dictionary());
+                    return extracted(
+                        *part,
+                        [a.evaluate(scope)?, b.evaluate(scope)?],
+                        scope.dictionary(),
+                    );
                 }
                 let (mut few, mut many) = ([Cell::NULL; 4], Vec::new());
                 let values = few.get_mut(..arguments.len()).unwrap_or_else(|| {
@@ -93,6 +97,26 @@ impl<L> Expr<L> {
         })
     }
 
+    const fn is_step(&self) -> bool {
+        matches!(self, Self::Call(function, _) if function.is_step())
+    }
+
+    /// Returns the time that the expression stands for, or `None` for NULL. Errors name `caller`.
+    #[inline(never)]
+    pub(crate) fn time(
+        &self,
+        caller: Function,
+        scope: &mut impl Scope<L>,
+    ) -> Result<Option<StepTime>, EvaluateError> {
+        let (Self::Call(function, arguments), true) = (self, self.is_step()) else {
+            let cell = self.evaluate(scope)?;
+            return StepTime::of(cell, caller, scope.dictionary());
+        };
+        let Some(time) = arguments[0].time(*function, scope)? else { return Ok(None) };
+        let name = arguments.get(1).map(|name| name.evaluate(scope)).transpose()?;
+        function.step(time, name, scope.dictionary())
+    }
+
     /// Returns true if the condition is true, and false if it is false or NULL.
     #[inline]
     pub(crate) fn is_true(
@@ -104,6 +128,20 @@ impl<L> Expr<L> {
         Ok(value == Cell::TRUE
             || value != Cell::FALSE && truth(operation, value, scope.dictionary())? == Some(true))
     }
+}
+
+/// Evaluates `extract(part FROM a - b)`.
+#[inline(never)]
+fn extracted(
+    part: DatePart,
+    [a, b]: [Cell; 2],
+    dictionary: &mut Dictionary,
+) -> Result<Cell, EvaluateError> {
+    if let Some(number) = part_between(part, [a, b], dictionary)? {
+        return Ok(dictionary.integer(number));
+    }
+    let difference = binary(Operator::Subtract, a, b, dictionary)?;
+    Function::DatePart(part).call(&[difference], dictionary)
 }
 
 fn truth(

@@ -5,10 +5,8 @@
 //! the dictionary.
 
 use super::error::EvaluateError;
-use super::expr::Scope;
 use crate::Timestamp;
 use crate::cell::{Cell, Dictionary};
-use crate::sql::tree::expr::Expr;
 use crate::sql::tree::function::{CastType, Function};
 use crate::sql::tree::time::{DatePart, SECOND};
 use crate::sql::tree::zone::ZoneStep;
@@ -79,32 +77,10 @@ impl StepTime {
     }
 }
 
-impl<L> Expr<L> {
-    pub(super) const fn is_step(&self) -> bool {
-        matches!(self, Self::Call(function, _) if function.is_step())
-    }
-
-    /// Returns the time that the expression stands for, or `None` for NULL. Errors name `caller`.
-    #[inline(never)]
-    pub(crate) fn time(
-        &self,
-        caller: Function,
-        scope: &mut impl Scope<L>,
-    ) -> Result<Option<StepTime>, EvaluateError> {
-        let (Self::Call(function, arguments), true) = (self, self.is_step()) else {
-            let cell = self.evaluate(scope)?;
-            return StepTime::of(cell, caller, scope.dictionary());
-        };
-        let Some(time) = arguments[0].time(*function, scope)? else { return Ok(None) };
-        let name = arguments.get(1).map(|name| name.evaluate(scope)).transpose()?;
-        function.step(time, name, scope.dictionary())
-    }
-}
-
 impl Function {
     /// Applies this step. `name` is its zone, unless that is part of the function.
     #[inline(never)]
-    fn step(
+    pub(super) fn step(
         self,
         time: StepTime,
         name: Option<Cell>,
