@@ -69,8 +69,7 @@ pub(crate) struct Node {
     erasures: ErasureQueue,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
-    /// The position and digest of the views, the lineage of the log, and the heartbeat with both.
-    heartbeat: Mutex<((Position, Digest), Lineage, Bytes)>,
+    heartbeat: Mutex<LastHeartbeat>,
     stopping: watch::Sender<bool>,
 }
 
@@ -84,6 +83,15 @@ impl Drop for Threads {
             self.0.drain(..).for_each(|own| drop(own.join()));
         }
     }
+}
+
+/// The heartbeat that all followers of the whole log get.
+#[derive(Debug, Clone, Default)]
+struct LastHeartbeat {
+    /// The position and digest of the views, as they were last read.
+    views: (Position, Digest),
+    lineage: Lineage,
+    text: Bytes,
 }
 
 impl Node {
@@ -155,7 +163,8 @@ impl Node {
 
     /// Returns the state of the node, for heartbeats and `/cluster`.
     pub(crate) fn pulse(&self) -> Pulse {
-        let (position, digest) = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).0;
+        let (position, digest) =
+            self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).views;
         let history = self.feed.history();
         let members = self.cluster.as_ref().map(|cluster| cluster.members());
         Pulse {
@@ -183,33 +192,40 @@ impl Node {
 
     /// Returns the latest heartbeat as server-sent event.
     pub(crate) fn heartbeat(&self) -> Bytes {
-        let (_, lineage, text) =
-            self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let last = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).clone();
         // A follower hangs up on a heartbeat of the history before an erasure.
-        if lineage == self.feed.history().lineage() {
-            text
+        if last.lineage == self.feed.history().lineage() {
+            last.text
         } else {
-            self.keep_heartbeat(&self.pulse())
+            self.keep_heartbeat(self.pulse(), None)
         }
     }
 
     /// Reads the digest of the views and prepares the next heartbeat.
     pub(crate) async fn refresh_heartbeat(&self) {
+        let lineage = self.feed.history().lineage();
         let latest = self.views.run_on_latest(|engine| (engine.position(), engine.digest()));
-        let (latest, mut pulse) = (latest.await, self.pulse());
-        if let Ok((position, digest)) = latest {
-            (pulse.position, pulse.digest) = (position, digest);
+        let latest = latest.await.ok();
+        let mut pulse = self.pulse();
+        if let Some(views) = latest {
+            (pulse.position, pulse.digest) = views;
         }
-        self.keep_heartbeat(&pulse);
+        self.keep_heartbeat(pulse, latest.map(|_| lineage));
     }
 
-    fn keep_heartbeat(&self, pulse: &Pulse) -> Bytes {
-        let (views, lineage) = ((pulse.position, pulse.digest), pulse.lineage);
+    /// Keeps a heartbeat and returns it. `digested` is the lineage in which its digest was read.
+    fn keep_heartbeat(&self, mut pulse: Pulse, digested: Option<Lineage>) -> Bytes {
+        let views = (pulse.position, pulse.digest);
+        // The rows from before an erasure are not a follower's, which would load the log anew.
+        if digested != Some(pulse.lineage) {
+            pulse.digest = Digest::default();
+        }
         let mut text = String::new();
-        self.pulse_notes(false).write(pulse, &mut text);
-        let mut heartbeat = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
-        *heartbeat = (views, lineage, text.into());
-        heartbeat.2.clone()
+        self.pulse_notes(false).write(&pulse, &mut text);
+        let text = Bytes::from(text);
+        let last = LastHeartbeat { views, lineage: pulse.lineage, text: text.clone() };
+        *self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner) = last;
+        text
     }
 
     /// Records that the node has taken over the log, and with which settings: they may have changed

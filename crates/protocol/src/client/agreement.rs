@@ -126,7 +126,9 @@ impl Client {
             }
             digests.push_back((here, engine.digest()));
         }
-        let Some(pulse) = link.pulse().filter(|_| is_live) else { return };
+        // A node tells zeros while it does not know its digest, as after its start or an erasure.
+        let pulse = link.pulse().filter(|pulse| is_live && pulse.digest != Digest::default());
+        let Some(pulse) = pulse else { return };
         let Some(&(position, own)) = digests.iter().rfind(|(at, _)| *at == pulse.position) else {
             return;
         };

@@ -309,6 +309,15 @@ fn rows_that_differ_are_loaded_anew_once_and_not_while_the_node_builds_views() {
     assert_eq!((driver.client.status(), driver.client.problem()), (Status::Live, None));
 }
 
+#[test]
+fn a_node_that_does_not_know_its_digest_raises_no_doubt() {
+    let mut driver = Driver::following(&["http://a"], 1);
+    driver.more(&event(1));
+    driver.beat(10_000, Digest::default());
+    assert!(!driver.open.iter().any(|fetch| fetch.address.ends_with("/definitions")));
+    assert_eq!((driver.client.check(), driver.client.problem()), (None, None));
+}
+
 impl Driver {
     /// Sends another digest until the client asks for `/views`, and answers that.
     fn differ(&mut self, views: &str) {

@@ -85,7 +85,8 @@ test("all roads give the same rows in the same order, below and above 20,000 row
     const events = Array.from({ length: next - size }, (_, index) => made("IssueSaved", size + index));
     for (let turn = 0; turn < 40; turn += 1) events.push(made(roll(2) ? "IssueSaved" : "IssueDeleted", roll(next)));
     size = next;
-    for (let start = 0; start < events.length; start += 1_000) await ask(url, "/events", events.slice(start, start + 1_000));
+    for (let start = 0; start < events.length; start += 1_000)
+      await ask(url, "/events", events.slice(start, start + 1_000));
     const { position } = await ask(url, "/views/issues?limit=0");
     await until(() => engine.position >= position);
 
