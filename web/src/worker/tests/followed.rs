@@ -40,7 +40,7 @@ fn answer(after: u32, head: u32) -> String {
         lineage: lineage(),
         head,
         position: head,
-        digest: Digest::default(),
+        digest: Digest::of(b"other views"),
     })
     .write(&mut text);
     text
@@ -124,7 +124,7 @@ fn events_come_as_they_happen_and_an_interruption_changes_nothing_but_the_age() 
     let request = page.begin(10, "/events", &answer(0, 4));
     let known = connection(&mut page.session).unwrap();
     assert_eq!((known.condition, known.is_complete), (Condition::Live, true));
-    assert_eq!(known.check.map(|check| check.is_equal()), Some(false), "it told of no views");
+    assert_eq!(known.check.map(|check| check.is_equal()), Some(false), "it told of other views");
     assert_eq!(page.rows("streams"), 2);
 
     page.step(20, ClientInput::End { request, error: None });
