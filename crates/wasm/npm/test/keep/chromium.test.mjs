@@ -181,6 +181,8 @@ test("a database that the browser has closed is opened again, unless it was dele
   await holds(page, () => db.storage.status === "memory" && Object.values(localStorage)[0] === "4");
   assert.deepEqual(await page.evaluate(() => indexedDB.databases()), []);
 
+  // The open page would send the commands from its memory as soon as the node is back.
+  await page.reload();
   await device.shop.start();
   await reload();
   assert.deepEqual(await page.evaluate(() => db.rejected.map(({ code }) => code)), Array(4).fill("command-lost"));
