@@ -1,5 +1,8 @@
 // Cells with objects and lists, and cells in JSON, which has no `bigint`. The rules of a node use this too.
 
+/** The same as the engine's `Cell`, which the bindings of the simulator lack. */
+export type Cell = null | boolean | number | bigint | string;
+
 /** A value within a column that `json_object`, `json_group_array` or their like make. Numbers are as exact as in cells. */
 export type Nested =
   null | boolean | number | bigint | string | readonly Nested[] | { readonly [name: string]: Nested };

@@ -1,7 +1,6 @@
 // The changes of a query's rows. Only rows that are new arrive, so that the page makes no other objects anew.
 
-import { cellToJson } from "./cell.js";
-import type { Cell } from "./exports.js";
+import { type Cell, cellToJson } from "./cell.js";
 
 /** The rows that are missing because they could not be computed. It is not known whether they would match. */
 export interface LeftOut {

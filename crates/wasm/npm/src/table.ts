@@ -1,9 +1,8 @@
 // The answer to a query as lists of cells, and as JSON.
 
-import { cellFromJson, cellToJson, type JsonCell } from "./cell.js";
+import { type Cell, cellFromJson, cellToJson, type JsonCell } from "./cell.js";
 import type { Summary } from "./change.js";
 import { type Condition, textOf } from "./condition.js";
-import type { Cell } from "./exports.js";
 
 export interface Table extends Summary {
   readonly columns: readonly string[];
