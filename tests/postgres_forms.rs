@@ -1,4 +1,4 @@
-//! What people write who know `PostgreSQL` gives its result, or they are told.
+//! The forms of `PostgreSQL` give its results, or a warning.
 
 use everview_core::{Concern, Engine, Limits, Read};
 use everview_protocol::definitions::parse;

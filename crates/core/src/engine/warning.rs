@@ -62,7 +62,7 @@ pub enum Concern {
     },
     /// The view has a spelling that means something else in `PostgreSQL`.
     OtherMeaning {
-        /// What it means here, and what to write instead.
+        /// The meaning of the spelling here, and the form to write instead.
         advice: &'static str,
     },
 }

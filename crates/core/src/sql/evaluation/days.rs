@@ -88,7 +88,8 @@ pub(super) fn part_between(
         DatePart::Minute => seconds / 60 % 60,
         DatePart::Second => seconds % 60,
         _ => {
-            let (expected, found) = ("a time", "a length of time, which has no such part");
+            let expected = "a time";
+            let found = "a length of time, which has no such part";
             return Err(EvaluateError::Type { operation: "extract", expected, found });
         }
     }))

@@ -12,7 +12,7 @@ use crate::sql::tree::select::{FromItem, JoinConstraint, Reads, Select, SelectIt
 /// The most outer names of a subquery. Further ones are refused as unknown columns.
 const MAX_OUTER: usize = 256;
 
-/// What to write instead of a LIMIT for each outer row.
+/// The form that replaces a LIMIT for each outer row.
 pub(super) const FIRST_OF_EACH: &str =
     "QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) <= n for the first rows of each";
 

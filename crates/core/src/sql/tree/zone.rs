@@ -2,7 +2,7 @@
 
 use super::time::{DatePart, TimeSpan};
 
-/// What a function does with a time in a zone.
+/// An operation on a time in a zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ZoneStep {
     /// `AT TIME ZONE`: turns a moment into a local time, and a local time into a moment.
