@@ -5,10 +5,14 @@ import { pathToFileURL } from "node:url";
 
 import { application } from "./app.mjs";
 
-const { Everview, connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
+const inPackage = (file) => import(pathToFileURL(join(process.env.PACKAGE, file)).href);
+const { Everview, connect, init, sql } = await inPackage("everview.js");
+const { Rows } = await inPackage("rows/index.js");
 await init();
 
 const { deciders, writes } = application({ version: 0 });
+
+const RICHEST = { view: "accounts", orderBy: "cents DESC", limit: 3, count: true };
 
 export class EngineClient {
   static async open() {
@@ -51,7 +55,14 @@ export class PageClient {
     return Object.assign(new PageClient(), { db: await Everview.open({ app: { deciders, writes }, keep }) });
   }
 
+  /** Opens lists too, which stay open through all steps. The last one is computed by the nodes. */
   follow(urls, token) {
+    this.nodes = new Rows(urls, { token });
+    this.lists = {
+      richest: this.db.live(RICHEST),
+      teams: this.db.live(sql`SELECT team, SUM(cents) AS cents FROM accounts WHERE cents > ${0} GROUP BY team`),
+      richestOfGroups: this.nodes.live(RICHEST),
+    };
     return this.db.follow(urls, { token });
   }
 
@@ -75,6 +86,7 @@ export class PageClient {
   }
 
   close() {
+    this.nodes?.close();
     this.db.close();
   }
 }

@@ -23,6 +23,26 @@ export async function eachClientEqualsItsSlice({ devices, ledger: { version } },
   }
 }
 
+/** This fails if a list has missed a change, keeps a prediction, or has a row of a group that its user has left. */
+export async function eachLiveListEqualsTheModel({ devices, ledger: { version } }, { model, patience }) {
+  const richest = (rows) => [rows.toSorted((one, other) => other.cents - one.cents).slice(0, 3), rows.length];
+  for (const { user, client } of devices.filter(({ client }) => client.lists)) {
+    const accounts = model.slice(user, version).accounts({ version });
+    const isOwn = ({ team }) => model.hasGroup(user, team, { version, at: Infinity });
+    const ofGroups = model.accounts({ version }).filter(isOwn);
+    const teams = {};
+    for (const { team, cents } of accounts) if (cents > 0) teams[team] = (teams[team] ?? 0) + cents;
+    const { lists } = client;
+    const compare = () => {
+      for (const [name, list] of Object.entries(lists)) assert.ok(list.isCurrent, `${name} is not current`);
+      assert.deepEqual([lists.richest.rows, lists.richest.count], richest(accounts));
+      assert.deepEqual(Object.fromEntries(lists.teams.rows.map(({ team, cents }) => [team, cents])), teams);
+      assert.deepEqual([lists.richestOfGroups.rows, lists.richestOfGroups.count], richest(ofGroups));
+    };
+    await eventually(`the lists of ${user.name} equal the model`, compare, patience);
+  }
+}
+
 export async function theAuditorEqualsTheNodes({ bank, auditor }) {
   await bank.agree([auditor.client.live], PATIENCE);
 }
