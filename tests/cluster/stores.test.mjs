@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { request } from "node:https";
+import { createServer, request } from "node:https";
 import { test } from "node:test";
 
 import { everview } from "./cluster.mjs";
@@ -391,4 +392,25 @@ test("--tls-clients lets in what its file has or signs, and nodes show peers the
     await site.node("", { options: ["--region", 1, ...peer], env: { EVERVIEW_KEY: key } }),
     /another --region/,
   );
+});
+
+test("a webhook with a company's certificate is called only if SSL_CERT_FILE has its authority", async (context) => {
+  const site = new Site(context);
+  const { root, server } = certificates(site);
+  const [cert, key] = server.map((file) => readFileSync(file));
+  const receiver = createServer({ cert, key }, (_, response) => response.end());
+  context.after(() => receiver.close().closeAllConnections());
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  const host = `127.0.0.1:${receiver.address().port}`;
+  const views = `views.all = { key = "subject", on."*" = {} }\nreactions.tell = { view = "all", post = "https://${host}" }`;
+  const options = ["--views", site.file("views.toml", views), "--allow-webhook", host];
+  const outcome = async (env) => {
+    const node = await site.node(undefined, { options, env });
+    const met = Promise.race(["request", "tlsClientError"].map((name) => once(receiver, name).then(() => name)));
+    await node.append("s", "1", {});
+    return met.finally(() => node.kill());
+  };
+
+  assert.equal(await outcome({ SSL_CERT_FILE: root }), "request");
+  assert.equal(await outcome({}), "tlsClientError");
 });
