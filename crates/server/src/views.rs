@@ -312,4 +312,4 @@ impl Views {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -202,3 +202,36 @@ fn shared(update: ListUpdate) -> Arc<ListChange> {
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+#[cfg(test)]
+mod tests {
+    use everview_core::Rng;
+
+    use super::*;
+    use crate::views::tests::rig::Rig;
+
+    #[tokio::test]
+    async fn twenty_equal_followers_share_one_list_which_ends_with_the_last() {
+        let views = "[views.all]\nkey = 'id'\non.'*'.set.at = 'position'\n";
+        let mut rig = Rig::new(views, 1 << 20, false);
+        let lists = SharedLists::default();
+        let newest = |limit| Selection::new("all").order("at DESC").limit(limit);
+        let mut followers = Vec::new();
+        for selection in vec![newest(50); 20].into_iter().chain([newest(5)]) {
+            followers.push(lists.follow(&rig.views, selection, None).await.unwrap().0);
+        }
+
+        rig.append(&mut Rng::new(1), 1).await;
+
+        let mut changes = Vec::new();
+        for follower in &mut followers {
+            changes.push(follower.wait().await.unwrap());
+        }
+        let shared = changes.iter().filter(|change| Arc::ptr_eq(change, &changes[0]));
+        assert_eq!((shared.count(), lock(&lists.0).len()), (20, 2));
+        followers.truncate(1);
+        assert_eq!(lock(&lists.0).len(), 1);
+        followers.clear();
+        assert!(lock(&lists.0).is_empty());
+    }
+}

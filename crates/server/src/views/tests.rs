@@ -1,6 +1,6 @@
 //! Tests of views that forget their past, against an engine that has all of it.
 
-mod rig;
+pub(crate) mod rig;
 
 use std::fs;
 

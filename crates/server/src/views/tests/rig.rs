@@ -115,8 +115,8 @@ impl LogReader for CountedLog {
     }
 }
 
-pub(super) struct Rig {
-    pub(super) views: Views,
+pub(crate) struct Rig {
+    pub(crate) views: Views,
     pub(super) whole: LogEngine,
     pub(super) definitions: Definitions,
     pub(super) budget: MemoryBudget,
@@ -165,7 +165,7 @@ fn event(rng: &mut Rng, position: u64) -> NewEvent {
 }
 
 impl Rig {
-    pub(super) fn new(text: &str, window: u64, is_sealed: bool) -> Self {
+    pub(crate) fn new(text: &str, window: u64, is_sealed: bool) -> Self {
         let (folder, definitions) =
             (tempfile::tempdir().unwrap(), definitions::parse(text).unwrap());
         let file = folder.path().join("keys");
@@ -246,7 +246,7 @@ impl Rig {
     }
 
     /// Appends events in commits of any size, and waits for the views.
-    pub(super) async fn append(&mut self, rng: &mut Rng, mut events: u64) {
+    pub(crate) async fn append(&mut self, rng: &mut Rng, mut events: u64) {
         while events > 0 {
             let count = 1 + rng.below(events.min(400));
             self.commit(rng, count);
