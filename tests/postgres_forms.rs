@@ -116,6 +116,7 @@ fn a_spelling_with_another_meaning_is_told_and_its_advice_ends_that() {
         (r"subject LIKE 's\\_%'", "ESCAPE", r"subject LIKE 's\\_%' ESCAPE '\\'"),
         ("left(subject, -1)", "negative", "left(subject, length(subject) - 1)"),
         ("greatest(w, FALSE)", "coalesce", "max(w, FALSE)"),
+        ("round(1250, -2)", "digits", "round(1250 / 100.0) * 100"),
         ("v::integer", "fraction", "round(v)::integer"),
         ("AVG(1)::int", "fraction", "CAST(AVG(1) AS INTEGER)"),
     ] {

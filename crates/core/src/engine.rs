@@ -204,6 +204,8 @@ struct Views {
     budget: ViewBudget,
     /// True for each view that takes no part in a [`Trial`]. Empty outside of one.
     is_resting: Vec<bool>,
+    /// Among the views of a private `SELECT`: the rows that its sources lack.
+    left_out_of_copies: Option<crate::LeftOut>,
 }
 
 #[derive(Debug, Clone)]

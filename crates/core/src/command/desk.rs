@@ -333,7 +333,9 @@ fn agree(one: Json<'_>, other: Json<'_>) -> bool {
     };
     match (kind(one), kind(other)) {
         (Some(b'{'), Some(b'{')) => {
-            let others: BTreeMap<_, _> = other.members().collect();
+            // `collect` would bring a sort of its own into the download.
+            let mut others = BTreeMap::new();
+            others.extend(other.members());
             one.members()
                 .all(|(name, value)| others.get(&name).is_none_or(|other| agree(value, *other)))
         }

@@ -21,21 +21,24 @@ impl Engine {
                     }
                 }
             }
-            Some(ViewDefinition::Query(sql)) => {
-                for inner in parse_select(sql).unwrap_or_default() {
-                    let order = inner.statement.order.iter().map(|term| &term.expr);
-                    for select in &inner.statement.selects {
-                        let overs = select.overs.iter().flat_map(|over| {
-                            let order = over.order.iter().map(|term| &term.expr);
-                            over.argument.iter().chain(&over.partition).chain(order)
-                        });
-                        for expr in select.exprs().chain(overs).chain(order.clone()) {
-                            expr.for_each_node(&mut |node| see(node, sql));
-                        }
-                    }
-                }
-            }
+            Some(ViewDefinition::Query(sql)) => for_each_in_select(sql, &mut |node| see(node, sql)),
             None => {}
+        }
+    }
+}
+
+/// Calls `see` with each node of the expressions in a `SELECT`.
+pub(super) fn for_each_in_select(sql: &str, see: &mut dyn FnMut(&Expr<Leaf>)) {
+    for inner in parse_select(sql).unwrap_or_default() {
+        let order = inner.statement.order.iter().map(|term| &term.expr);
+        for select in &inner.statement.selects {
+            let overs = select.overs.iter().flat_map(|over| {
+                let order = over.order.iter().map(|term| &term.expr);
+                over.argument.iter().chain(&over.partition).chain(order)
+            });
+            for expr in select.exprs().chain(overs).chain(order.clone()) {
+                expr.for_each_node(&mut |node| see(node));
+            }
         }
     }
 }

@@ -133,22 +133,22 @@ impl Engine {
     }
 
     /// Returns the sources of a view and of its nested SELECTs, and then the view itself.
-    fn read_by<'a>(&'a self, view: &'a ViewState) -> impl Iterator<Item = &'a ViewState> {
+    fn read_by<'a>(&'a self, view: &'a ViewState) -> Vec<&'a ViewState> {
         let own = self.views.all.iter().filter(|part| part.definition() == view.name);
         let sources = own.flat_map(|part| match &part.fold {
             Fold::Query { sources, .. } => sources.as_slice(),
             Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => &[],
         });
-        sources.map(|source| &self.views.all[*source]).chain([view])
+        sources.map(|source| &self.views.all[*source]).chain([view]).collect()
     }
 
     /// Returns the first values of each column with this name that a view reads or has.
     fn samples<'a>(
         &'a self,
-        view: &'a ViewState,
+        views: &'a [&ViewState],
         column: &'a str,
     ) -> impl Iterator<Item = Vec<Value>> {
-        self.read_by(view).filter_map(move |source| {
+        views.iter().filter_map(move |source| {
             let mut names = source.table.columns.iter();
             let column = names.position(|name| name.eq_ignore_ascii_case(column))?;
             Some(self.first_values(source, column).collect())

@@ -27,7 +27,7 @@ pub struct Found {
     pub since: Option<Since>,
     /// The rows for which the condition could not be computed.
     pub errors: Vec<(Key, EvaluateError)>,
-    /// Present if rows may be missing, because of `errors` or of errors in the view.
+    /// Present if rows may be missing, because of `errors` or of errors in the view and its sources.
     pub left_out: Option<LeftOut>,
     /// The way in which the rows were found.
     pub explain: Explain,

@@ -227,7 +227,8 @@ impl ListState {
         self.kept = found.slots.into_iter().collect();
         self.is_whole = !found.has_more;
         self.matching = found.matching;
-        self.errors = found.errors.into_iter().collect();
+        self.errors.clear();
+        self.errors.extend(found.errors);
         self.moves = source.query.map_or(0, |view| view.moves().count());
         self.examined += found.explain.examined;
     }

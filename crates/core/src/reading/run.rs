@@ -471,14 +471,15 @@ impl QueryRun<'_> {
 fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<Term>, SqlError> {
     let term = |SortTerm { expr, is_downwards, offset, nulls }| {
         if let Some(offset) = nulls {
-            return Err(SqlError::unsupported("NULLS", offset));
+            return Err(SqlError::unsupported("NULLS; write it in a SELECT", offset));
         }
         let (expr, is_collated) = match &expr {
             Expr::Call(Function::Collate, sorted) => (&sorted[0], true),
             expr => (expr, false),
         };
         let Expr::Leaf(Leaf::Name(name)) = expr else {
-            return Err(SqlError::unsupported("sorting by what is no column", offset));
+            let construct = "sorting by what is no column; write it in a SELECT";
+            return Err(SqlError::unsupported(construct, offset));
         };
         Ok(Term { column: filter::column(name, view, columns)?, is_downwards, is_collated })
     };

@@ -1,6 +1,5 @@
 //! Live lists: the rows of a selection in their order, and the edits that keep a copy of them current.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::{Arc, Weak};
 use alloc::vec;
 use alloc::vec::Vec;
@@ -69,15 +68,16 @@ pub enum ListEdit {
     Insert(Row),
 }
 
-/// The lists of an engine, by number.
+/// The lists of an engine, in the order of their numbers.
 #[derive(Debug, Clone, Default)]
 pub(super) struct OpenLists {
     next: u64,
-    all: BTreeMap<u64, OpenList>,
+    all: Vec<OpenList>,
 }
 
 #[derive(Debug, Clone)]
 struct OpenList {
+    number: u64,
     handle: Weak<u64>,
     selection: Selection,
     /// None after the views were replaced, until the list is used again.
@@ -119,6 +119,7 @@ impl Engine {
         let lists = &mut self.subscriptions.lists;
         let number = Arc::new(lists.next);
         let mut list = OpenList {
+            number: lists.next,
             handle: Arc::downgrade(&number),
             selection: selection.clone(),
             bound: None,
@@ -128,7 +129,7 @@ impl Engine {
         };
         list.bound = Some(list.bind(&mut self.views)?);
         lists.drop_closed();
-        lists.all.insert(lists.next, list);
+        lists.all.push(list);
         lists.next += 1;
         Ok(LiveList { number })
     }
@@ -213,16 +214,17 @@ impl OpenLists {
     fn get(&mut self, list: &LiveList) -> Result<&mut OpenList, ReadError> {
         let number = *list.number;
         let is_own = |open: &&mut OpenList| open.handle.as_ptr() == Arc::as_ptr(&list.number);
-        self.all.get_mut(&number).filter(is_own).ok_or(ReadError::UnknownSubscription { number })
+        let at = self.all.partition_point(|open| open.number < number);
+        self.all.get_mut(at).filter(is_own).ok_or(ReadError::UnknownSubscription { number })
     }
 
     fn drop_closed(&mut self) {
-        self.all.retain(|_, list| list.handle.strong_count() > 0);
+        self.all.retain(|list| list.handle.strong_count() > 0);
     }
 
     /// Returns true if a list needs the changes of a view.
     pub(super) fn reads(&self, view: usize) -> bool {
-        self.all.values().filter_map(|list| list.bound.as_ref()).any(|(it, _)| it.reads(view))
+        self.all.iter().filter_map(|list| list.bound.as_ref()).any(|(it, _)| it.reads(view))
     }
 
     /// Takes note of the changes that the last settling found.
@@ -231,7 +233,7 @@ impl OpenLists {
             return;
         }
         self.drop_closed();
-        for list in self.all.values_mut() {
+        for list in &mut self.all {
             match &mut list.bound {
                 Some((RowSource::View(view), query)) => list.rows.follow_in(views, *view, query),
                 Some((RowSource::Select(select), _)) => select.follow(views),
@@ -242,7 +244,7 @@ impl OpenLists {
 
     /// Detaches the lists from views that are about to be replaced.
     pub(super) fn detach(&mut self, views: &mut Views) {
-        for list in self.all.values_mut() {
+        for list in &mut self.all {
             list.detach(views);
             list.failure = None;
         }
@@ -254,7 +256,7 @@ impl OpenLists {
             Some((RowSource::Select(select), _)) => list.rows.memory() + select.memory(),
             _ => list.rows.memory(),
         };
-        self.all.values().filter(|list| list.handle.strong_count() > 0).map(of_list).sum()
+        self.all.iter().filter(|list| list.handle.strong_count() > 0).map(of_list).sum()
     }
 }
 

@@ -111,6 +111,8 @@ impl PrivateSelect {
 
     /// Takes in the changed rows, and settles its views.
     pub(super) fn update(&mut self, engine: &Views) -> Result<(), ReadError> {
+        self.views.left_out_of_copies =
+            engine.left_out_behind(self.sources.iter().map(|source| source.view));
         for (index, source) in self.sources.iter_mut().enumerate() {
             engine.check(source.view)?;
             let changed = source.changed.replace(BTreeSet::new());

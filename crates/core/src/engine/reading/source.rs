@@ -1,10 +1,11 @@
 //! The view that a selection reads: one of the engine, or a `SELECT` of its own.
 
 use alloc::boxed::Box;
+use alloc::vec;
 use alloc::vec::Vec;
 
 use super::select::PrivateSelect;
-use crate::engine::Views;
+use crate::engine::{Fold, Views};
 use crate::reading::{Compiled, FoundRows};
 use crate::{AsOf, Found, LeftOut, ReadError, Selection};
 
@@ -51,16 +52,33 @@ impl RowSource {
 }
 
 impl Views {
-    /// Returns the rows that a view leaves out. A reader of some groups is not told, since nobody knows
-    /// the group of a row that does not exist.
+    /// Returns the rows that a view and its sources leave out. A reader of some groups is not told, since
+    /// nobody knows the group of a row that does not exist.
     pub(super) fn left_out(&self, view: usize, selection: &Selection) -> Option<LeftOut> {
-        let name = &self.all[view].name;
-        let own = self.all.iter().filter(|other| other.definition() == name);
-        let queries = own.filter_map(|view| view.fold.query());
-        let (_, error) = queries.clone().find_map(|query| query.errors().next())?;
-        let rows = queries.map(|query| query.errors().len()).sum();
-        let left_out = LeftOut { rows, error: error.clone(), is_of_view: true };
-        selection.within.is_none().then_some(left_out)
+        self.left_out_behind([view].into_iter()).filter(|_| selection.within.is_none())
+    }
+
+    /// Returns the rows that some views leave out, and all that they are derived from. Each counts once.
+    pub(super) fn left_out_behind(&self, views: impl Iterator<Item = usize>) -> Option<LeftOut> {
+        let mut is_read = vec![false; self.all.len()];
+        for view in views {
+            is_read[view] = true;
+        }
+        let mut left_out = self.left_out_of_copies.clone();
+        for view in self.derived.iter().rev() {
+            let Fold::Query { sources, query } = &self.all[*view].fold else { continue };
+            if !is_read[*view] {
+                continue;
+            }
+            for source in sources {
+                is_read[*source] = true;
+            }
+            if let Some((_, error)) = query.errors().next() {
+                let first = || LeftOut { rows: 0, error: error.clone(), is_of_view: true };
+                left_out.get_or_insert_with(first).rows += query.errors().len();
+            }
+        }
+        left_out
     }
 
     /// Returns the values of rows that were found in a view, without their keys.

@@ -3,15 +3,19 @@
 use alloc::vec::Vec;
 
 use super::Concern;
-use crate::Value;
+use crate::engine::expressions::for_each_in_select;
 use crate::engine::{Engine, ViewState};
-use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, PathStep};
+use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, PathStep, Reads};
+use crate::sql::{parse_expr, parse_select};
+use crate::{Selection, Value, query};
 
 const BOOLEAN_AS_TEXT: &str = "a boolean equals no text, and `->>` gives a boolean for true and \
                                false; write TRUE or FALSE without quotes";
 const BACKSLASH: &str = "a backslash in LIKE is a character like any other; write ESCAPE '\\'";
 const NEGATIVE_LENGTH: &str = "left and right give an empty text for a negative length; write \
                                length(text) - n";
+const NEGATIVE_DIGITS: &str = "round and trunc take a negative number of digits as 0; write \
+                               round(n / 100.0) * 100";
 const NULL_DECIDES: &str = "greatest and least are NULL if an argument is; write coalesce around \
                             it, or max(a, b) or min(a, b) if NULL is meant";
 const FRACTION_IS_CUT: &str =
@@ -20,20 +24,53 @@ const FRACTION_IS_CUT: &str =
 impl Engine {
     /// Returns a concern for each kind of such spellings in a view.
     pub(super) fn other_meanings(&self, view: &ViewState) -> Vec<Concern> {
+        let views = self.read_by(view);
         let mut concerns = Vec::new();
         self.for_each_node(&view.name, &mut |node, text| {
             let concern =
-                self.advice(view, node, text).map(|advice| Concern::OtherMeaning { advice });
+                self.advice(&views, node, text).map(|advice| Concern::OtherMeaning { advice });
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
         });
         concerns
     }
 
-    fn advice(&self, view: &ViewState, node: &Expr<Leaf>, text: &str) -> Option<&'static str> {
+    /// Returns advice for each kind of spelling in a selection that means something else in `PostgreSQL`.
+    /// [`Engine::warnings`] has those of the views.
+    ///
+    /// ```
+    /// use everview_core::{Engine, Selection};
+    ///
+    /// let advice = Engine::default().spelling_advice(&Selection::select("SELECT round(1250, -2)"));
+    /// assert!(advice[0].starts_with("round and trunc take a negative number of digits as 0"));
+    /// ```
+    pub fn spelling_advice(&self, selection: &Selection) -> Vec<&'static str> {
+        let sql = selection.select.as_deref().unwrap_or_default();
+        let selects = parse_select(sql).unwrap_or_default();
+        let sources = selects.iter().flat_map(|select| query::sources(&select.statement));
+        let names = sources.filter_map(|(reads, _)| match reads {
+            Reads::View(name) => Some(&**name),
+            _ => None,
+        });
+        let numbers = names.chain([selection.view()]).filter_map(|it| self.views.number(it).ok());
+        let views: Vec<_> = numbers.map(|view| &self.views.all[view]).collect();
+        let mut all = Vec::new();
+        let mut see = |node: &Expr<Leaf>, text| {
+            all.extend(self.advice(&views, node, text).filter(|advice| !all.contains(advice)));
+        };
+        for_each_in_select(sql, &mut |node| see(node, sql));
+        if let Some(text) = &selection.read.filter
+            && let Ok(condition) = parse_expr(text)
+        {
+            condition.for_each_node(&mut |node| see(node, text));
+        }
+        all
+    }
+
+    fn advice(&self, views: &[&ViewState], node: &Expr<Leaf>, text: &str) -> Option<&'static str> {
         let has = |expr: &Expr<Leaf>, is_it: fn(&Value) -> bool| {
             let Expr::Leaf(Leaf::Name(name)) = expr else { return false };
             let Some(PathStep::Field(column)) = name.steps.last() else { return false };
-            self.samples(view, column).any(|values| values.iter().any(is_it))
+            self.samples(views, column).any(|values| values.iter().any(is_it))
         };
         let may_be_boolean = |expr: &Expr<Leaf>| {
             matches!(expr, Expr::Call(Function::Member, _))
@@ -56,6 +93,9 @@ impl Engine {
             ),
             Expr::Call(Function::Left | Function::Right, arguments) => {
                 (NEGATIVE_LENGTH, matches!(&**arguments, [_, Expr::Negate(_)]))
+            }
+            Expr::Call(Function::Round | Function::Truncate, arguments) => {
+                (NEGATIVE_DIGITS, matches!(&**arguments, [_, Expr::Negate(_)]))
             }
             Expr::Call(function @ (Function::Greatest | Function::Least), arguments) => (
                 NULL_DECIDES,

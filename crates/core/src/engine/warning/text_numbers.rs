@@ -35,9 +35,10 @@ impl Engine {
             }
             None => Vec::new(),
         };
+        let views = self.read_by(view);
         let mut concerns = Vec::new();
         for (column, usage) in uses {
-            let concern = self.samples(view, &column).find_map(|values| {
+            let concern = self.samples(&views, &column).find_map(|values| {
                 let texts = values.iter().filter(|value| matches!(value, Value::Text(_)));
                 concern(&column, usage, &texts.map(Value::to_string).collect::<Vec<_>>())
             });
