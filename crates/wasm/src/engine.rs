@@ -1,7 +1,5 @@
 //! The engine as a JavaScript class.
 
-use std::collections::BTreeMap;
-
 use everview_core as core;
 use everview_core::{Limits, Position, Value};
 use everview_protocol::definitions;
@@ -36,8 +34,8 @@ pub struct Engine {
     is_behind: bool,
     pub(crate) commands: Commands,
     pub(crate) budget: Budget,
-    /// The live lists of an `Everview`, by the numbers of its queries.
-    pub(crate) lists: BTreeMap<u32, core::LiveList>,
+    /// The live lists of an `Everview`, in the order of the numbers of its queries.
+    pub(crate) lists: Vec<(u32, core::LiveList)>,
 }
 
 #[wasm_bindgen]
@@ -330,7 +328,7 @@ impl From<core::Engine> for Engine {
             is_behind: false,
             commands,
             budget: Budget::default(),
-            lists: BTreeMap::new(),
+            lists: Vec::new(),
         }
     }
 }

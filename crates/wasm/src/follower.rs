@@ -275,6 +275,7 @@ impl Follower {
             (*changes).into(),
             client.identity().name.as_deref().into(),
             client.is_partial().into(),
+            (self.is_building || client.awaits_definitions()).into(),
         ])
     }
 }

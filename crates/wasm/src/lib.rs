@@ -29,7 +29,7 @@ mod zones;
 pub use decider::DeciderDefinition;
 pub use engine::Engine;
 pub use follower::Follower;
-pub use lists::{close_list, find_rows, poll_list};
+pub use lists::{close_list, find_rows, poll_list, spelling_advice};
 pub use live::{connect, follow_with, forget_user, note_posted, show_posted};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;

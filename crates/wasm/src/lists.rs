@@ -8,6 +8,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::argument;
 use crate::engine::{Engine, place};
+use crate::error::Code;
 use crate::reading::refused;
 use crate::values::out_untyped;
 
@@ -45,6 +46,12 @@ pub fn find_rows(
     aggregates: Option<String>,
 ) -> Result<JsValue, JsValue> {
     let selection = selection(query)?;
+    let base = engine.engine().log().base();
+    if let Some(position) = position.map(place).filter(|position| *position < base) {
+        return Err(Code::ArgumentInvalid.error(format_args!(
+            "expected a `position` from {base} on, where the snapshot is, found {position}"
+        )));
+    }
     let found = match (position, aggregates) {
         (Some(position), _) => engine.ask(|it| it.find_at(place(position), &selection, None))?,
         (None, Some(aggregates)) => engine.engine().find_aggregates(&selection, &aggregates, None),
@@ -57,19 +64,28 @@ pub fn find_rows(
 /// opens it.
 #[wasm_bindgen(js_name = pollList, skip_typescript)]
 pub fn poll_list(engine: &mut Engine, number: u32, query: &JsValue) -> Result<JsValue, JsValue> {
-    let list = match engine.lists.remove(&number) {
-        Some(list) => list,
-        None => engine.engine().open_list(&selection(query)?).map_err(refused)?,
-    };
-    let update = engine.engine().poll_list(&list);
-    engine.lists.insert(number, list);
+    let at = engine.lists.partition_point(|(other, _)| *other < number);
+    if engine.lists.get(at).is_none_or(|(other, _)| *other != number) {
+        let list = engine.engine().open_list(&selection(query)?).map_err(refused)?;
+        engine.lists.insert(at, (number, list));
+    }
+    let lists = std::mem::take(&mut engine.lists);
+    let update = engine.engine().poll_list(&lists[at].1);
+    engine.lists = lists;
     update.map_err(refused)?.as_ref().map_or(Ok(JsValue::UNDEFINED), change)
 }
 
 /// Ends the live list with a number, if there is one.
 #[wasm_bindgen(js_name = closeList, skip_typescript)]
 pub fn close_list(engine: &mut Engine, number: u32) {
-    engine.lists.remove(&number);
+    engine.lists.retain(|(other, _)| *other != number);
+}
+
+/// Returns advice on the spellings in a query that mean something else in `PostgreSQL`.
+#[wasm_bindgen(js_name = spellingAdvice, skip_typescript)]
+pub fn spelling_advice(engine: &mut Engine, query: &JsValue) -> Result<Vec<String>, JsValue> {
+    let advice = engine.engine().spelling_advice(&selection(query)?);
+    Ok(advice.into_iter().map(String::from).collect())
 }
 
 fn selection(query: &JsValue) -> Result<Selection, JsValue> {

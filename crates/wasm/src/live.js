@@ -133,6 +133,11 @@ class Connection {
     return this.#parts[9];
   }
 
+  /** True while the views are still those of definitions that the server has replaced. */
+  get hasOldViews() {
+    return this.#parts[10];
+  }
+
   kept() {
     return this.#follower?.kept();
   }

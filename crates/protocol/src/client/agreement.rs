@@ -138,6 +138,12 @@ impl Client {
         agreement.is_apart &= own != pulse.digest;
     }
 
+    /// Returns true from the news that the server has other definitions until the engine is given them.
+    /// An engine with views of its own waits for none.
+    pub const fn awaits_definitions(&self) -> bool {
+        (self.agreement.is_outdated || self.agreement.is_new) && !self.target.has_views
+    }
+
     /// Returns the last comparison of rows: its position, the digest here, and the server's.
     pub const fn check(&self) -> Option<(Position, Digest, Digest)> {
         self.agreement.check

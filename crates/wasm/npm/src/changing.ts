@@ -10,9 +10,28 @@ import type { Asked } from "./table.js";
 /** The values that `sql` puts into a text, and lists of them. */
 const VALUES = /(?:(?:'[^']*'|\(-[\d.e+-]+\)|\b\d[\d.e+-]*|\b(?:TRUE|FALSE|NULL)\b)[\s,]*)+/g;
 
+/** Quoted names, parentheses, and the words that begin clauses. */
+const LANDMARKS = /"[^"]*"|[()]|(?<![.\w])(?:FROM|WHERE|GROUP|HAVING|QUALIFY|ORDER|LIMIT)\b/gi;
+
+/** Returns a `SELECT` without its values, up to the end of its `FROM`. Later clauses change no column. */
+function headOf(select: string): string {
+  const text = select.replace(VALUES, "?");
+  let depth = 0;
+  let hasFrom = false;
+  for (const { 0: found, index } of text.matchAll(LANDMARKS)) {
+    if (found === "(") depth += 1;
+    else if (found === ")") depth -= 1;
+    else if (depth > 0 || found.startsWith('"')) continue;
+    else if (/from/i.test(found)) hasFrom = true;
+    else if (hasFrom) return text.slice(0, index).trim();
+  }
+  return text.trim();
+}
+
 /** Returns a text that is equal for queries whose rows have the same form. Only these stand in for each other. */
 export function shapeOf({ view, sql, dates = [] }: Asked & { dates?: readonly string[] }): string {
-  return JSON.stringify([view, textOf(sql)?.replace?.(VALUES, "?"), dates]);
+  const select = textOf(sql);
+  return JSON.stringify([view, typeof select === "string" && headOf(select), dates]);
 }
 
 /** Returns the result of a query that still shows the rows of the last one. */

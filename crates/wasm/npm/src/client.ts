@@ -466,7 +466,8 @@ export class Everview<Types extends AppTypes = any> {
 
   /**
    * Returns probable mistakes, a sentence each: refused records, event types that no view reads, rows that queries
-   * lack, and names in views that no event has. In development, the console shows each once.
+   * lack, spellings of PostgreSQL that mean something else, and names in views that no event has. In development, the
+   * console shows each once.
    */
   ignored(): Promise<string[]> {
     return this.#engine.call("ignored");
@@ -587,7 +588,7 @@ export class Everview<Types extends AppTypes = any> {
     if (JSON.stringify(one) === JSON.stringify(other)) state.connection = one;
     this.#state = state;
     const tell = this.#queries.take(queries, state);
-    if (before.head !== state.head || queries.some(([, watch]) => "leftOut" in watch)) this.#warnings.expect();
+    if (before.head !== state.head || queries.length > 0) this.#warnings.expect();
     const isSame = before.position === state.position && before.head === state.head && before.reloads === state.reloads && one === state.connection;
     if (!isSame || keeping) this.#listeners.call();
     tell();

@@ -12,3 +12,4 @@ export function notePosted(engine: object, key: string, stage: number): boolean;
 export function findRows(engine: object, query: object, position?: number, aggregates?: string): import("./table.js").Table;
 export function pollList(engine: object, number: number, query: object): import("./change.js").Change | undefined;
 export function closeList(engine: object, number: number): void;
+export function spellingAdvice(engine: object, query: object): string[];

@@ -27,6 +27,7 @@ export interface SavedRows extends Summary {
 export class First {
   readonly position: number;
   readonly table: Table;
+  #ordered = new Map<string, readonly unknown[]>();
   #results = new Map<string, LiveResult<unknown>>();
 
   constructor(saved: SavedRows) {
@@ -34,11 +35,18 @@ export class First {
     this.table = { columns: saved.columns, rows: saved.rows.map(fromJson), ...summaryOf(saved) };
   }
 
-  /** Returns the rows as objects, the same ones each time. */
+  /** Returns the rows as objects, the same ones each time. No page gets this array, so it keeps its order. */
+  ordered<Row>(dates: ReadonlySet<string>): readonly Row[] {
+    const key = JSON.stringify([...dates]);
+    if (!this.#ordered.has(key)) this.#ordered.set(key, applied([], this.table, dates));
+    return this.#ordered.get(key) as readonly Row[];
+  }
+
+  /** Returns these objects as a result, the same one each time. */
   result<Row>(dates: ReadonlySet<string>): LiveResult<Row> {
     const key = JSON.stringify([...dates]);
     if (!this.#results.has(key)) {
-      const rows = applied([], this.table, dates);
+      const rows = [...this.ordered(dates)];
       this.#results.set(key, { rows, isLoading: false, isCurrent: false, ...summaryOf(this.table) });
     }
     return this.#results.get(key) as LiveResult<Row>;

@@ -6,13 +6,14 @@ import type { Definitions } from "./definitions.js";
 import { findRows, followWith, forgetUser, notePosted, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, Live, LoadProgress, Outcome, ReadOptions } from "./exports.js";
+import type { HostedEngine } from "./hosted.js";
 import { type Inquiries, inquiries } from "./inquiries.js";
 import { Keeper, type KeptConnection } from "./keep/keeper.js";
 import type { Keep } from "./keep/option.js";
 import type { Keeping, Submitted } from "./keep/state.js";
 import { loginOf } from "./login.js";
 import { Messages } from "./messages.js";
-import { MissingRows } from "./missing.js";
+import { QueryNotices } from "./notices.js";
 import { withImported } from "./plan.js";
 import { type Asked, type Table, withTexts } from "./table.js";
 import { type Watch, Watched } from "./watched.js";
@@ -47,6 +48,8 @@ export interface News {
   serverPosition: number | undefined;
   reloads: number;
   connection: Connection | undefined;
+  /** True while the views are still those of definitions that the followed node has replaced. */
+  hasOldViews?: boolean | undefined;
   /** Changes by the numbers of queries. */
   queries: (readonly [number, Watch])[];
   /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
@@ -61,9 +64,10 @@ export interface News {
 export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
 
 /** An engine with the connection of `live.js`. */
-type Following = Live & {
+type Following = HostedEngine & Pick<Live, "close" | "serverPosition" | "state"> & {
   __connection: KeptConnection & {
     isPartial: boolean | undefined;
+    hasOldViews: boolean | undefined;
     wake(): void;
     sync(key: string, signal: AbortSignal): Promise<unknown>;
   };
@@ -83,11 +87,11 @@ export class Host {
   /** The application that the worker's own file has imported. */
   app: App | undefined;
   #changed: () => void;
-  #engine = new Engine();
+  #engine: HostedEngine = new Engine();
   #definitions: Definitions = { text: undefined, projectors: [] };
   #deciders: readonly ContextDecider[] = [];
   #queries = new Map<number, Watched>();
-  #missing = new MissingRows();
+  #notices = new QueryNotices();
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
   #following: Following | undefined;
@@ -133,7 +137,7 @@ export class Host {
     const begun = performance.now();
     const queries = [...this.#queries].flatMap(([number, watched]) => {
       const change = watched.changed(this.#engine, this.#zones.explain);
-      if (change && "rows" in change) this.#missing.note(watched.query, change);
+      if (change && "rows" in change) this.#notices.note(watched.query, change);
       return change ? [[number, change] as const] : [];
     });
     const ended = performance.now();
@@ -144,7 +148,8 @@ export class Host {
     const keeping = this.#keeper.news();
     const tokens = this.#untoldTokens.splice(0);
     const reloads = state?.reloads ?? 0;
-    return { position, head, confirmed, serverPosition, reloads, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping, wantsZones: this.#zones.news() };
+    const hasOldViews = this.#node?.__connection.hasOldViews;
+    return { position, head, confirmed, serverPosition, reloads, hasOldViews, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping, wantsZones: this.#zones.news() };
   }
 
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
@@ -180,12 +185,12 @@ export class Host {
   find(asked: Asked, position?: number, aggregates?: string): Table {
     const query = withTexts(asked);
     const table = findRows(this.#engine, query, position, aggregates);
-    this.#missing.note(query, table);
+    this.#notices.note(query, table);
     return table;
   }
 
   inquire(name: keyof Inquiries, values: unknown[]): unknown {
-    return (inquiries[name] as (engine: Engine, ...values: unknown[]) => unknown)(this.#engine, ...values);
+    return (inquiries[name] as (engine: HostedEngine, ...values: unknown[]) => unknown)(this.#engine, ...values);
   }
 
   serverPosition(position: number): number | undefined {
@@ -232,11 +237,11 @@ export class Host {
     };
   }
 
-  /** Returns refused records, event types that no view reads, missing rows and the notices of the engine, a sentence each. */
+  /** Returns refused records, event types that no view reads, mistakes in queries and the notices of the engine, a sentence each. */
   ignored(): string[] {
     const refused = this.#engine.intake().refusals.map(({ reason, excerpt }) => `refused: ${reason}: ${excerpt}`);
     const unread = this.#engine.ignoredTypes().map((type) => `no view reads events of the type \`${type}\``);
-    return [...refused, ...unread, ...this.#missing.sentences, ...this.#engine.notices()];
+    return [...refused, ...unread, ...this.#notices.sentences(this.#engine), ...this.#engine.notices()];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
@@ -244,7 +249,7 @@ export class Host {
     this.#unfollow();
     forgetUser(this.#engine);
     const token = given === true ? () => this.#askForToken() : given;
-    const engine = new Engine() as Following;
+    const engine = new Engine() as HostedEngine as Following;
     this.#prepare(engine);
     let messages: Messages;
     const read = (bytes: Uint8Array, isFirst: boolean) => {
@@ -352,7 +357,7 @@ export class Host {
     this.#isClosed = true;
   }
 
-  #prepare(engine: Engine): void {
+  #prepare(engine: HostedEngine): void {
     const { text, projectors } = this.#definitions;
     projectors.forEach(([name, projector]) => engine.register(name, projector));
     if (text !== undefined) engine.define(text);

@@ -1,7 +1,8 @@
 // The questions of an `Everview` beyond live rows.
 
 import { counted } from "./border.js";
-import type { Cell, Delta, Engine, RecordedEvent } from "./exports.js";
+import type { Cell, Delta, RecordedEvent } from "./exports.js";
+import type { HostedEngine } from "./hosted.js";
 import type { AnyRow, Unknown } from "./typing.js";
 
 /** The key of a row: its value, or a list of its parts. */
@@ -36,20 +37,20 @@ function rowChange(columns: string[], { key, before, after }: Delta): RowChange 
 }
 
 export const inquiries = {
-  history(engine: Engine, view: string, key: Key, limit: number | undefined): History {
+  history(engine: HostedEngine, view: string, key: Key, limit: number | undefined): History {
     const { columns, written, hasEarlier } = engine.history(view, partsOf(key), counted(limit, "limit"));
     return { changes: written.map(({ position, delta }) => ({ position, ...rowChange(columns, delta) })), hasEarlier };
   },
 
-  why: (engine: Engine, view: string, key: Key, column: string, limit: number | undefined) =>
+  why: (engine: HostedEngine, view: string, key: Key, column: string, limit: number | undefined) =>
     engine.why(view, partsOf(key), column, counted(limit, "limit")),
 
-  diff(engine: Engine, view: string, from: number, to: number | undefined): RowChange[] {
+  diff(engine: HostedEngine, view: string, from: number, to: number | undefined): RowChange[] {
     const { columns, deltas } = engine.diff(view, counted(from, "from"), counted(to, "to") ?? engine.position);
     return deltas.map((delta) => rowChange(columns, delta));
   },
 
-  events(engine: Engine, stream: string, after: number | undefined, limit: number | undefined): StreamEvent[] {
+  events(engine: HostedEngine, stream: string, after: number | undefined, limit: number | undefined): StreamEvent[] {
     const events = engine.streamEvents(stream, counted(after, "after"), counted(limit, "limit"));
     return events.map((event) => ({
       ...event,
@@ -63,4 +64,4 @@ export type Inquiries = typeof inquiries;
 
 /** The arguments of an inquiry after the engine. */
 export type Values<Name extends keyof Inquiries> =
-  Parameters<Inquiries[Name]> extends [Engine, ...infer Rest] ? Rest : never;
+  Parameters<Inquiries[Name]> extends [HostedEngine, ...infer Rest] ? Rest : never;

@@ -18,7 +18,7 @@ export interface LiveQuery<Row = Record<string, Cell>> {
   readonly isReady: boolean;
   /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
   readonly isLoading: boolean;
-  /** False for rows that were kept or came with the page, and while a followed server is not `live` or far ahead. */
+  /** False for rows that were kept or came with the page, and while a followed server is not `live`, far ahead or has newer views. */
   readonly isCurrent: boolean;
   /** The number of all rows that match, without regard to `offset` and `limit`. Present if the query has `count: true`. */
   readonly count?: number | undefined;
@@ -52,6 +52,8 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   #change: Change | undefined;
   #shown: Table | undefined;
   #result: LiveResult<Row>;
+  /** The shown rows in the order of the answer, to which changes refer. A page may sort its own array in place. */
+  #ordered: readonly Row[];
   #problem: Error | undefined;
   #listeners = new Listeners();
   #dates: ReadonlySet<string>;
@@ -60,6 +62,7 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     [this.#dates, this.close] = [new Set(dates), close];
     this.rendered = rendered?.result(this.#dates) ?? LOADING;
     [this.#result, this.#shown] = [first?.result(this.#dates) ?? LOADING, first?.table];
+    this.#ordered = first?.ordered(this.#dates) ?? [];
     this.isReady = first !== undefined;
   }
 
@@ -129,7 +132,10 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     const known = this.#shown?.columns.join("\0") === answer.columns.join("\0") ? this.#shown.rows : undefined;
     const change = this.#change ?? { ...answer, rows: partsAmong(known ?? [], answer.rows) };
     [this.#shown, this.#change] = [answer, undefined];
-    return applied(known ? rows : LOADING.rows, change, this.#dates);
+    const before = known ? this.#ordered : LOADING.rows;
+    this.#ordered = applied(before, change, this.#dates);
+    if (this.#ordered !== before) return [...this.#ordered];
+    return known ? rows : before;
   }
 }
 

@@ -7,7 +7,7 @@ import { LiveRows, type Standing } from "./live.js";
 import type { Table } from "./table.js";
 import type { Watch } from "./watched.js";
 
-type State = Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "connection">;
+type State = Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews">;
 
 interface Query {
   key: string;
@@ -61,7 +61,7 @@ export class Queries {
     const { head } = this.#state;
     this.#state = state;
     for (const [number, watch] of changes) this.#all.get(number)?.live.take(watch);
-    if (this.#holds && this.#isLoaded && head > 0 && state.head === 0 && state.connection?.status === "reconnecting") {
+    if (this.#isLoaded && head > 0 && state.head === 0 && state.connection?.status === "reconnecting") {
       // The log is loaded anew.
       this.#isLoaded = false;
     } else if (this.#follows === 0 && state.connection?.status === "live") {
@@ -159,7 +159,7 @@ export class Queries {
   }
 
   #standing({ first }: Query, isLive: boolean): Standing {
-    if (isLive) return "current";
+    if (isLive) return this.#state.hasOldViews ? "stale" : "current";
     if (this.#hasFailed) return "stale";
     if (!this.#isLoaded) return this.#holds ? "held" : "partial";
     return this.#isBehind(first) ? "held" : "stale";

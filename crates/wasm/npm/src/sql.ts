@@ -32,18 +32,12 @@ export function sql(parts: TemplateStringsArray, ...values: readonly SqlValue[])
     if (isLast) return text;
     const value = values[at];
     if (!Array.isArray(value)) return `${text} ${fragment(value) ?? literal(value)} `;
-    const [before, list] =
-      value.length > 0 ? [text, Array.from(value, literal).join(", ")] : [beforeNothing(text), "0"];
-    return /\(\s*$/.test(text) && /^\s*\)/.test(parts[at + 1]) ? before + list : `${before}(${list})`;
+    // Elsewhere an empty list would remove an argument.
+    if (value.length === 0 && !/\bin\s*\(?\s*$/i.test(text)) throw refused("`IN` before an empty list", `\`${text}\``);
+    const list = Array.from(value, literal).join(", ");
+    return /\(\s*$/.test(text) && /^\s*\)/.test(parts[at + 1]) ? text + list : `${text}(${list})`;
   });
   return Object.freeze(Object.defineProperty({ sql: written.join("") }, FRAGMENT, { value: true }));
-}
-
-/** Returns the text before an empty list, which SQL lacks, with an empty range in place of `IN`. */
-function beforeNothing(text: string): string {
-  const replaced = text.replace(/\bin(\s*\(?\s*)$/i, "BETWEEN 1 AND $1");
-  if (replaced === text) throw refused("`IN` before an empty list", `\`${text}\``);
-  return replaced;
 }
 
 function fragment(value: unknown): string | undefined {

@@ -1,6 +1,6 @@
 import type { Change } from "./change.js";
 import { closeList, pollList } from "./everview_bg.js";
-import type { Engine } from "./exports.js";
+import type { HostedEngine } from "./hosted.js";
 import { type Asked, withTexts } from "./table.js";
 
 /** The error of a query. */
@@ -21,7 +21,7 @@ export class Watched {
   }
 
   /** Returns the change since the last call, if there is one. `explain` returns the error to tell, if any. */
-  changed(engine: Engine, explain: (error: Failure) => Failure | undefined): Watch | undefined {
+  changed(engine: HostedEngine, explain: (error: Failure) => Failure | undefined): Watch | undefined {
     try {
       const change = pollList(engine, this.#number, this.query);
       this.#problem = undefined;
@@ -35,7 +35,7 @@ export class Watched {
     }
   }
 
-  end(engine: Engine): void {
+  end(engine: HostedEngine): void {
     closeList(engine, this.#number);
   }
 }

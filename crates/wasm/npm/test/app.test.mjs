@@ -199,7 +199,7 @@ test("each value of `sql` finds its row and no other", async (context) => {
   assert.deepEqual(await found(sql`position = 1-${-1}`), [2]);
   assert.deepEqual(await found(sql`v IN ${["it's", "😀"]} AND position IN (${[1, 2]})`), [1]);
   assert.deepEqual(await found(sql`v IN ${[]}`), []);
-  assert.equal((await found(sql`NOT v IN (${[]})`)).length, values.length - 1);
+  assert.equal((await found(sql`NOT v IN (${[]})`)).length, values.length);
   assert.deepEqual(await found(sql`position < 3 AND v NOT IN ${[]}`), [1, 2]);
   assert.deepEqual(
     await found(sql`${sql`position = 1 OR position = 2 -- it's so`} ${sql``} ${sql`AND position > ${1}`}`),

@@ -168,6 +168,29 @@ describe("a client that starts from a snapshot", { concurrency: true, timeout: 1
     assert.deepEqual([live.event(7), network.asked.includes("GET /events?after=0")], [undefined, false]);
   });
 
+  test("refuses a query before the snapshot, and is loading while it takes the next one", async (context) => {
+    const { server, own, define } = await started(context, 9);
+    const shop = await own(Everview.open());
+    await shop.follow(server.url, { start });
+    await assert.rejects(shop.queryAt(1, { view: "sums" }), { code: "argument-invalid", message: /from #9 on/ });
+    const live = shop.live({ view: "sums" });
+    const states = [];
+    live.subscribe(() => states.push([live.rows.length, live.isLoading]));
+    await until(() => live.isCurrent);
+
+    await define(sums(2));
+
+    await until(() => live.isCurrent && live.rows[1].n === 2);
+    assert.deepEqual(
+      states.find(([rows]) => rows === 0),
+      [0, true],
+    );
+    assert.ok(
+      states.every(([rows, isLoading]) => rows === 9 || isLoading),
+      `${states}`,
+    );
+  });
+
   test("follows with live queries, and says why it needs the events for other views", async (context) => {
     const { server, own, add } = await started(context, 9);
     for (const times of [1, 3]) {
@@ -214,4 +237,21 @@ describe("a client that starts from a snapshot", { concurrency: true, timeout: 1
     const user = await own(connect(shop.url, { start, token: token("bob") }));
     assert.deepEqual([user.rows("orders").total, /only a part/.test(user.notices())], [1, true]);
   });
+});
+
+test("rows are not current while the node's new definitions are on their way", async (context) => {
+  const { network, own, define } = await started(context, 9);
+  const shop = await own(Everview.open());
+  const live = shop.live({ view: "sums", where: "subject = 's-1'" });
+  await shop.follow(network.url);
+  await until(() => live.isCurrent);
+  const release = hold(network, /^GET \/definitions/);
+
+  await define(sums(100));
+
+  await until(() => !live.isCurrent);
+  assert.deepEqual([live.rows[0].n, shop.connection.status], [1, "live"]);
+  release();
+  await until(() => live.isCurrent);
+  assert.equal(live.rows[0].n, 100);
 });

@@ -359,3 +359,71 @@ test("a view that outgrows its budget fails alone, and cannot be defined", async
   engine.define(definitions("SELECT subject FROM orders"));
   assert.equal(engine.rows("pairs").total, 300);
 });
+
+test("one changed row of a list of 10,000 is the only one that leaves WebAssembly", async (context) => {
+  const { pollList } = await import(pathToFileURL(join(entry, "../everview_bg.js")).href);
+  await init();
+  const engine = new Engine();
+  context.after(() => engine.free());
+  engine.define(JSON.stringify({ views }));
+  const place = (subject, cents) => engine.read(Buffer.from(JSON.stringify({ specversion: "1.0", id: `${subject} ${cents}`, source: "/shop", ...placed(subject, cents) })));
+  const poll = () => pollList(engine, 1, { view: "orders", orderBy: "cents" }).rows;
+  for (let number = 0; number < 10_000; number += 1) place(`o-${number}`, 2 * number);
+  assert.equal(poll().length, 10_000);
+
+  place("o-17", 5_001);
+
+  const kept = (from, to) => ({ from, to });
+  assert.deepEqual(poll(), [kept(0, 17), kept(18, 2_501), ["o-17", 5_001, null], kept(2_501, 10_000)]);
+});
+
+test("a page that sorts the rows in place does not disturb their changes", async (context) => {
+  const shop = await opened(context);
+  await shop.add([placed("a", 1), placed("b", 2), placed("c", 3), placed("d", 4)]);
+  const live = shop.live({ view: "orders", orderBy: "cents" });
+  await until(live, () => live.isReady);
+
+  live.rows.reverse();
+  await shop.add(placed("b", 2.5));
+
+  assert.deepEqual(Object.entries(cents(live)), [["a", 1], ["b", 2.5], ["c", 3], ["d", 4]]);
+});
+
+test("a query that changes keeps its rows, unless their columns may change", async (context) => {
+  const { ChangingQuery } = await import(pathToFileURL(join(entry, "../changing.js")).href);
+  const shop = await opened(context);
+  await shop.add([placed("a", 1), placed("b", 2)]);
+  const inner = "(SELECT * FROM orders WHERE cents > 0)";
+  for (const [first, second, kept] of [
+    [{ view: "orders", limit: 1 }, { view: "orders", limit: 2 }, 1],
+    [sql`SELECT cents FROM orders`, sql`SELECT cents FROM orders WHERE cents > ${1} ORDER BY cents DESC`, 2],
+    [sql`SELECT cents FROM orders`, sql`SELECT subject FROM orders`, 0],
+    [{ sql: `WITH o AS ${inner} SELECT cents FROM o` }, { sql: `WITH o AS ${inner} SELECT subject FROM o` }, 0],
+  ]) {
+    let changed;
+    const query = new ChangingQuery(shop, () => changed?.());
+    const changes = { subscribe: (listener) => ((changed = listener), () => undefined) };
+    query.set(first);
+    await until(changes, () => query.result.isCurrent);
+
+    query.set(second);
+
+    assert.deepEqual([query.result.rows.length, query.result.isLoading], [kept, true]);
+    await until(changes, () => query.result.isCurrent);
+    assert.deepEqual(query.result.rows, await shop.query(second));
+    query.close();
+  }
+});
+
+test("a query is told of spellings that mean something else in PostgreSQL", async (context) => {
+  const shop = await opened(context);
+  await shop.add(placed("a", true, { time: new Date() }));
+  await shop.query({ view: "orders", where: "cents = TRUE AND subject <> 'true'" });
+  assert.deepEqual(await shop.ignored(), []);
+
+  await shop.query({ view: "orders", where: "cents = 'true'" });
+  await shop.query(sql`SELECT * FROM (SELECT * FROM orders WHERE cents IN ('t'))`);
+
+  const told = (await shop.ignored()).map((text) => /^a query of `(\w+).*unlike in PostgreSQL, a boolean/.exec(text)?.[1]);
+  assert.deepEqual(told, ["orders", "SELECT"]);
+});

@@ -8,19 +8,13 @@ use wasmparser::{ElementItems, ExternalKind, Operator, Parser, Payload, TypeRef}
 
 use crate::project;
 
-/// The scripts that hold the engine of an `Everview`, below `crates/wasm`.
-const CALLERS: [&str; 4] =
-    ["npm/src/host.ts", "npm/src/watched.ts", "npm/src/inquiries.ts", "src/live.js"];
+/// The file with the type through which an `Everview` uses its engine. It has the members in quotes.
+const HOSTED: &str = "crates/wasm/npm/src/hosted.ts";
 
-/// Returns the start and end of each function that is reached only by methods of `Engine` whose
-/// names are not in these scripts.
+/// Returns the start and end of each function that is reached only by other members of `Engine`.
 pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {
-    let scripts: Result<String> =
-        CALLERS.iter().map(|file| project::read(&format!("crates/wasm/{file}"))).collect();
-    let scripts = scripts?;
-    let code = scripts.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
-    let words: BTreeSet<&str> =
-        code.flat_map(|line| line.split(|letter: char| !letter.is_alphanumeric())).collect();
+    let hosted = project::read(HOSTED)?;
+    let members: BTreeSet<&str> = hosted.split('"').skip(1).step_by(2).chain(["new"]).collect();
     let (mut reached, mut bodies) = (Vec::new(), Vec::new());
     for payload in Parser::new(0).parse_all(module) {
         match payload? {
@@ -35,7 +29,7 @@ pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {
                     let is_used = export
                         .name
                         .strip_prefix("engine_")
-                        .is_none_or(|method| words.contains(method));
+                        .is_none_or(|member| members.contains(member));
                     reached.extend(
                         (is_used && export.kind == ExternalKind::Func).then_some(export.index),
                     );
