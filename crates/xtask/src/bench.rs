@@ -8,6 +8,7 @@ mod document;
 mod erasure;
 mod fold;
 mod growth;
+mod lists;
 mod native;
 mod report;
 mod rules;
@@ -67,6 +68,8 @@ enum Bench {
     Derived,
     /// The time of one more event after 10,000 and after 100,000, in views that could grow slow.
     Change,
+    /// The time of one more event in a live list, through `Everview.live` and `/changes`.
+    Lists,
     /// The time to seek, step, compare positions, show a row's history and reopen a session.
     Seek,
     /// The speed of the simulator, and the length of its failovers.
@@ -143,6 +146,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Change) && options.wants_who("everview-native") {
         change::run(size, &mut report)?;
+    }
+    if options.wants(Bench::Lists) && options.wants_who("everview-wasm") {
+        lists::run(size, &mut report)?;
     }
     if options.wants(Bench::Seek) {
         timeline::run(options, size, &mut report)?;

@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, change, erasure, growth, rules, simulator, timeline, visit};
+use super::{Size, change, erasure, growth, lists, rules, simulator, timeline, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -24,11 +24,12 @@ const RULES: &str = "Rules in TypeScript";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 12] = [
+const SECTIONS: [(&str, Body); 13] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
     (CHANGE, change),
+    ("One more event in a live list", lists),
     ("Reading the past", timeline),
     ("Simulated clusters", simulator),
     (RULES, rules),
@@ -177,6 +178,25 @@ fn change(report: &Report) -> String {
             [all, bytes].map(|(few, many)| format!("{} / {}", number(few), number(many)));
         let (ratio, few, many) = (many.value / few.value, number(few), number(many));
         let _ = writeln!(out, "| {words} | {few} | {many} | {ratio:.2} × | {all} | {bytes} |");
+    }
+    out
+}
+
+fn lists(report: &Report) -> String {
+    let mut out = String::new();
+    for (list, words) in lists::LISTS {
+        for rows in lists::LENGTHS {
+            let times = lists::PROGRAMS.map(|who| report.get(&lists::name(list, rows), who));
+            let [Some(page), Some(tanstack), Some(node)] = times else { continue };
+            let other = format!("{} ({:.3} ×)", number(tanstack), page.value / tanstack.value);
+            let cells = [grouped(rows), number(page), other, number(node)].join(" | ");
+            let _ = writeln!(out, "| {words} | {cells} |");
+        }
+    }
+    if !out.is_empty() {
+        let head = "| list | rows of the table | `Everview.live`, µs | TanStack DB, µs | `/changes`, µs |\n";
+        out.insert_str(0, &[head, "|---|---|---|---|---|\n"].concat());
+        out.push_str("\nIn brackets: the time of `Everview.live` as a multiple of the other's.\n");
     }
     out
 }
