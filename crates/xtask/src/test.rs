@@ -7,6 +7,7 @@ mod e2e;
 mod gate;
 mod javascript;
 mod layers;
+mod manual;
 mod package;
 mod packaged;
 mod readme;

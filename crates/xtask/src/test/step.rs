@@ -5,7 +5,9 @@ use std::fmt;
 use anyhow::Result;
 
 use super::gate::Gate;
-use super::{analysis, deploy, e2e, javascript, package, readme, released, rust, tidy, wasm};
+use super::{
+    analysis, deploy, e2e, javascript, manual, package, readme, released, rust, tidy, wasm,
+};
 use crate::{api, bench, simulate};
 
 /// A step.
@@ -47,6 +49,7 @@ pub(super) const fn step(
 pub(super) const LINT: &[Step] = &[
     step("fmt", "the Rust code is formatted", rust::fmt),
     step("tidy", "dependencies, versions, file lengths, headings, names", tidy::run),
+    step("manual", "the links, the index and the error codes of the docs", manual::run),
     step("javascript", "format, lints and types of new scripts", javascript::run),
     step("deny", "licences and sources of the dependencies", analysis::deny),
     step("advisories", "known vulnerabilities", analysis::advisories),
