@@ -21,8 +21,11 @@ jobs:
     timeout-minutes: 150
     env:
       NATS_VERSION: v2.15.1
+      # The version in Cargo.toml. A later Clippy has new lints, which would fail any change.
+      RUSTUP_TOOLCHAIN: "1.95"
     steps:
       - uses: actions/checkout@v4
+      - run: rustup toolchain install --profile minimal -c clippy,rustfmt -t wasm32-unknown-unknown,x86_64-unknown-none "$RUSTUP_TOOLCHAIN"
       - uses: actions/setup-node@v4
         with:
           # The oldest that the README promises.
@@ -44,6 +47,22 @@ jobs:
         run: .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: cargo xtask test --full
+
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-15, windows-2025]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 90
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo build --locked --package everview-server
+      - run: cargo test --locked --package everview-core --package everview-server
 
   # With the advisories of today, which need a network.
   licences-and-advisories:

@@ -53,6 +53,19 @@ test("spans go as protobuf, with the headers and the compression that are asked 
   assert.ok(gunzipSync(body).includes(Buffer.from(TRACE, "hex")));
 });
 
+test("the span of a request has the attributes by which traces are filtered", async () => {
+  const [{ body }] = (await exported(http.createServer(), { EXPORTER_OTLP_PROTOCOL: "http/json" })).got;
+
+  const span = JSON.parse(body).resourceSpans[0].scopeSpans[0].spans.find(({ name }) => name === "GET /healthz");
+  assert.deepEqual(Object.fromEntries(span.attributes.map(({ key, value }) => [key, `${Object.values(value)}`])), {
+    "http.request.method": "GET",
+    "http.route": "/healthz",
+    "url.path": "/healthz",
+    "url.scheme": "http",
+    "http.response.status_code": "200",
+  });
+});
+
 test("each switch turns traces off", async () => {
   const switches = [{ SDK_DISABLED: "TRUE" }, { TRACES_EXPORTER: "none" }, { TRACES_SAMPLER: "always_off" }];
   for (const variables of switches) assert.deepEqual((await exported(http.createServer(), variables)).got, []);

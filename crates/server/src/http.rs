@@ -95,6 +95,7 @@ pub(crate) fn routes(
     forwarder: Forwarder,
 ) -> Router {
     let (routes, document) = interface().split_for_parts();
+    let scheme = if guard.is_encrypted { "https" } else { "http" };
     routes
         .route("/login", post(guard::login).delete(guard::logout))
         .fallback(page::read)
@@ -109,20 +110,20 @@ pub(crate) fn routes(
         .layer(from_fn(event_stream::refuse_by_event))
         .layer(from_fn(gzip::pack))
         .layer(from_fn_with_state((Arc::new(allowed), node.cluster.clone()), origin::check))
-        .layer(from_fn_with_state(Arc::clone(&node.metrics.requests), observe))
+        .layer(from_fn_with_state((Arc::clone(&node.metrics.requests), scheme), observe))
         .with_state(node)
 }
 
 /// Traces a request, and counts it.
 async fn observe(
-    State(requests): State<Arc<Requests>>,
+    State((requests, scheme)): State<(Arc<Requests>, &'static str)>,
     route: Option<MatchedPath>,
     request: Request,
     next: Next,
 ) -> Response {
     let (method, start) = (request.method().clone(), Instant::now());
     let route = route.as_ref().map_or("page", MatchedPath::as_str);
-    let response = traces::request(route, request, next).await;
+    let response = traces::request(scheme, route, request, next).await;
     let (status, code) = (response.status(), response.extensions().get::<problem::ProblemCode>());
     let (code, took) = (code.map(|code| code.0), start.elapsed());
     requests.record(&Answered { method: &method, route, status, code, took });

@@ -6,7 +6,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-pub(crate) use private::{create_folder_for_owner, for_owner, write_for_owner};
+pub(crate) use private::{create_folder_for_owner, for_owner, replace_for_owner, write_for_owner};
 
 /// Returns the free and all bytes of the file system with a folder. Free are those that any user gets.
 pub(crate) fn disk_bytes(folder: &Path) -> Option<[u64; 2]> {

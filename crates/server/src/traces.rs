@@ -24,7 +24,12 @@ const TRACER: &str = "everview";
 static IS_CONTINUED: AtomicBool = AtomicBool::new(true);
 
 /// Traces a request. If it has a `traceparent`, the span joins that trace.
-pub(crate) async fn request(route: &str, request: Request, next: Next) -> Response {
+pub(crate) async fn request(
+    scheme: &'static str,
+    route: &str,
+    request: Request,
+    next: Next,
+) -> Response {
     let name = format!("{} {route}", request.method());
     let sender = if IS_CONTINUED.load(Ordering::Relaxed) {
         TraceContextPropagator::new().extract(&HeaderExtractor(request.headers()))
@@ -34,6 +39,15 @@ pub(crate) async fn request(route: &str, request: Request, next: Next) -> Respon
     let tracer = global::tracer(TRACER);
     let span = tracer.span_builder(name).with_kind(SpanKind::Server);
     let context = sender.with_span(span.start_with_context(&tracer, &sender));
+    if context.span().is_recording() {
+        context.span().set_attributes([
+            KeyValue::new("http.request.method", request.method().to_string()),
+            KeyValue::new("http.route", route.to_owned()),
+            // The real path has names of streams, which no erasure could take out of a collector.
+            KeyValue::new("url.path", route.to_owned()),
+            KeyValue::new("url.scheme", scheme),
+        ]);
+    }
     let response = next.run(request).with_context(context.clone()).await;
     let status = i64::from(response.status().as_u16());
     context.span().set_attribute(KeyValue::new("http.response.status_code", status));

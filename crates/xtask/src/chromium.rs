@@ -9,6 +9,12 @@ use crate::{packages, shell};
 /// The headless shell comes first: the whole browser builds a window for each test.
 const NAMES: [&str; 5] =
     ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome"];
+/// The browsers of macOS and Windows, which are not on the PATH.
+const PLACES: [&str; 3] = [
+    "/Applications/Chromium.app/Contents/MacOS/Chromium",
+    "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
+    r"C:\Program Files\Google\Chrome\Application\chrome.exe",
+];
 const DRIVER: &str = "chromedriver";
 
 /// An installed Chromium.
@@ -30,6 +36,7 @@ pub(crate) fn require() -> Result<Chromium> {
 }
 
 fn find() -> Option<Chromium> {
-    let browser = NAMES.into_iter().find_map(shell::find)?;
+    let installed = || PLACES.into_iter().map(PathBuf::from).find(|place| place.is_file());
+    let browser = NAMES.into_iter().find_map(shell::find).or_else(installed)?;
     Some(Chromium { browser, driver: shell::find(DRIVER)? })
 }

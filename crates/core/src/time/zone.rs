@@ -21,6 +21,12 @@ use super::{Civil, MICROS_PER_DAY as DAY, days_from_civil, days_in_month};
 
 static ZONES: &[u8] = include_bytes!("zone/zones.txt");
 
+// A carriage return would be read as a digit, and give wrong times in silence.
+const _: () = assert!(
+    !matches!(include_bytes!("zone/zones.txt").as_slice(), [.., b'\r', _]),
+    "zones.txt has CRLF line ends: check it out again, with the project's .gitattributes"
+);
+
 const SECOND: i64 = 1_000_000;
 
 /// Returns the place of the data of time zones, if the program was loaded without it.

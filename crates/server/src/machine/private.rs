@@ -1,7 +1,7 @@
 //! Creates files and folders that only their owner can read. Other users of the machine would
 //! otherwise get around the access file.
 
-use std::fs::{DirBuilder, OpenOptions};
+use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::Path;
 
@@ -16,6 +16,17 @@ pub(crate) fn for_owner() -> OpenOptions {
 /// Writes a file that only its owner can read.
 pub(crate) fn write_for_owner(file: &Path, bytes: &[u8]) -> io::Result<()> {
     for_owner().write(true).create(true).truncate(true).open(file)?.write_all(bytes)
+}
+
+/// Replaces such a file in one step, after its new bytes have reached the disk.
+pub(crate) fn replace_for_owner(file: &Path, bytes: &[u8]) -> io::Result<()> {
+    let new = file.with_added_extension("new");
+    let mut written = for_owner().write(true).create(true).truncate(true).open(&new)?;
+    written.write_all(bytes)?;
+    // Windows syncs a file only through a handle that may write.
+    written.sync_all()?;
+    drop(written);
+    fs::rename(new, file)
 }
 
 /// Creates a folder that only its owner can open, and the folders above it. One that exists stays

@@ -451,11 +451,8 @@ impl Node {
         // Proposed definitions have the names of event types and fields.
         let sealed = self.keys.as_ref().map(|keys| keys.seal_whole(0, text.as_bytes()));
         let sealed = sealed.transpose().map_err(io::Error::other)?;
-        let file = folder.join(name);
-        let new = file.with_extension("toml.new");
-        crate::machine::write_for_owner(&new, sealed.as_deref().unwrap_or(text.as_bytes()))?;
-        fs::File::open(&new)?.sync_all()?;
-        fs::rename(new, file)
+        let bytes = sealed.as_deref().unwrap_or(text.as_bytes());
+        crate::machine::replace_for_owner(&folder.join(name), bytes)
     }
 }
 

@@ -18,7 +18,7 @@ use crate::log::memo::{memo_key, module_of, text_memo};
 use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys};
 use crate::logging;
 use crate::logging::printable;
-use crate::machine::write_for_owner;
+use crate::machine::replace_for_owner;
 use crate::node::{Action, DefinitionsText, Node, Publication};
 use crate::rules::AppModule;
 use crate::writer::{ClusterJob, NodeLog, WriteError};
@@ -159,10 +159,7 @@ pub(super) fn publication(path: &Path, is_module: bool, node: &Node) -> Publicat
 /// Notes in the data folder that the node has read a file with these definitions.
 pub(super) fn remember(folder: &Path, definitions: &str) {
     let last_read = folder.join(LAST_READ);
-    let new = last_read.with_added_extension("new");
-    let written = write_for_owner(&new, digest(definitions).as_bytes())
-        .and_then(|()| fs::File::open(&new)?.sync_all())
-        .and_then(|()| fs::rename(&new, &last_read));
+    let written = replace_for_owner(&last_read, digest(definitions).as_bytes());
     // A full disk must not keep the node from starting.
     if let Err(error) = written {
         logging::warn!("{}: {error}", last_read.display());

@@ -70,13 +70,16 @@ fn of_system(root: &Path) -> Option<u64> {
     };
     let mut limits = Vec::from_iter(read(Path::new("proc/meminfo")).lines().find_map(total));
     for line in read(Path::new("proc/self/cgroup")).lines() {
-        let (folder, file, group) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
-            [_, "", group] => ("sys/fs/cgroup", "memory.max", group),
-            [_, "memory", group] => ("sys/fs/cgroup/memory", "memory.limit_in_bytes", group),
-            _ => continue,
-        };
+        let (folder, files, group): (_, &[&str], _) =
+            match line.splitn(3, ':').collect::<Vec<_>>()[..] {
+                [_, "", group] => ("sys/fs/cgroup", &["memory.max", "memory.high"], group),
+                [_, "memory", group] => ("sys/fs/cgroup/memory", &["memory.limit_in_bytes"], group),
+                _ => continue,
+            };
         for group in Path::new(group.trim_start_matches('/')).ancestors() {
-            limits.extend(read(&Path::new(folder).join(group).join(file)).trim().parse::<u64>());
+            let limit =
+                |file| read(&Path::new(folder).join(group).join(file)).trim().parse::<u64>();
+            limits.extend(files.iter().flat_map(limit));
         }
     }
     limits.into_iter().min()
@@ -99,6 +102,7 @@ mod tests {
         assert_eq!(with("proc/meminfo", "MemTotal:   1000 kB\nMemFree: 1 kB\n"), Some(1_024_000));
         assert_eq!(with("sys/fs/cgroup/pods/a/memory.max", "max\n"), Some(1_024_000));
         assert_eq!(with("sys/fs/cgroup/pods/memory.max", "9000\n"), Some(9_000));
+        assert_eq!(with("sys/fs/cgroup/pods/a/memory.high", "8000\n"), Some(8_000));
         assert_eq!(with("sys/fs/cgroup/memory/memory.limit_in_bytes", "700\n"), Some(700));
     }
 }

@@ -27,7 +27,13 @@ pub(crate) fn bundle(build: Build) -> Result<PathBuf> {
         Build::Quick => "dashboard-quick",
         Build::Published => "dashboard",
     })?;
-    shell::run(node::command(EDITOR, "npm")?.args(["--silent", "run", "build"]))?;
+    // Its script `prebuild` only installs the packages, which is done here.
+    shell::run(node::command(EDITOR, "npm")?.args([
+        "--silent",
+        "--ignore-scripts",
+        "run",
+        "build",
+    ]))?;
     let page = project::read("index.html")?;
     let (first, links) = page.split_once(MARK).context("index.html names nothing to build")?;
     let (mut finished, mut styles) = (String::new(), Vec::new());

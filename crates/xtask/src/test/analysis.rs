@@ -13,6 +13,7 @@ use crate::{packages, project, shell};
 const CARGO_DENY: (&str, &str) = ("cargo-deny", "0.19.0");
 const CARGO_AUDIT: (&str, &str) = ("cargo-audit", "0.22.1");
 const AST_GREP: (&str, &str) = ("ast-grep", "0.41.0");
+const ACTIONLINT: (&str, &str) = ("actionlint", "1.7.12");
 
 /// A snapshot of the `RustSec` advisory database.
 const ADVISORIES: &str = "../shared/data/rustsec-advisory-db.tar.xz";
@@ -73,6 +74,14 @@ pub(super) fn rules(_: &mut Gate) -> Result<()> {
     // With several folders at once, it also reads what git ignores, such as the bundles of tests.
     let scan = |folder| shell::run(shell::command(&program).args(["scan", folder]).args(config));
     ["crates", "web"].into_iter().try_for_each(scan)
+}
+
+pub(super) fn workflows(_: &mut Gate) -> Result<()> {
+    let program = find(ACTIONLINT)?;
+    let planted = plant("workflow.yml", "on: push\njobs:\n  test:\n    runs-on: ubuntu-24.04\n")?;
+    let is_refused = shell::try_output(shell::command(&program).arg(planted)).is_none();
+    ensure!(is_refused, "actionlint accepts a job without steps");
+    shell::run(&mut shell::command(&program))
 }
 
 fn find((program, version): (&str, &str)) -> Result<String> {

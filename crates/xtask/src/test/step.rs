@@ -54,6 +54,7 @@ pub(super) const LINT: &[Step] = &[
     step("deny", "licences and sources of the dependencies", analysis::deny),
     step("advisories", "known vulnerabilities", analysis::advisories),
     step("rules", "SQL from text, HTML from data, secrets in logs", analysis::rules),
+    step("workflows", "the workflows of GitHub Actions", analysis::workflows),
     step("clippy", "lints, on this machine's target", rust::clippy),
     step("clippy-wasm", "lints, on WebAssembly", rust::clippy_wasm),
     step("no-std", "core and cluster without std", rust::no_std),

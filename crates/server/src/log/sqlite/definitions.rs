@@ -11,7 +11,7 @@ use super::file;
 use super::fingerprint::{Fingerprint, Kind};
 use super::keys::LogKeys;
 use crate::log::LogError;
-use crate::machine::write_for_owner;
+use crate::machine::{replace_for_owner, write_for_owner};
 
 /// The files in the data folder with chosen and with proposed definitions.
 pub(crate) const CHOSEN: &str = "views.toml";
@@ -133,10 +133,7 @@ impl StoredDefinitions {
             None => {}
         }
         let file = folder.join(if self.are_chosen { CHOSEN } else { PROPOSED });
-        let new = file.with_added_extension("new");
-        write_for_owner(&new, &self.bytes)?;
-        fs::File::open(&new)?.sync_all()?;
-        fs::rename(new, &file)?;
+        replace_for_owner(&file, &self.bytes)?;
         Ok(file::sync_folder_of(&file)?)
     }
 }
