@@ -154,7 +154,9 @@ impl CodePage {
 /// Returns the codes in quotes that follow a marker. The name of a status may stand between them.
 fn codes<'a>(source: &'a str, marker: &'a str) -> impl Iterator<Item = &'a str> {
     let is_skipped = |it: char| it.is_ascii_uppercase() || it.is_whitespace() || "_,".contains(it);
-    let is_code = |text: &&str| text.chars().all(|it| it.is_ascii_lowercase() || it == '-');
+    let is_code = |text: &&str| {
+        !text.is_empty() && text.chars().all(|it| it.is_ascii_lowercase() || it == '-')
+    };
     let quoted = move |rest: &'a str| {
         Some(rest.trim_start_matches(is_skipped).strip_prefix('"')?.split_once('"')?.0)
     };
