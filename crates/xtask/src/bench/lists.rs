@@ -1,4 +1,4 @@
-//! One more event in a live list of a table without an index: in a page, on a node, and in TanStack DB.
+//! One more event in a live list of a table without an index: in a page, on a node, and in `TanStack DB`.
 
 use anyhow::Result;
 
@@ -7,7 +7,7 @@ use super::report::Report;
 use super::{Size, median, visit};
 use crate::{node, npm, project, shell};
 
-/// The programs: in a page, in TanStack DB, and on a node.
+/// The programs: in a page, in `TanStack DB`, and on a node.
 pub(super) const PROGRAMS: [&str; 3] = ["everview", "tanstack", "everview-node"];
 
 /// The lists: their names, and what they are in words.
