@@ -498,7 +498,7 @@ fn only_queries_that_look_at_many_rows_are_scans() {
 fn a_select_leaves_no_text_view_or_memory_behind() {
     let mut engine = shop();
     let traces = |engine: &mut Engine| {
-        let views: Vec<_> = engine.views().map(|view| view.digest()).collect();
+        let views: Vec<_> = engine.views().map(crate::View::digest).collect();
         (format!("{:?}", engine.views.dictionary.mark()), views, engine.memory().rows)
     };
     let before = traces(&mut engine);
