@@ -257,7 +257,7 @@ fn a_query_names_what_it_does_not_understand() {
             "length(mail)",
             "order by: sorting by what is no column is not supported at byte 0; write it in a SELECT",
         ),
-        ("", "mail NULLS LAST", "order by: NULLS is not supported at byte 5"),
+        ("", "mail NULLS LAST", "order by: NULLS is not supported at byte 5; write it in a SELECT"),
     ] {
         let error = engine.query(&read("orders", filter, order), None).unwrap_err();
         assert_eq!(error.to_string(), expected);
