@@ -70,16 +70,15 @@ fn of_system(root: &Path) -> Option<u64> {
     };
     let mut limits = Vec::from_iter(read(Path::new("proc/meminfo")).lines().find_map(total));
     for line in read(Path::new("proc/self/cgroup")).lines() {
-        let (folder, files, group): (_, &[&str], _) =
-            match line.splitn(3, ':').collect::<Vec<_>>()[..] {
-                [_, "", group] => ("sys/fs/cgroup", &["memory.max", "memory.high"], group),
-                [_, "memory", group] => ("sys/fs/cgroup/memory", &["memory.limit_in_bytes"], group),
-                _ => continue,
-            };
+        let [_, controller, group] = line.splitn(3, ':').collect::<Vec<_>>()[..] else { continue };
+        let files: &[&str] = match controller {
+            "" => &["memory.max", "memory.high"],
+            "memory" => &["memory.limit_in_bytes"],
+            _ => continue,
+        };
         for group in Path::new(group.trim_start_matches('/')).ancestors() {
-            let limit =
-                |file| read(&Path::new(folder).join(group).join(file)).trim().parse::<u64>();
-            limits.extend(files.iter().flat_map(limit));
+            let folder = Path::new("sys/fs/cgroup").join(controller).join(group);
+            limits.extend(files.iter().flat_map(|it| read(&folder.join(it)).trim().parse::<u64>()));
         }
     }
     limits.into_iter().min()

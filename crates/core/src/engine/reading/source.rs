@@ -55,7 +55,7 @@ impl Views {
     /// Returns the rows that a view and its sources leave out. A reader of some groups is not told, since
     /// nobody knows the group of a row that does not exist.
     pub(super) fn left_out(&self, view: usize, selection: &Selection) -> Option<LeftOut> {
-        self.left_out_behind([view].into_iter()).filter(|_| selection.within.is_none())
+        if selection.within.is_some() { None } else { self.left_out_behind([view].into_iter()) }
     }
 
     /// Returns the rows that some views leave out, and all that they are derived from. Each counts once.
