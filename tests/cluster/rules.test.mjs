@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { Cluster } from "./cluster.mjs";
 import { until } from "./machine.mjs";
-import { JetStream } from "./stores.mjs";
+import { Disk, JetStream } from "./stores.mjs";
 
 const ENDLESS = process.env.EVERVIEW_FULL ? 100 : 12;
 
@@ -41,6 +41,26 @@ async function start(context, mode) {
   await cluster.add("--mode", mode);
   await cluster.mend();
   return cluster;
+}
+
+for (const store of [new Disk(), new JetStream({ servers: 1 })]) {
+  test(`a start with a new module logs no error, on ${store.constructor.name}`, async (context) => {
+    const cluster = new Cluster();
+    context.after(() => cluster.end());
+    await cluster.start(store, { count: 0, rate: 0 });
+    const file = join(cluster.folder, "app.js");
+    writeFileSync(file, app("first"));
+    const node = await cluster.add("--app", file);
+    assert.match((await send(node, "Tell", "s")).text, /first/);
+    await node.kill("SIGTERM");
+    assert.doesNotMatch(node.said, /ERROR/);
+
+    writeFileSync(file, app("second"));
+    await node.start();
+    assert.match((await send(node, "Tell", "s")).text, /second/);
+    await node.kill("SIGTERM");
+    assert.doesNotMatch(node.said, /ERROR/);
+  });
 }
 
 test("endless rules depose no leader, and the next leader has the module", async (context) => {

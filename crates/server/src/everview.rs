@@ -81,6 +81,7 @@ impl Everview {
             register_commands: Box::new(|_| {}),
             make_engine: new_engine(Box::new(|_| {}), definitions, false, None),
             definitions: text,
+            module: None,
             keys: None,
             is_audited: false,
             region: None,

@@ -134,6 +134,7 @@ impl Node {
             region,
             views: views.clone(),
             definitions: definitions.text().into(),
+            module: setup.module,
         };
         let (writer, writing) = Writer::start(node_log, writing, register_commands, publish)?;
         let node = Self {

@@ -112,6 +112,8 @@ pub(crate) enum Admission {
 /// The module that the definitions name, and its deciders in the writer's bus.
 pub(crate) struct Rules {
     hash: Option<String>,
+    /// The module of `--app`. The log gets it only once the writer runs.
+    given: Option<Arc<AppModule>>,
     stage: Stage,
     status: watch::Sender<RulesStatus>,
     is_shared: bool,
@@ -124,11 +126,12 @@ pub(crate) struct Rules {
 impl Rules {
     pub(crate) const fn new(
         status: watch::Sender<RulesStatus>,
+        given: Option<Arc<AppModule>>,
         is_shared: bool,
         has_regions: bool,
     ) -> Self {
         let (stage, head) = (Stage::Without, Position::START);
-        Self { hash: None, stage, status, is_shared, has_regions, lineage: None, head }
+        Self { hash: None, given, stage, status, is_shared, has_regions, lineage: None, head }
     }
 
     /// Ends the current module, unless it has this hash. [`Rules::advance`] loads the next one.
@@ -187,8 +190,9 @@ impl Rules {
         let hash = self.hash.as_deref().unwrap_or_default();
         let module = AppModule::of_memos(hash, memo).map_err(|error| error.to_string());
         let lacking = || format!("the log lacks {hash}: send it to PUT /app, or start with --app");
-        let module = module.and_then(|module| module.ok_or_else(lacking));
-        let module = Arc::new(module.map_err(RulesError::Unavailable)?);
+        let given = self.given.clone().filter(|given| given.hash == hash);
+        let module = module.and_then(|stored| stored.map(Arc::new).or(given).ok_or_else(lacking));
+        let module = module.map_err(RulesError::Unavailable)?;
         let ((loaded, load), own, status) = (channel(), Arc::clone(&module), self.status.clone());
         self.status.send_modify(|status| status.loading += 1);
         let spawned = thread::Builder::new().name("loader".into()).spawn(move || {

@@ -329,6 +329,7 @@ impl Server {
             register_commands: self.register_commands,
             make_engine: checking_reactions(make_engine, given, &text, &reactions),
             definitions: text,
+            module: file.as_ref().and_then(|file| file.module.clone()),
             is_audited: entrance.access.is_some() || keys.is_some(),
             keys,
             region: self.region.as_ref().map(|region| region.number),

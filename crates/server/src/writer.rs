@@ -36,7 +36,7 @@ use crate::feed::Publish;
 use crate::log::memo::module_of;
 use crate::log::{EventLog, LogError, LogReader, is_reserved};
 use crate::metrics::{AnswerTimes, Metrics};
-use crate::rules::{Rules, RulesStatus, SlowTurn};
+use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn};
 use crate::slices::Slice;
 use crate::views::Views;
 use erasure::{Erase, Erased};
@@ -308,6 +308,8 @@ pub(crate) struct WriterSetup {
     pub(crate) views: Views,
     /// The text of the definitions that the node starts with.
     pub(crate) definitions: String,
+    /// The module that they come from, if they come from its file.
+    pub(crate) module: Option<Arc<AppModule>>,
 }
 
 /// Sends requests to the thread that writes.
@@ -332,18 +334,19 @@ impl Writer {
         match log {
             NodeLog::Own(log) => {
                 let run = WriterThread::<OwnLog>::run;
-                Self::spawn((OwnLog { log, publish }, setup), None, register, run)
+                Self::spawn(OwnLog { log, publish }, setup, None, register, run)
             }
             NodeLog::Shared(mut replica) => {
                 replica.publish = publish;
                 let cluster = Some(Arc::clone(&replica.cluster));
-                Self::spawn((*replica, setup), cluster, register, WriterThread::<Replica>::run)
+                Self::spawn(*replica, setup, cluster, register, WriterThread::<Replica>::run)
             }
         }
     }
 
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
-        (mut log, WriterSetup { metrics, region, views, definitions }): (L, WriterSetup),
+        mut log: L,
+        WriterSetup { metrics, region, views, definitions, module }: WriterSetup,
         cluster: Option<Arc<Cluster>>,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         run: fn(WriterThread<L>, &Receiver<Request>),
@@ -360,7 +363,8 @@ impl Writer {
             let mut bus = CommandBus::new();
             register(&mut bus);
             let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
-            let (rules, trouble) = (Rules::new(status, is_shared, clock.is_some()), trouble_sender);
+            let rules = Rules::new(status, module, is_shared, clock.is_some());
+            let trouble = trouble_sender;
             let critical = CriticalViews::default();
             let mut thread =
                 WriterThread { log, reader, bus, views, critical, rules, clock, metrics, trouble };

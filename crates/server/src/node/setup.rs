@@ -9,6 +9,7 @@ use everview_core::command::CommandBus;
 use super::DefinitionsText;
 use crate::log::LogKeys;
 use crate::reactions::ReactionSettings;
+use crate::rules::AppModule;
 
 /// The deciders of commands and the views in Rust that a program adds to a node.
 pub(crate) struct NodeSetup<E> {
@@ -16,6 +17,8 @@ pub(crate) struct NodeSetup<E> {
     /// Creates the engine on the thread of the views.
     pub(crate) make_engine: Box<dyn FnOnce() -> Result<Engine, E> + Send>,
     pub(crate) definitions: DefinitionsText,
+    /// The module that they come from, if they come from its file.
+    pub(crate) module: Option<Arc<AppModule>>,
     /// The keys of an encrypted log.
     pub(crate) keys: Option<Arc<LogKeys>>,
     pub(crate) is_audited: bool,

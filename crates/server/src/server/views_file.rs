@@ -34,7 +34,7 @@ pub(super) struct ViewsFile {
     pub(super) path: PathBuf,
     /// Its definitions.
     pub(super) text: String,
-    module: Option<Arc<AppModule>>,
+    pub(super) module: Option<Arc<AppModule>>,
     /// The other definitions that the node had before, if any.
     replaced: Option<String>,
     folder: PathBuf,

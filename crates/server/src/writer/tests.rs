@@ -105,6 +105,7 @@ fn start(folder: &Path) -> TestWriter {
         region: None,
         views,
         definitions: String::new(),
+        module: None,
     };
     let log = Box::new(FaultyLog { log, disk: Arc::clone(&disk) });
     let (publish, published) = channel();
