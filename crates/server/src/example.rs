@@ -8,9 +8,9 @@ use std::time::Duration;
 use everview_core::command::Message as _;
 use everview_core::orders::{OrderEvent, OrderStream};
 
-use crate::clock;
 use crate::node::Node;
 use crate::writer::WriteError;
+use crate::{clock, logging};
 
 /// The seed of the simulated orders. It is the same on every node, and so are the orders.
 const SEED: u64 = 7;
@@ -20,6 +20,9 @@ const SEED: u64 = 7;
 pub(crate) async fn run(node: Arc<Node>, rate: f64, days: Option<u16>) {
     if let Some(days) = days {
         history::fill(&node, rate, days).await;
+        // `cargo xtask demo` waits for this line.
+        let events = placed(&node).await;
+        logging::info!(events, "the example shop opens");
     }
     let mut turn = tokio::time::interval(pause(rate));
     let mut done = placed(&node).await;

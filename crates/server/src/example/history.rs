@@ -4,9 +4,9 @@ use everview_core::orders::{Generated, OrderStream};
 use everview_core::{Position, Timestamp};
 
 use super::{SEED, pause, placed};
-use crate::clock;
 use crate::node::Node;
 use crate::writer::{Append, as_line};
+use crate::{clock, logging};
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
@@ -62,8 +62,13 @@ pub(super) async fn fill(node: &Node, rate: f64, days: u16) {
     let mut time = last.await.ok().flatten().map_or(earliest, |last| last.max(earliest));
     let done = usize::try_from(placed(node).await).unwrap_or(usize::MAX);
     let mut orders = orders().skip(done).map(|generated| generated.to_event());
+    let mut last_told = None;
     loop {
         let (mut events, now) = (Vec::new(), clock::now());
+        let days_left = today - time.millis() / DAY_MS;
+        if last_told.replace(days_left) != Some(days_left) {
+            logging::info!(days_left, "the example shop writes its past orders");
+        }
         while events.len() < BATCH {
             let gap = pause(rate * busyness(time)).as_millis().max(1);
             let next = time.plus_millis(i64::try_from(gap).unwrap_or(HOUR_MS));
