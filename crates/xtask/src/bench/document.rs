@@ -267,31 +267,21 @@ fn visit(report: &Report) -> String {
     out
 }
 
+/// Leaves out the figures of the release, which only the printed report has.
 fn growth(report: &Report) -> String {
     let mut out = String::new();
     for (name, unit, peer, words) in growth::FIGURES {
-        let cells = growth::LENGTHS.map(|length| {
-            let row = |who| report.get(&format!("node-{name}-{length}x"), who);
-            match (row("everview"), row(peer)) {
-                (Some(ours), Some(other)) => {
-                    format!(
-                        "{} | {} ({:.2} ×)",
-                        number(ours),
-                        number(other),
-                        ours.value / other.value
-                    )
-                }
-                (ours, _) => format!("{} | –", ours.map_or("–".into(), number)),
+        let other = growth::PEERS.into_iter().find(|(who, _)| *who == peer);
+        for (who, words) in [("everview", words)].into_iter().chain(other) {
+            let row = |length| report.get(&format!("node-{name}-{length}x"), who).map(number);
+            if let [Some(short), long] = growth::LENGTHS.map(row) {
+                let long = long.unwrap_or("–".into());
+                let _ = writeln!(out, "| {words} | {unit} | {short} | {long} |");
             }
-        });
-        if cells[0] != "– | –" {
-            let _ = writeln!(out, "| {words} | {unit} | {} |", cells.join(" | "));
         }
     }
     if !out.is_empty() {
-        let head = "| what | in | Everview | beside it | ten times the events | beside it |\n";
-        out.insert_str(0, &[head, "|---|---|---|---|---|---|\n"].concat());
-        out.push_str("\nIn brackets: the figure of Everview as a multiple of the other.\n");
+        out.insert_str(0, "| what | in | these events | ten times as many |\n|---|---|---|---|\n");
     }
     out
 }

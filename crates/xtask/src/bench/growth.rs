@@ -23,14 +23,18 @@ pub(super) const FIGURES: [(&str, &str, &str, &str); 12] = [
     ("memory-filled", "MB", "release", "the same, on the node that took all events"),
     ("ready", "s", "release", "ready after `kill -9`"),
     ("refold", "s", "release", "ready after a start with another view, which folds the whole log"),
-    ("first-past", "s", "release", "the first answer with `at`, after that"),
-    ("memory-past", "MB", "release", "memory right after that answer"),
+    ("first-past", "s", "release", "the first response with `at`, after that"),
+    ("memory-past", "MB", "release", "memory right after that response"),
     ("longest-read", "ms", "release", "the longest read by key beside a heavy query"),
     ("writes", "events/s", "release", "durable events in batches"),
-    ("catch-up", "s", "file", "`follow` until the rows are right; beside it, a file"),
+    ("catch-up", "s", "file", "`follow` until the rows are right"),
     ("new-node", "s", "release", "a new node of a cluster on JetStream, until it is ready"),
-    ("replay", "s", "duckdb", "`everview replay`; beside it, DuckDB"),
+    ("replay", "s", "duckdb", "`everview replay`"),
 ];
+
+/// The peers that the document shows, each with the words for its row.
+pub(super) const PEERS: [(&str, &str); 2] =
+    [("file", "the same events from a file"), ("duckdb", "DuckDB on the same file")];
 
 /// Builds the programs, and measures them. `release` is the command of the release, if it is built.
 pub(super) fn run(size: Size, release: Option<&Path>, report: &mut Report) -> Result<()> {
