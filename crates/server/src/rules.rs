@@ -7,6 +7,7 @@
 mod console;
 mod decider;
 mod description;
+pub(crate) mod development;
 mod kept;
 mod module;
 mod quickjs;
@@ -57,6 +58,8 @@ pub(crate) type SlowTurn = OwnedMutexGuard<()>;
 pub(crate) struct RulesStatus {
     /// The JSON Schema of each command that the module decides.
     pub(crate) schemas: BTreeMap<String, Value>,
+    /// The file and line of each command's decide function. Only [`development`] has them.
+    pub(crate) places: BTreeMap<String, String>,
     /// Why the node cannot run the module of its definitions.
     pub(crate) trouble: Option<String>,
     pub(crate) abandoned: Abandoned,
@@ -217,6 +220,12 @@ impl Rules {
         let schemas =
             description.commands().map(|it| (it.name.clone(), it.schema.clone())).collect();
         self.status.send_modify(|status| (status.schemas, status.trouble) = (schemas, None));
+        if development::is_on() {
+            let commands = description.commands();
+            let places = commands.map(|it| (it.name.clone(), module.locate("", Some(it.place))));
+            let places = places.collect();
+            self.status.send_modify(|status| status.places = places);
+        }
         let sources: Vec<_> = description.deciders.iter().map(|it| it.source.clone()).collect();
         let critical = description.critical.clone();
         let loaded = Rc::new(RefCell::new(Loaded {

@@ -36,7 +36,7 @@ use crate::feed::Publish;
 use crate::log::memo::module_of;
 use crate::log::{EventLog, LogError, LogReader, is_reserved};
 use crate::metrics::{AnswerTimes, Metrics};
-use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn};
+use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn, development};
 use crate::slices::Slice;
 use crate::views::Views;
 use erasure::{Erase, Erased};
@@ -418,10 +418,19 @@ impl Writer {
 
     /// Decides the command of a client like [`Writer::dispatch`].
     pub(crate) async fn decide(&self, dispatch: Dispatch) -> Result<Outcome, WriteError> {
-        let (dispatch, start) = (Arc::new(dispatch), Instant::now());
+        let dispatch = Arc::new(dispatch);
+        let decided = self.decide_when_ready(&dispatch).await;
+        if development::is_on() {
+            rules::log_outcome(&dispatch.envelope, &decided, &self.rules.borrow());
+        }
+        decided
+    }
+
+    async fn decide_when_ready(&self, dispatch: &Arc<Dispatch>) -> Result<Outcome, WriteError> {
+        let start = Instant::now();
         let mut turn = None;
         loop {
-            let job = CommandJob { dispatch: Arc::clone(&dispatch), turn: turn.take() };
+            let job = CommandJob { dispatch: Arc::clone(dispatch), turn: turn.take() };
             let decided = self.timed(self.send(|answer| Job::Command(job, answer))).await;
             if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_PATIENCE {
                 turn =

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
+use std::{io, process, thread};
 
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
@@ -20,12 +21,14 @@ use crate::logging;
 use crate::logging::stderr::{LineFormat, LineLevel, Lines};
 use crate::logging::{eprint_line, printable};
 use crate::region::Region;
+use crate::rules::development;
 use crate::server::{Checked, ServeError, Server};
 use crate::traces::Export;
 use signals::Signals;
 
 /// The options of `everview serve`.
 #[derive(Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
 pub(crate) struct ServeOptions {
     /// The folder of the log; it is created if it does not exist
     #[arg(long, value_name = "FOLDER")]
@@ -128,6 +131,10 @@ pub(crate) struct ServeOptions {
     #[arg(long)]
     check: bool,
 
+    /// For `npx everview dev`: log why commands are not accepted, and end with standard input
+    #[arg(long, hide = true)]
+    dev: bool,
+
     #[command(flatten)]
     shared: Option<SharedLog>,
 
@@ -163,6 +170,10 @@ pub(super) fn run(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
 
 fn serve(options: ServeOptions, settings: &ServeSettings, lines: &Lines) -> Result<(), ServeError> {
     let signals = Signals::new().map_err(ServeError::System)?;
+    if options.dev {
+        development::turn_on();
+        exit_with_input().map_err(ServeError::System)?;
+    }
     let scheme = if options.tls.is_some() { "https" } else { "http" };
     let kept = if options.shared.is_some() { "copy of the shared log" } else { "log" };
     let folder = options.data.clone().unwrap_or_else(usual_folder).display().to_string();
@@ -184,6 +195,17 @@ fn serve(options: ServeOptions, settings: &ServeSettings, lines: &Lines) -> Resu
     running.stop();
     logging::info!("the node has stopped");
     waited.map_err(ServeError::System)
+}
+
+/// Ends the process when standard input closes, which happens even if its parent is killed. The log
+/// loses nothing, as in a crash.
+fn exit_with_input() -> io::Result<()> {
+    let waiting = thread::Builder::new().name("input".into()).spawn(|| {
+        // An input that cannot be read has ended too.
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        process::exit(0);
+    });
+    waiting.map(drop)
 }
 
 /// Takes the level of the lines from the settings as they are now, and tells of other changes.
@@ -223,7 +245,7 @@ fn check(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
             }
         };
         // The code counts, also if standard output is closed.
-        let _ = writeln!(std::io::stdout(), "{kind:<6}  {}", printable(&text));
+        let _ = writeln!(io::stdout(), "{kind:<6}  {}", printable(&text));
     }
     code
 }

@@ -3,15 +3,35 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use everview_core::command::{Command, Context, DispatchError, Outcome};
+use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome};
 
 use super::command::StreamEvent;
 use super::group::Group;
 use super::trial::UntriedCommand;
 use super::{CommandJob, WriteError, WriterThread, memo};
 use crate::log::{EventLog, LogError};
-use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME};
+use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesStatus, development};
 use crate::{clock, logging};
+
+/// Tells a developer of a command that was not accepted.
+pub(super) fn log_outcome(
+    envelope: &Envelope,
+    decided: &Result<Outcome, WriteError>,
+    status: &RulesStatus,
+) {
+    match decided {
+        Ok(Outcome::Accepted { .. }) => {}
+        Ok(Outcome::Rejected(reason)) => {
+            let place = status.places.get(&envelope.command.command_type);
+            development::log(envelope, "rejected", place.map(String::as_str), reason);
+        }
+        // An exception begins with its own place.
+        Err(WriteError::Command(DispatchError::Undecided { problem, .. })) => {
+            development::log(envelope, "failed", None, problem);
+        }
+        Err(error) => development::log(envelope, "refused", None, &error.to_string()),
+    }
+}
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Loads the module of the definitions, as far as that needs no waiting.
