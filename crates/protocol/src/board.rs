@@ -43,6 +43,7 @@ pub const MOST_CHARACTERS: usize = 80;
 
 /// The boards of a node, as `GET /boards` returns them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SavedBoards {
     /// The number of saves so far. A save names the version that it replaces.
@@ -59,6 +60,7 @@ pub struct SavedBoards {
 
 /// Tiles that follow one playhead.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Board {
     /// Its name, which no other board of the log has.
@@ -72,6 +74,7 @@ pub struct Board {
 
 /// A number, chart or table on a board.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Tile {
     /// Its title. If that is empty, the measure is named.
@@ -92,6 +95,7 @@ pub struct Tile {
 
 /// The way in which a tile is drawn.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
     /// One number, with its change and a small curve.
@@ -111,6 +115,7 @@ pub enum Kind {
 
 /// A number that is added up over the rows of a view.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Measure {
     /// The view's name.
@@ -138,6 +143,7 @@ impl Measure {
 
 /// The number by which a sum is divided.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Divisor {
     /// The sum stays as it is.
@@ -151,6 +157,7 @@ pub enum Divisor {
 
 /// The time over which a number is taken.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Reach {
     /// The number as the view has it. A curve covers the whole log.
@@ -165,6 +172,7 @@ pub enum Reach {
 
 /// The size of a tile, on a board of four columns.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Size {
     /// One column and one row.

@@ -2,7 +2,7 @@
 //! JavaScript and to the followers of a server. The crate also reads and proposes definitions, and
 //! decides what a client of a server does ([`client::Client`]).
 
-#![cfg_attr(not(any(test, feature = "javascript")), no_std)]
+#![cfg_attr(not(any(test, feature = "javascript", feature = "openapi")), no_std)]
 
 extern crate alloc;
 

@@ -21,6 +21,7 @@ pub use removal::{HiddenPart, check_keeps_hidden, removed_parts};
 
 /// The effect that a draft would have on the views. Nothing was changed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct DryRun {
     /// The position at which the views were compared.
@@ -44,6 +45,7 @@ pub struct DryRun {
 
 /// The effect of a draft on a view.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct ViewChange {
     /// The view's name.
@@ -78,6 +80,7 @@ pub struct ViewChange {
 
 /// The reason why a view is built again.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum ViewFate {
@@ -96,6 +99,7 @@ pub enum ViewFate {
 
 /// A row that differs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct ChangedRow {
     /// Its key, as in [`ViewPage::keys`](crate::session::ViewPage::keys).
@@ -110,6 +114,7 @@ pub struct ChangedRow {
 
 /// A cell that differs. A text is none for NULL, and if there is no such row or column.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct ChangedCell {
     /// Its column.
@@ -122,6 +127,7 @@ pub struct ChangedCell {
 
 /// An event that a view refuses now, or with the draft.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct RefusedEvent {
     /// The event's position.
@@ -140,6 +146,7 @@ pub struct RefusedEvent {
 
 /// A version of a node's definitions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct Release {
     /// Its number, from 1. The views that the node proposed have 0.
@@ -161,6 +168,7 @@ pub struct Release {
 
 /// The latest versions of a node's definitions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct Releases {
     /// The number of the version in use.

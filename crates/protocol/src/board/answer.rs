@@ -29,6 +29,7 @@ pub enum BoardReply {
 
 /// A question about the views of an engine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = BoardQuestion))]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Question {
     /// Returns the columns of the views, and a board that suits them.
@@ -60,6 +61,7 @@ pub enum Question {
 
 /// A request for what some tiles show.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct BoardQuery {
     /// The tiles.
@@ -74,6 +76,7 @@ pub struct BoardQuery {
 
 /// The answer to a [`Question`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum BoardAnswer {
     /// To [`Question::Outline`].
@@ -88,6 +91,7 @@ pub enum BoardAnswer {
 
 /// The content of tiles at one position.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Reading {
     /// The position.
     pub position: u64,
@@ -106,6 +110,7 @@ pub type Point = (i64, f64);
 
 /// The content of a tile.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum TileContent {
     /// It takes more effort than was allowed.
@@ -119,6 +124,7 @@ pub enum TileContent {
         /// The number a period earlier.
         earlier: Option<f64>,
         /// The curve of the previous period, moved to the times of this one.
+        #[cfg_attr(feature = "openapi", schema(value_type = Vec<(i64, f64)>))]
         before: Vec<Point>,
     },
     /// Lines over time.
@@ -149,6 +155,7 @@ pub enum TileContent {
 
 /// A value of a measure.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Figure {
     /// The group; none for all rows.
     pub group: Option<String>,
@@ -162,15 +169,18 @@ pub struct Figure {
 
 /// A value and the way to it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Series {
     /// The value at the playhead.
     pub figure: Figure,
     /// The values up to it; empty while they are computed.
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<(i64, f64)>))]
     pub points: Vec<Point>,
 }
 
 /// The first rows of a view or query.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TileTable {
     /// The names of the columns, each with true if it has numbers.
     pub columns: Vec<(String, bool)>,
@@ -182,6 +192,7 @@ pub struct TileTable {
 
 /// A row of a [`TileTable`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TableRow {
     /// The text of its key.
     pub key: String,
@@ -193,6 +204,7 @@ pub struct TableRow {
 
 /// The reasons for a value.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Explanation {
     /// The latest events, or the rows that contribute most.
     pub parts: Vec<Contributor>,
@@ -206,6 +218,7 @@ pub struct Explanation {
 
 /// An event or a row that contributes to a value.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Contributor {
     /// The stream of the event, or the text of the row's key.
     pub name: String,

@@ -18,6 +18,7 @@ const GROUPS: usize = 30;
 
 /// The views of an engine, and a first board for them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Outline {
     /// The views, in the order of their definitions.
     pub views: Vec<ViewFacts>,
@@ -27,6 +28,7 @@ pub struct Outline {
 
 /// A view, as far as tiles can use it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ViewFacts {
     /// Its name.
     pub name: String,
@@ -42,6 +44,7 @@ pub struct ViewFacts {
 
 /// A column, as far as tiles can use it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ColumnFacts {
     /// Its name.
     pub name: String,
@@ -51,6 +54,7 @@ pub struct ColumnFacts {
 
 /// The kind of a column's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ColumnKind {
     /// Numbers whose sum means something.

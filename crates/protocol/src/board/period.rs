@@ -13,6 +13,7 @@ const DAY: i64 = 24 * HOUR;
 
 /// A period of the calendar. Times are milliseconds since 1970 in the wanted time zone.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Period {
     /// A minute.

@@ -87,6 +87,7 @@ pub enum Question {
 
 /// A node's answer to the [`Question`] of the same name.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Finding {
@@ -128,6 +129,7 @@ pub enum Finding {
 
 /// The end of a node's log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct LogHead {
     /// The latest views.
     pub playhead: Playhead,
@@ -145,6 +147,7 @@ pub struct LogHead {
 
 /// The views and the event at a position.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Playhead {
     /// The position.
     pub position: u64,

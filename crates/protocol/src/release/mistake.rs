@@ -14,6 +14,7 @@ use crate::proposal::fields;
 
 /// A message about a place in the text of definitions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[error("line {line}, column {column}: {message}")]
 #[non_exhaustive]
 pub struct Mistake {

@@ -18,6 +18,7 @@ pub struct ChartQuery {
 
 /// The rows of a view as bars.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ChartPage {
     /// The column that is drawn.
     pub column: String,
@@ -31,6 +32,7 @@ pub struct ChartPage {
 
 /// A row as a bar.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Bar {
     /// The key of the row, as in [`ViewPage::keys`](super::ViewPage::keys).
     pub key: String,

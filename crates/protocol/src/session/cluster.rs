@@ -305,6 +305,7 @@ pub enum NodeRole {
 
 /// A failover.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FailoverState {
     /// The time at which the old leader was lost, in simulated milliseconds.
     pub at_ms: u64,
@@ -324,6 +325,7 @@ pub struct FailoverState {
 
 /// A phase of a failover.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Phase {
     /// Its name.
     pub name: String,

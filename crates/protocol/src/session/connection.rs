@@ -114,6 +114,7 @@ pub struct CaughtUp {
 
 /// The report of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct NodeReport {
     /// Its name.
     pub name: String,

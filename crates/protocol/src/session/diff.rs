@@ -25,6 +25,7 @@ pub struct DiffQuery {
 
 /// Some rows of a view that differ between two positions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct DiffPage {
     /// The view's columns.
     pub columns: Vec<Column>,
@@ -46,6 +47,7 @@ pub struct DiffPage {
 
 /// A row that differs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct DiffRow {
     /// Its key, as in [`ViewPage::keys`](super::ViewPage::keys).
     pub key: String,
@@ -57,6 +59,7 @@ pub struct DiffRow {
 
 /// The way in which a row changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum RowChange {
     /// It was added.
     Added,
@@ -68,6 +71,7 @@ pub enum RowChange {
 
 /// A cell of a row that differs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct DiffCell {
     /// Its text after or, in a removed row, before.
     pub text: String,

@@ -51,6 +51,7 @@ pub struct EventPage {
 
 /// Events as lines of CloudEvents JSON.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Exported {
     /// A line for each event.
     pub text: String,
@@ -62,6 +63,7 @@ pub struct Exported {
 
 /// One row of the list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct EventRow {
     /// The event's position.
     pub position: u64,
@@ -81,6 +83,7 @@ pub struct EventRow {
 
 /// One event with its data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct EventDetail {
     /// Its row in the list.
     pub row: EventRow,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// The fields of a type of event.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TypeFields {
     /// The type.
     pub event_type: String,
@@ -20,6 +21,7 @@ pub struct TypeFields {
 
 /// A field, as it is in a sample of the events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FieldFacts {
     /// Its path, such as `data.price`.
     pub path: String,

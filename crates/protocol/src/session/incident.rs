@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A failover, with the time around it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentState {
     /// The moments that were recorded, in order, from a while before to a while after it.
     pub moments: Vec<IncidentMoment>,
@@ -16,6 +17,7 @@ pub struct IncidentState {
 
 /// A moment of it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentMoment {
     /// The time, in simulated milliseconds.
     pub at_ms: u64,

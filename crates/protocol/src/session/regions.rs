@@ -121,6 +121,7 @@ pub struct RegionRow {
 
 /// Changes to the same row or field that were made without knowledge of each other.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ConflictState {
     /// The row.
     pub row: String,
@@ -140,6 +141,7 @@ pub struct ConflictState {
 
 /// One of the changes in conflict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct VersionState {
     /// The value that it wrote.
     pub value: String,

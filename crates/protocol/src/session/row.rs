@@ -20,6 +20,7 @@ pub struct WhyQuery {
 
 /// The reasons for a cell's value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct WhyPage {
     /// The names of the row's columns.
     pub columns: Vec<String>,
@@ -44,6 +45,7 @@ pub struct WhyPage {
 
 /// An event that wrote a cell.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct CauseRow {
     /// The event's position.
     pub position: u64,
@@ -69,6 +71,7 @@ pub struct CauseRow {
 
 /// A source of a cell in a derived view.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ContributionRow {
     /// The share in an aggregate.
     pub amount: Option<String>,
@@ -78,6 +81,7 @@ pub struct ContributionRow {
 
 /// A row from which a cell is computed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct SourceRow {
     /// Its view.
     pub view: String,
@@ -102,6 +106,7 @@ pub struct HistoryQuery {
 
 /// Some changes of a row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct HistoryPage {
     /// The position of the playhead.
     pub position: u64,
@@ -115,6 +120,7 @@ pub struct HistoryPage {
 
 /// The change of a row by one event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Version {
     /// The event's position.
     pub position: u64,
@@ -130,6 +136,7 @@ pub struct Version {
 
 /// A cell that an event changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct VersionCell {
     /// Its column.
     pub column: String,

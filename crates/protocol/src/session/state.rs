@@ -115,6 +115,7 @@ pub struct BuildingState {
 
 /// An event type and its frequency.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TypeCount {
     /// The type.
     pub name: String,

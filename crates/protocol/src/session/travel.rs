@@ -56,6 +56,7 @@ pub struct OnsetQuery {
 
 /// The positions at which a condition began to hold, or events were set aside.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Onsets {
     /// The positions, in order.
     pub positions: Vec<u64>,
@@ -65,6 +66,7 @@ pub struct Onsets {
 
 /// The time of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Moment {
     /// The event's position.
     pub position: u64,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A view in the list of views.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ViewSummary {
     /// Its name.
     pub name: String,
@@ -44,6 +45,7 @@ pub struct Sort {
 
 /// Some rows of a view.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ViewPage {
     /// Its columns.
     pub columns: Vec<Column>,
@@ -73,6 +75,7 @@ pub struct ViewPage {
 
 /// A column of a view.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Column {
     /// Its name.
     pub name: String,
@@ -84,6 +87,7 @@ pub struct Column {
 
 /// The type of a column's cells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum CellKind {
     /// Texts.
     Text,
@@ -93,6 +97,7 @@ pub enum CellKind {
 
 /// An event that a view set aside.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct QuarantinedEvent {
     /// The event's position.
     pub position: u64,
@@ -105,6 +110,7 @@ pub struct QuarantinedEvent {
 
 /// A row that a derived view leaves out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MissingRow {
     /// Its key.
     pub key: String,

@@ -9,6 +9,7 @@ use crate::session::{ConflictState, FailoverState, IncidentState};
 
 /// The nodes over one log, as one of them knows them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct ClusterReport {
     /// The engine that keeps the log, such as `PostgreSQL 15.18`; none for a node on its own.
@@ -25,6 +26,7 @@ pub struct ClusterReport {
 
 /// A node, as of its last heartbeat.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct MemberReport {
@@ -58,6 +60,7 @@ pub struct MemberReport {
 
 /// The role of a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum MemberRole {
@@ -75,6 +78,7 @@ pub enum MemberRole {
 /// A time without writes, as the node that ended it has measured it. Times are milliseconds since
 /// 1970.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentReport {
     /// The cause, as far as a node can know it: `A fell silent`.
     pub cause: String,
@@ -86,6 +90,7 @@ pub struct IncidentReport {
 
 /// The exchange with another region, and the conflicts among the latest events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct RegionReport {
     /// The number of the node's region; none if there are no regions.

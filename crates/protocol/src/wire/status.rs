@@ -11,6 +11,7 @@ use super::MemberRole;
 
 /// The health of a node or cluster at this moment, as one node knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct StatusReport {
@@ -53,6 +54,7 @@ impl StatusReport {
 
 /// A node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct NodeStatus {
@@ -82,6 +84,7 @@ pub struct NodeStatus {
 
 /// The state of a node, as another one can tell it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Liveness {
     /// It answers, or its heartbeats arrive.
@@ -95,6 +98,7 @@ pub enum Liveness {
 
 /// The events that a node or a follower lacks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Lag {
     /// Their number.
     pub events: u64,
@@ -104,6 +108,7 @@ pub struct Lag {
 
 /// The store of a shared log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct StoreStatus {
@@ -119,6 +124,7 @@ pub struct StoreStatus {
 
 /// A server of the store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct StoreServer {
     /// Its name.
     pub name: String,
@@ -128,6 +134,7 @@ pub struct StoreServer {
 
 /// The state of a server of the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum ServerState {
     /// It takes the writes.
@@ -144,6 +151,7 @@ pub enum ServerState {
 
 /// The open work of a reaction.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 pub struct ReactionStatus {
     /// Its name.
@@ -160,6 +168,7 @@ pub struct ReactionStatus {
 
 /// The clients that follow the nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct FollowersReport {
@@ -171,6 +180,7 @@ pub struct FollowersReport {
 
 /// A client that follows a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct FollowerStatus {
@@ -198,6 +208,7 @@ pub struct FollowerStatus {
 
 /// The measurements of the last hour, and the uptime of the last 30 days.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct HistoryReport {
@@ -213,6 +224,7 @@ pub struct HistoryReport {
 
 /// The measurements of half a minute.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Sample {
@@ -235,6 +247,7 @@ impl Sample {
 
 /// A time in which writes were accepted, or were not.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = UptimePeriod))]
 pub struct Period {
     /// Its start.
     pub from_ms: u64,

@@ -62,7 +62,8 @@ fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
 #[utoipa::path(
     get,
     path = "/boards",
-    responses((status = 200, description = "The boards; none, and version 0, before the first save", body = Value))
+    operation_id = "read_boards",
+    responses((status = 200, description = "The boards; none, and version 0, before the first save", body = SavedBoards))
 )]
 pub(super) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedBoards>, Problem> {
     let version = node.writer.last_memo(BOARDS).await?.map_or(0, |(version, _)| version);
@@ -74,15 +75,16 @@ pub(super) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedBoar
     post,
     path = "/boards",
     request_body(
-        content = Value,
+        content = SavedBoards,
         content_type = "application/json",
         example = json!({ "version": 0, "boards": [{ "name": "Shop", "tiles": [
             { "kind": "bars", "measure": { "view": "orders", "by": "region" }, "size": "wide" },
         ] }] }),
     ),
     responses(
-        (status = 200, description = "The boards with their new version", body = Value),
+        (status = 200, description = "The boards with their new version", body = SavedBoards),
         (status = 409, description = "`version` is not the last one; nothing was saved"),
+        (status = 507, description = "The disk is full"),
     )
 )]
 pub(super) async fn save(
@@ -125,11 +127,11 @@ pub(super) struct AnswerQuery {
     path = "/boards/answer",
     params(AnswerQuery),
     request_body(
-        content = Value,
+        content = Question,
         content_type = "application/json",
         example = json!({ "read": { "tiles": [{ "measure": { "view": "orders" } }] } }),
     ),
-    responses((status = 200, description = "The answer", body = Value))
+    responses((status = 200, description = "The answer", body = BoardAnswer))
 )]
 pub(super) async fn answer(
     State(node): State<Arc<Node>>,

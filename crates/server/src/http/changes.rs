@@ -69,6 +69,7 @@ pub(super) struct ChangesQuery {
     responses(
         (status = 200, description = "The changes as they happen", body = String, content_type = "text/event-stream"),
         (status = 404, description = "There is no such view"),
+        (status = 409, description = "The key has a slice, and the node is one of two regions"),
     )
 )]
 pub(super) async fn changes(

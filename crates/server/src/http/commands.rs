@@ -7,9 +7,9 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use everview_core::command::{Command, DispatchError, Need, Outcome};
 use everview_protocol::wire::own_key;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-use utoipa::IntoParams;
+use utoipa::{IntoParams, ToSchema};
 
 use super::conditions::precondition;
 use super::guard::{Sender, Within, tag_of};
@@ -17,27 +17,41 @@ use super::{Problem, slice};
 use crate::node::Node;
 use crate::writer::{CommandShape, Dispatch, WriteError};
 
+/// The commands that a node decides.
+#[derive(Serialize, ToSchema)]
+pub(super) struct CommandList {
+    commands: Vec<ListedCommand>,
+}
+
+/// A type of command.
+#[derive(Serialize, ToSchema)]
+struct ListedCommand {
+    r#type: String,
+    /// The JSON Schema of its data.
+    schema: Value,
+}
+
 /// Returns the commands that the node decides, each with a JSON Schema of its fields.
 #[utoipa::path(
     get,
     path = "/commands",
-    responses((status = 200, description = "The types, with a JSON Schema each", body = Value))
+    responses((status = 200, description = "The types, with a JSON Schema each", body = CommandList))
 )]
-pub(super) async fn known(State(node): State<Arc<Node>>) -> Result<Json<Value>, Problem> {
+pub(super) async fn known(State(node): State<Arc<Node>>) -> Result<Json<CommandList>, Problem> {
     let describe = |(name, shape): (String, CommandShape)| {
         let needs = match shape {
             CommandShape::Needs(needs) => needs,
-            CommandShape::Schema(schema) => return json!({ "type": name, "schema": schema }),
+            CommandShape::Schema(schema) => return ListedCommand { r#type: name, schema },
         };
         let kind = |need: &Need| if need.is_number { "integer" } else { "string" };
         let property = |need: &Need| (need.field.to_owned(), json!({ "type": kind(need) }));
         let properties: Map<_, _> = needs.iter().map(property).collect();
         let required: Vec<_> = needs.iter().map(|need| need.field).collect();
         let schema = json!({ "type": "object", "properties": properties, "required": required });
-        json!({ "type": name, "schema": schema })
+        ListedCommand { r#type: name, schema }
     };
-    let commands: Vec<Value> = node.writer.commands().await?.into_iter().map(describe).collect();
-    Ok(Json(json!({ "commands": commands })))
+    let commands = node.writer.commands().await?.into_iter().map(describe).collect();
+    Ok(Json(CommandList { commands }))
 }
 
 /// The query of an address that takes a command.
@@ -48,6 +62,17 @@ pub(super) struct CommandQuery {
     /// The stream that the command belongs to.
     #[param(example = "order-3")]
     stream: String,
+}
+
+/// A command whose events are on disk.
+#[derive(Serialize, ToSchema)]
+pub(super) struct AcceptedCommand {
+    /// Always `accepted`: a rejection has status 422.
+    outcome: &'static str,
+    /// The position of each event in the log.
+    positions: Vec<u64>,
+    /// The number of events in the stream right after them.
+    version: u64,
 }
 
 /// Decides a command and appends its events.
@@ -63,10 +88,11 @@ pub(super) struct CommandQuery {
     ),
     request_body(content = Value, example = json!({ "customer": "Ada Okafor", "region": "north" })),
     responses(
-        (status = 200, description = "The command was accepted, and its events are on disk", body = Value,
+        (status = 200, description = "The command was accepted, and its events are on disk", body = AcceptedCommand,
             example = json!({ "outcome": "accepted", "positions": [3], "version": 1 })),
         (status = 403, description = "The sender may not write to one of the streams, or into its group"),
         (status = 404, description = "The node does not decide commands of this type"),
+        (status = 409, description = "The key has a slice, and the node is one of two regions"),
         (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
         (status = 413, description = "The body is too large"),
@@ -82,7 +108,7 @@ pub(super) async fn dispatch(
     Query(CommandQuery { stream }): Query<CommandQuery>,
     (headers, sender, mut within): (HeaderMap, Sender, Within),
     data: String,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<AcceptedCommand>, Problem> {
     if stream.is_empty() {
         let detail = "expected the name of a stream after `stream=`, found none";
         return Err(Problem::bad_request("stream-missing", detail));
@@ -123,7 +149,7 @@ pub(super) async fn dispatch(
     match node.writer.decide(dispatch).await.map_err(as_sent)? {
         Outcome::Accepted { positions, version } => {
             let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
-            Ok(Json(json!({ "outcome": "accepted", "positions": positions, "version": version })))
+            Ok(Json(AcceptedCommand { outcome: "accepted", positions, version }))
         }
         Outcome::Rejected(reason) => {
             Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "command-rejected", &reason)

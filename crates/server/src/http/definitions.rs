@@ -8,13 +8,13 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
 use everview_protocol::release::{Mistake, Release, removed_parts};
-use serde::Deserialize;
-use serde_json::{Value, json};
-use utoipa::IntoParams;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use utoipa::{IntoParams, ToSchema};
 
 use super::conditions::precondition;
 use super::guard::{Caller, Limited, NoOperator};
-use super::views::progress;
+use super::views::BuildProgress;
 use super::{Problem, to_its_end};
 use crate::logging;
 use crate::node::{Node, Publication, ReplaceError, for_viewers, hides_reactions};
@@ -38,13 +38,27 @@ pub(super) struct DefinitionsQuery {
     original: bool,
 }
 
+/// The parts of definitions that were sent as JSON.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "the text is returned as it was sent")]
+pub(super) struct DefinitionsFile {
+    /// The version of the format.
+    version: Option<u64>,
+    /// The hash of the module, or `none`.
+    app: Option<String>,
+    views: Map<String, Value>,
+    upcasters: Option<Map<String, Value>>,
+    slices: Option<Map<String, Value>>,
+    reactions: Option<Map<String, Value>>,
+}
+
 /// Returns the text of the definitions as it was sent, or as the node proposed it. If it has slices,
 /// they are written as the views that they become. Reactions are left out: to edit, ask for `original`.
 #[utoipa::path(
     get,
     path = "/definitions",
     params(DefinitionsQuery),
-    responses((status = 200, description = "The definitions, in TOML or JSON. `ETag` is their version", body = String, content_type = "application/toml"))
+    responses((status = 200, description = "The definitions, in TOML or JSON. `ETag` is their version", content((String = "application/toml"), (DefinitionsFile = "application/json"))))
 )]
 pub(super) async fn definitions(
     State(node): State<Arc<Node>>,
@@ -118,10 +132,11 @@ fn publication(
         example = "[views.orders]\nkey = \"subject\"\n[views.orders.on.OrderPlaced]\nset = { region = \"data.region\" }\n",
     ),
     responses(
-        (status = 202, description = "The new views are built as `version`, or being built. `/views` has their progress", body = Value),
+        (status = 202, description = "The new views are built as `version`, or being built. `/views` has their progress", body = Replacement),
         (status = 412, description = "Another version is in use or being built"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The definitions are invalid, remove parts that their sender was not shown, or a view outgrows its budget: `detail` says where and why"),
+        (status = 507, description = "The disk is full"),
     )
 )]
 pub(super) async fn define(
@@ -136,11 +151,8 @@ pub(super) async fn define(
     let mut publication = publication(by, via, &reason, &headers)?;
     publication.has_read_part = has_partial_tag(&headers);
     let replaced = to_its_end(replace(node, text.clone(), publication)).await?;
-    let Replacement { building, version, removed } =
-        replaced.map_err(|error| placed(error, &text))?;
-    let body =
-        json!({ "building": building.map(progress), "version": version, "removed": removed });
-    Ok((StatusCode::ACCEPTED, tag(version), axum::Json(body)).into_response())
+    let body = replaced.map_err(|error| placed(error, &text))?;
+    Ok((StatusCode::ACCEPTED, tag(body.version), axum::Json(body)).into_response())
 }
 
 /// Replaces the module of the application, and the definitions by those that it has.
@@ -157,10 +169,11 @@ pub(super) async fn define(
         example = "export default { views: { orders: { key: \"subject\", on: { OrderPlaced: { set: { region: \"data.region\" } } } } } };\n",
     ),
     responses(
-        (status = 202, description = "The module decides as soon as its views are built. `app` is its hash", body = Value),
+        (status = 202, description = "The module decides as soon as its views are built. `app` is its hash", body = Replacement),
         (status = 412, description = "Another version is in use or being built"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The module or its views are invalid, and the old ones go on: `detail` says where and why"),
+        (status = 507, description = "The disk is full"),
     )
 )]
 pub(super) async fn replace_app(
@@ -169,7 +182,7 @@ pub(super) async fn replace_app(
     Query(ReasonQuery { reason }): Query<ReasonQuery>,
     headers: HeaderMap,
     text: String,
-) -> Result<(StatusCode, axum::Json<Value>), Problem> {
+) -> Result<(StatusCode, axum::Json<Replacement>), Problem> {
     let publication = publication(by, "module", &reason, &headers)?;
     let module = AppModule::new("app.js".into(), text);
     let app = module.hash.clone();
@@ -177,16 +190,18 @@ pub(super) async fn replace_app(
         let definitions = node.prepare_app(module).await?;
         replace(node, definitions, publication).await
     };
-    let Replacement { building, version, removed } = to_its_end(replacing).await??;
-    let building = building.map(progress);
-    let body = json!({ "app": app, "building": building, "version": version, "removed": removed });
+    let body = Replacement { app: Some(app), ..to_its_end(replacing).await?? };
     Ok((StatusCode::ACCEPTED, axum::Json(body)))
 }
 
 /// The state of new definitions when their request is answered.
-struct Replacement {
-    building: Option<Progress>,
-    /// None until the views are built.
+#[derive(Serialize, ToSchema)]
+pub(super) struct Replacement {
+    /// The hash of the module, if one was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    app: Option<String>,
+    building: Option<BuildProgress>,
+    /// Null until the views are built.
     version: Option<u64>,
     /// The parts that only the old definitions have.
     removed: Vec<String>,
@@ -211,15 +226,16 @@ async fn replace(
                 tokio::spawn(finish_later(finishing));
                 let done = done.min(total.saturating_sub(1));
                 return Ok(Replacement {
-                    building: Some(Progress { done, total }),
+                    app: None,
+                    building: Some(BuildProgress { done, total }),
                     version: None,
                     removed,
                 });
             }
         },
     };
-    let building = begun.map(|Progress { total, .. }| Progress { done: total, total });
-    Ok(Replacement { building, version: finished?, removed })
+    let building = begun.map(|Progress { total, .. }| BuildProgress { done: total, total });
+    Ok(Replacement { app: None, building, version: finished?, removed })
 }
 
 /// Finishes a replacement whose request is answered.

@@ -5,13 +5,24 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use super::guard::Caller;
 use super::{Problem, to_its_end};
 use crate::log::{Erasure, LogError};
 use crate::node::{ErasureError, ErasureReport, MAX_ERASED_STREAMS, Node};
+
+/// A stream that is erased.
+#[derive(Serialize, ToSchema)]
+pub(super) struct ErasedStream {
+    /// The number of its events.
+    events: u64,
+    /// Its new name.
+    stream: String,
+    /// The nodes that may still respond with the data.
+    unreached: Vec<String>,
+}
 
 /// Destroys the key of a stream. Its events keep only their positions, types and times. This cannot
 /// be undone.
@@ -20,51 +31,65 @@ use crate::node::{ErasureError, ErasureReport, MAX_ERASED_STREAMS, Node};
     path = "/streams/{stream}",
     params(("stream" = String, Path, example = "order-1")),
     responses(
-        (status = 200, description = "The key is destroyed, and only the nodes in `unreached` may still answer with the data", body = Value,
+        (status = 200, description = "The key is destroyed, and only the nodes in `unreached` may still answer with the data", body = ErasedStream,
             example = json!({ "events": 3, "stream": "$erased-17", "unreached": [] })),
         (status = 404, description = "There is no such stream"),
         (status = 409, description = "The log is not encrypted, or the erasure would widen a right"),
         (status = 410, description = "The stream is erased already"),
+        (status = 507, description = "The disk is full"),
     )
 )]
 pub(super) async fn erase(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
     Caller(by): Caller,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<ErasedStream>, Problem> {
     let erased = to_its_end(async move { node.erase(vec![stream], by).await });
     let ErasureReport { mut streams, unreached } = erased.await??;
     let Some(Erasure { events, stream }) = streams.pop().flatten() else {
         return Err(Problem::from(LogError::Erased).with("unreached", unreached));
     };
-    Ok(Json(json!({ "events": events, "stream": stream, "unreached": unreached })))
+    Ok(Json(ErasedStream { events, stream, unreached }))
 }
 
 /// The body of a request to erase several streams.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ErasureBody {
     streams: Vec<String>,
+}
+
+/// Streams that are erased.
+#[derive(Serialize, ToSchema)]
+pub(super) struct ErasedStreams {
+    /// The number of their events.
+    events: u64,
+    /// Their new names in order, and null for one that was erased before.
+    streams: Vec<Option<String>>,
+    /// The nodes that may still respond with the data.
+    unreached: Vec<String>,
 }
 
 /// Erases up to 1,000 streams, all or none, in about the time of one. This cannot be undone.
 #[utoipa::path(
     post,
     path = "/erasures",
-    request_body(content = Value, example = json!({ "streams": ["order-1"] })),
+    request_body(content = ErasureBody, example = json!({ "streams": ["order-1"] })),
     responses(
-        (status = 200, description = "The keys are destroyed, and only the nodes in `unreached` may still answer with the data. `streams` has the new names in order, and null for a stream that was erased before", body = Value,
+        (status = 200, description = "The keys are destroyed, and only the nodes in `unreached` may still answer with the data. `streams` has the new names in order, and null for a stream that was erased before", body = ErasedStreams,
             example = json!({ "events": 3, "streams": ["$erased-17"], "unreached": [] })),
         (status = 404, description = "One of the streams does not exist"),
         (status = 409, description = "The log is not encrypted, the erasure would widen a right, or a node has to be updated"),
         (status = 413, description = "The body is too large"),
+        (status = 422, description = "The body is not a list of `streams`"),
+        (status = 507, description = "The disk is full"),
     )
 )]
 pub(super) async fn erase_all(
     State(node): State<Arc<Node>>,
     Caller(by): Caller,
     Json(ErasureBody { streams }): Json<ErasureBody>,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<ErasedStreams>, Problem> {
     if !(1..=MAX_ERASED_STREAMS).contains(&streams.len()) {
         let detail = format!(
             "expected 1 to {MAX_ERASED_STREAMS} streams in a request, found {}",
@@ -76,7 +101,7 @@ pub(super) async fn erase_all(
     let ErasureReport { streams, unreached } = erased.await??;
     let events: u64 = streams.iter().flatten().map(|it| it.events).sum();
     let names: Vec<_> = streams.into_iter().map(|it| Some(it?.stream)).collect();
-    Ok(Json(json!({ "events": events, "streams": names, "unreached": unreached })))
+    Ok(Json(ErasedStreams { events, streams: names, unreached }))
 }
 
 impl From<ErasureError> for Problem {

@@ -13,9 +13,9 @@ use everview_protocol::wire::{Frame, Resume, ResumeError};
 use futures_util::stream;
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
-use utoipa::IntoParams;
+use utoipa::{IntoParams, ToSchema};
 
 use super::conditions::precondition;
 use super::following::FollowerStream;
@@ -54,7 +54,7 @@ pub(super) struct EventsQuery {
     path = "/events",
     params(EventsQuery),
     responses(
-        (status = 200, description = "The events in the order of the log", body = String, content_type = "application/x-ndjson"),
+        (status = 200, description = "The events in the order of the log", content((String = "application/x-ndjson"), (String = "text/event-stream"))),
         (status = 410, description = "The cursor belongs to another history. Continue after `shared`"),
     )
 )]
@@ -72,9 +72,10 @@ pub(super) async fn follow(
     path = "/streams/{stream}/events",
     params(("stream" = String, Path, example = "order-1"), EventsQuery),
     responses(
-        (status = 200, description = "The events in the order of the log", body = String, content_type = "application/x-ndjson"),
+        (status = 200, description = "The events in the order of the log", content((String = "application/x-ndjson"), (String = "text/event-stream"))),
         (status = 410, description = "The cursor belongs to another history. Continue after `shared`"),
         (status = 304, description = "The stream has a version in `If-None-Match`"),
+        (status = 409, description = "The key has a slice, and the node is one of two regions"),
         (status = 412, description = "The stream has no version in `If-Match`"),
     )
 )]
@@ -246,6 +247,16 @@ fn listing(
     response
 }
 
+/// Events that are on disk.
+#[derive(Default, Serialize, ToSchema)]
+struct AppendedEvents {
+    /// The position of each event in the log.
+    positions: Vec<u64>,
+    /// The number of events in the stream right after them. An empty batch may have no stream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version: Option<u64>,
+}
+
 /// Appends events of any streams, all of them or none. The body is a `CloudEvent`, a JSON array of
 /// them, or NDJSON.
 #[utoipa::path(
@@ -260,8 +271,8 @@ fn listing(
         }),
     ),
     responses(
-        (status = 201, description = "The events are on disk", body = Value, example = json!({ "positions": [1], "version": 1 })),
-        (status = 200, description = "The log already has all of the events", body = Value),
+        (status = 201, description = "The events are on disk", body = AppendedEvents, example = json!({ "positions": [1], "version": 1 })),
+        (status = 200, description = "The log already has all of the events", body = AppendedEvents),
         (status = 409, description = "Another event has the same source and id"),
         (status = 410, description = "A stream is erased"),
         (status = 413, description = "The body is too large"),
@@ -280,7 +291,7 @@ pub(super) async fn append(
     let events = intake::events(&headers, &body, None, user.as_deref())?;
     if events.is_empty() {
         // There is no stream whose version could be told.
-        return Ok(axum::Json(json!({ "positions": [] })).into_response());
+        return Ok(axum::Json(AppendedEvents::default()).into_response());
     }
     node.check_times(&events)?;
     Ok(done(&node.writer.append(Append { events, expected: None }).await?))
@@ -305,8 +316,8 @@ pub(super) async fn append(
         }),
     ),
     responses(
-        (status = 201, description = "The events are on disk", body = Value, example = json!({ "positions": [2], "version": 1 })),
-        (status = 200, description = "The log already has all of the events", body = Value),
+        (status = 201, description = "The events are on disk", body = AppendedEvents, example = json!({ "positions": [2], "version": 1 })),
+        (status = 200, description = "The log already has all of the events", body = AppendedEvents),
         (status = 409, description = "Another event has the same source and id"),
         (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
@@ -356,7 +367,7 @@ async fn check_ids(node: &Node, events: &[(NewEvent, String)]) -> Result<(), Pro
 fn done(appended: &Appended) -> Response {
     let positions: Vec<u64> = appended.positions.iter().map(|position| position.get()).collect();
     let status = if appended.is_repeated { StatusCode::OK } else { StatusCode::CREATED };
-    let body = json!({ "positions": positions, "version": appended.version });
+    let body = json!(AppendedEvents { positions, version: Some(appended.version) });
     let kind = [(header::CONTENT_TYPE, "application/json")];
     (status, kind, entity_tag(appended.version), format!("{body}\n")).into_response()
 }

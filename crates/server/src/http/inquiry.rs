@@ -55,7 +55,7 @@ pub(super) struct InquiryQuery {
     path = "/inquiry",
     params(InquiryQuery),
     responses(
-        (status = 200, description = "The answer", body = serde_json::Value),
+        (status = 200, description = "The answer", body = Finding),
         (status = 422, description = "The question has no answer, or the node would work too long for it: `detail` says why"),
     )
 )]

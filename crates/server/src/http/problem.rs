@@ -8,7 +8,9 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use everview_core::command::{DispatchError, MessageError};
 use everview_core::{ReadError, RefuseReason};
+use serde::Serialize;
 use serde_json::{Map, Value, json};
+use utoipa::ToSchema;
 
 use crate::log::LogError;
 use crate::node::TimeAhead;
@@ -82,21 +84,35 @@ impl Problem {
     }
 }
 
+/// An error (RFC 9457). The numbers and names in `detail` are further fields, such as `expected`.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Problem)]
+pub(super) struct ProblemBody {
+    /// The code as a URN.
+    r#type: String,
+    /// The name of the status.
+    title: &'static str,
+    status: u16,
+    /// The kind of error, for programs.
+    code: &'static str,
+    /// A sentence for people.
+    detail: String,
+    #[serde(flatten)]
+    more: Map<String, Value>,
+}
+
 impl Problem {
     /// Returns the body of the response.
     pub(super) fn body(self) -> Value {
         let Self { status, code, detail, more, .. } = self;
-        let mut body = json!({
-            "type": format!("urn:everview:problem:{code}"),
-            "title": status.canonical_reason().unwrap_or_default(),
-            "status": status.as_u16(),
-            "code": code,
-            "detail": detail,
-        });
-        if let Value::Object(members) = &mut body {
-            members.extend(*more);
-        }
-        body
+        json!(ProblemBody {
+            r#type: format!("urn:everview:problem:{code}"),
+            title: status.canonical_reason().unwrap_or_default(),
+            status: status.as_u16(),
+            code,
+            detail,
+            more: *more,
+        })
     }
 }
 

@@ -6,14 +6,13 @@ use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::header;
 use axum::response::IntoResponse;
-use serde::Deserialize;
-use serde_json::{Value, json};
-use utoipa::IntoParams;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
 use super::guard::Caller;
 use super::{Problem, to_its_end};
 use crate::node::{Action, Node};
-use crate::reactions::WorkSelection;
+use crate::reactions::{ReactionList, WorkSelection};
 
 /// The pieces of work that are listed for each reaction without `limit`.
 const DEFAULT_WORK: usize = 100;
@@ -32,14 +31,22 @@ pub(super) struct ListQuery {
 #[utoipa::path(
     get,
     path = "/reactions",
+    operation_id = "list_reactions",
     params(ListQuery),
-    responses((status = 200, description = "The reactions, and the node that works", body = Value))
+    responses((status = 200, description = "The reactions, and the node that works", body = ReactionList))
 )]
 pub(super) async fn list(
     State(node): State<Arc<Node>>,
     Query(ListQuery { limit }): Query<ListQuery>,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<ReactionList>, Problem> {
     Ok(Json(node.reactions_report(limit.unwrap_or(DEFAULT_WORK)).await?))
+}
+
+/// The work that is tried again or given up.
+#[derive(Serialize, ToSchema)]
+pub(super) struct ResolvedWork {
+    /// The number of pieces.
+    work: usize,
 }
 
 /// Tries work that has failed again at once.
@@ -48,15 +55,16 @@ pub(super) async fn list(
     path = "/reactions/retry",
     params(WorkSelection),
     responses(
-        (status = 200, description = "The number of pieces that are tried again", body = Value, example = json!({ "work": 2 })),
+        (status = 200, description = "The number of pieces that are tried again", body = ResolvedWork, example = json!({ "work": 2 })),
         (status = 404, description = "There is no such reaction"),
+        (status = 507, description = "The disk is full"),
     )
 )]
 pub(super) async fn retry(
     State(node): State<Arc<Node>>,
     Query(selection): Query<WorkSelection>,
     Caller(by): Caller,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<ResolvedWork>, Problem> {
     to_its_end(resolve(node, selection, by, true)).await?
 }
 
@@ -67,15 +75,16 @@ pub(super) async fn retry(
     path = "/reactions/discard",
     params(WorkSelection),
     responses(
-        (status = 200, description = "The number of pieces that are given up", body = Value, example = json!({ "work": 2 })),
+        (status = 200, description = "The number of pieces that are given up", body = ResolvedWork, example = json!({ "work": 2 })),
         (status = 404, description = "There is no such reaction"),
+        (status = 507, description = "The disk is full"),
     )
 )]
 pub(super) async fn discard(
     State(node): State<Arc<Node>>,
     Query(selection): Query<WorkSelection>,
     Caller(by): Caller,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<ResolvedWork>, Problem> {
     to_its_end(resolve(node, selection, by, false)).await?
 }
 
@@ -84,7 +93,7 @@ async fn resolve(
     selection: WorkSelection,
     by: Option<String>,
     is_retry: bool,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<ResolvedWork>, Problem> {
     let resolved = node.resolve_work(&selection, is_retry).await?;
     let reaction = selection.reaction;
     let Some(work) = resolved else {
@@ -98,16 +107,22 @@ async fn resolve(
         };
         node.audit.record(&action).await;
     }
-    Ok(Json(json!({ "work": work })))
+    Ok(Json(ResolvedWork { work }))
+}
+
+/// The secret that signs webhooks.
+#[derive(Serialize, ToSchema)]
+struct WebhookSecret {
+    secret: String,
 }
 
 /// Returns the secret by which a receiver checks the signatures of posts.
 #[utoipa::path(
     get,
     path = "/reactions/secret",
-    responses((status = 200, description = "The secret, as Standard Webhooks writes it", body = Value))
+    responses((status = 200, description = "The secret, as Standard Webhooks writes it", body = WebhookSecret))
 )]
 pub(super) async fn secret(State(node): State<Arc<Node>>) -> Result<impl IntoResponse, Problem> {
     let secret = node.webhook_secret().await?;
-    Ok(([(header::CACHE_CONTROL, "no-store")], Json(json!({ "secret": secret }))))
+    Ok(([(header::CACHE_CONTROL, "no-store")], Json(WebhookSecret { secret })))
 }

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::Problem;
-use super::definitions::{as_file, placed};
+use super::definitions::{DefinitionsFile, as_file, placed};
 use super::guard::NoOperator;
 use crate::node::{KEPT_BYTES, Node, for_viewers};
 use crate::views::DryRunError;
@@ -36,7 +36,7 @@ pub(super) struct DryRunQuery {
         example = "app = \"none\"\n[views.orders]\nkey = \"subject\"\n[views.orders.on.OrderPlaced]\nset = { customer = \"data.customer\" }\n",
     ),
     responses(
-        (status = 200, description = "The views, rows, cells and refused events that would differ, and the parts that would be removed", body = serde_json::Value),
+        (status = 200, description = "The views, rows, cells and refused events that would differ, and the parts that would be removed", body = DryRun),
         (status = 413, description = "The draft has more than 1 MiB"),
         (status = 422, description = "The draft is invalid at `line` and `column`, or a view outgrows its budget"),
         (status = 503, description = "Another dry run is under way, or this one needs too much time or memory"),
@@ -85,7 +85,7 @@ pub(super) struct VersionsQuery {
     get,
     path = "/definitions/versions",
     params(VersionsQuery),
-    responses((status = 200, description = "The version in use, and the versions, the latest first", body = serde_json::Value))
+    responses((status = 200, description = "The version in use, and the versions, the latest first", body = Releases))
 )]
 pub(super) async fn versions(
     State(node): State<Arc<Node>>,
@@ -100,7 +100,7 @@ pub(super) async fn versions(
     path = "/definitions/versions/{version}",
     params(("version" = u64, Path, description = "The number of the version", example = 1)),
     responses(
-        (status = 200, description = "The definitions. Only operators get their reactions and module", body = String, content_type = "application/toml"),
+        (status = 200, description = "The definitions. Only operators get their reactions and module", content((String = "application/toml"), (DefinitionsFile = "application/json"))),
         (status = 404, description = "There is no such version, or its text was too long to keep"),
     )
 )]

@@ -42,6 +42,7 @@ pub(super) struct SliceQuery {
 #[utoipa::path(
     get,
     path = "/slice",
+    operation_id = "follow_slice",
     params(SliceQuery),
     responses(
         (status = 200, description = "The events, or `compare` if `sum` is not that of the slice", body = String, content_type = "text/event-stream"),
@@ -61,11 +62,12 @@ pub(super) async fn follow(
     post,
     path = "/slice",
     params(SliceQuery),
-    request_body(content = Value, example = json!({ "order-1": 1 })),
+    request_body(content = HashMap<String, u64>, example = json!({ "order-1": 1 })),
     responses(
         (status = 200, description = "The streams that have left, and the missing events", body = String, content_type = "text/event-stream"),
         (status = 409, description = "The node is one of two regions"),
         (status = 413, description = "The body is too large"),
+        (status = 422, description = "The body is not a number for each stream"),
     )
 )]
 pub(super) async fn compare(

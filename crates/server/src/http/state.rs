@@ -20,7 +20,7 @@ use crate::status::metrics_text;
 use crate::writer::ClusterJob;
 
 /// Returns 200 while the process answers.
-#[utoipa::path(get, path = "/healthz", responses((status = 200, description = "The process answers", body = String)))]
+#[utoipa::path(get, path = "/healthz", security(()), responses((status = 200, description = "The process answers", body = String)))]
 pub(super) async fn health() -> &'static str {
     "ok\n"
 }
@@ -29,6 +29,7 @@ pub(super) async fn health() -> &'static str {
 #[utoipa::path(
     get,
     path = "/readyz",
+    security(()),
     responses((status = 200, description = "The node is ready", body = String), (status = 503, description = "The node is not ready: `detail` says why"))
 )]
 pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
@@ -44,7 +45,7 @@ pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static 
 #[utoipa::path(
     get,
     path = "/cluster",
-    responses((status = 200, description = "The state of each node", body = serde_json::Value))
+    responses((status = 200, description = "The state of each node", body = ClusterReport))
 )]
 pub(super) async fn cluster(
     State(node): State<Arc<Node>>,
@@ -69,7 +70,7 @@ pub(super) async fn cluster(
 #[utoipa::path(
     get,
     path = "/conflicts",
-    responses((status = 200, description = "The latest conflicts, with their versions", body = serde_json::Value))
+    responses((status = 200, description = "The latest conflicts, with their versions", body = RegionReport))
 )]
 pub(super) async fn conflicts(
     State(node): State<Arc<Node>>,

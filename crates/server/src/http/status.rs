@@ -30,7 +30,7 @@ impl<S: Sync> FromRequestParts<S> for Visitor {
 #[utoipa::path(
     get,
     path = "/status",
-    responses((status = 200, description = "The health, as this node knows it", body = serde_json::Value))
+    responses((status = 200, description = "The health, as this node knows it", body = StatusReport))
 )]
 pub(super) async fn status(
     State(node): State<Arc<Node>>,
@@ -44,7 +44,7 @@ pub(super) async fn status(
 #[utoipa::path(
     get,
     path = "/status/followers",
-    responses((status = 200, description = "The followers, those of lost nodes first", body = serde_json::Value))
+    responses((status = 200, description = "The followers, those of lost nodes first", body = FollowersReport))
 )]
 pub(super) async fn followers(
     State(node): State<Arc<Node>>,
@@ -58,7 +58,7 @@ pub(super) async fn followers(
 #[utoipa::path(
     get,
     path = "/status/history",
-    responses((status = 200, description = "The measurements", body = serde_json::Value))
+    responses((status = 200, description = "The measurements", body = HistoryReport))
 )]
 pub(super) async fn history(State(node): State<Arc<Node>>) -> Json<HistoryReport> {
     Json(node.history_report())

@@ -7,11 +7,11 @@ use std::time::Duration;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, write_csv};
+use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, View, write_csv};
 use everview_protocol::inquiry::saved::without_formulas;
-use serde::Deserialize;
-use serde_json::{Value, json};
-use utoipa::IntoParams;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use utoipa::{IntoParams, ToSchema};
 
 use super::Problem;
 use super::guard::Within;
@@ -91,49 +91,110 @@ impl RowFormat {
     }
 }
 
+/// The views of a node. A limited key gets only `position` and `views`.
+#[derive(Default, Serialize, ToSchema)]
+pub(super) struct ViewList {
+    /// The position of the last event that the views have.
+    position: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    digest: Option<String>,
+    views: Vec<ListedView>,
+    /// Null unless new definitions are being built.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<BuildProgress>)]
+    #[expect(clippy::option_option, reason = "the field may be absent or null")]
+    building: Option<Option<BuildProgress>>,
+    /// Sentences about what may be wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    notices: Option<Vec<String>>,
+}
+
+/// A view. A limited key gets only `name` and `columns`.
+#[derive(Default, Serialize, ToSchema)]
+struct ListedView {
+    name: String,
+    columns: Vec<String>,
+    /// The number of its rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rows: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    digest: Option<String>,
+    /// The reason why it has failed, or null.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    #[expect(clippy::option_option, reason = "the field may be absent or null")]
+    failure: Option<Option<String>>,
+}
+
+/// The progress of new definitions, in events.
+#[derive(Serialize, ToSchema)]
+pub(super) struct BuildProgress {
+    pub(super) done: u64,
+    pub(super) total: u64,
+}
+
 /// Returns the names, columns and sizes of all views, the progress of new definitions, and notices
 /// about what may be wrong. A key or token with a slice gets the names and columns of its views.
-#[utoipa::path(get, path = "/views", responses((status = 200, description = "All views", body = Value)))]
+#[utoipa::path(get, path = "/views", responses((status = 200, description = "All views", body = ViewList)))]
 pub(super) async fn list(
     State(node): State<Arc<Node>>,
     Within(reach): Within,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<axum::Json<ViewList>, Problem> {
     let slices = Arc::clone(&node.views.slices);
     let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
     let views = node.views.run_on_latest(move |engine| {
+        let position = engine.position().get();
+        let named = |view: View<'_>| ListedView {
+            name: view.name().into(),
+            columns: view.columns().to_vec(),
+            ..ListedView::default()
+        };
         if let Some(reach) = reach {
             let open = engine.views().filter(|view| {
                 matches(&reach.views, view.name())
                     || reach.user.is_some() && group_column(engine, view.name()).is_some()
             });
-            let open: Vec<Value> = open
-                .map(|view| json!({ "name": view.name(), "columns": view.columns() }))
-                .collect();
-            return json!({ "position": engine.position().get(), "views": open });
+            return ViewList { position, views: open.map(named).collect(), ..ViewList::default() };
         }
-        let describe = |view: everview_core::View<'_>| {
-            json!({
-                "name": view.name(),
-                "columns": view.columns(),
-                "rows": view.len(),
-                "digest": view.digest().to_string(),
-                "failure": view.failure().map(|reason| reason.to_string()),
-            })
+        let describe = |view: View<'_>| ListedView {
+            rows: Some(view.len()),
+            digest: Some(view.digest().to_string()),
+            failure: Some(view.failure().map(|reason| reason.to_string())),
+            ..named(view)
         };
-        let views: Vec<Value> = engine.views().map(describe).collect();
-        json!({
-            "position": engine.position().get(),
-            "digest": engine.digest().to_string(),
-            "views": views,
-            "building": engine.building().map(progress),
-            "notices": of_reactions.chain(notices(engine, &slices)).collect::<Vec<_>>(),
-        })
+        let progress = |Progress { done, total }| BuildProgress { done, total };
+        ViewList {
+            position,
+            digest: Some(engine.digest().to_string()),
+            views: engine.views().map(describe).collect(),
+            building: Some(engine.building().map(progress)),
+            notices: Some(of_reactions.chain(notices(engine, &slices)).collect()),
+        }
     });
     Ok(axum::Json(views.await?))
 }
 
-pub(super) fn progress(Progress { done, total }: Progress) -> Value {
-    json!({ "done": done, "total": total })
+/// Rows of a view.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "`write` is faster, and the step `openapi` holds it to this type")]
+struct RowsPage {
+    /// The position of the last event that the rows reflect.
+    position: u64,
+    digest: String,
+    /// Each row has its cells under the names of their columns.
+    rows: Vec<Map<String, Value>>,
+    /// The `cursor` of the next page, if there are more rows.
+    next: Option<String>,
+    /// The number of all rows that meet the condition, if it was asked for.
+    count: Option<usize>,
+    /// The number of rows that are missing, since they could not be computed.
+    errors: Option<usize>,
+    /// The reason for one of those.
+    error: Option<String>,
+    /// The number of events up to the time in `at` that the rows leave out, since they came late.
+    left_out: Option<u64>,
+    /// A sentence about those events.
+    notice: Option<String>,
 }
 
 /// Returns rows of a view, either the latest ones or those at an earlier position.
@@ -142,9 +203,14 @@ pub(super) fn progress(Progress { done, total }: Progress) -> Value {
     path = "/views/{view}",
     params(("view" = String, Path, example = "orders"), RowsQuery),
     responses(
-        (status = 200, description = "The rows, in JSON, NDJSON or CSV", body = Value,
-            example = json!({ "position": 1, "digest": "…", "rows": [{ "subject": "order-1", "region": "north" }] })),
+        (status = 200, description = "The rows, in JSON, NDJSON or CSV", content(
+            (RowsPage = "application/json",
+                example = json!({ "position": 1, "digest": "…", "rows": [{ "subject": "order-1", "region": "north" }] })),
+            (String = "application/x-ndjson"),
+            (String = "text/csv"),
+        )),
         (status = 404, description = "There is no such view"),
+        (status = 409, description = "The key has a slice, and the node is one of two regions"),
         (status = 500, description = "The view has outgrown its budget"),
         (status = 503, description = "The views have stopped before the end of the log, as at a damaged event"),
         (status = 504, description = "The views did not reach the position within 10 s"),

@@ -5,6 +5,7 @@ use std::fmt;
 use std::num::ParseIntError;
 
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use super::chain::Chain;
 
@@ -71,7 +72,7 @@ impl Work {
 }
 
 /// The states of open work.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum WorkState {
     /// It waits for an operator.

@@ -11,11 +11,11 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use utoipa::IntoParams;
 
 use super::journal::Journal;
 use super::ledger::{Id, Ledger, LedgerChange, OUTCOMES, Outcome, STATES, Work, WorkState};
+use super::listing::{ListedReaction, ListedWork, ReactionList};
 use super::look::{Columns, locate};
 use super::settings::secret_of;
 use crate::node::Node;
@@ -136,7 +136,7 @@ pub(crate) struct WorkSelection {
 
 impl Node {
     /// Returns each reaction with its numbers and up to `most` pieces of open work, failed ones first.
-    pub(crate) async fn reactions_report(&self, most: usize) -> Result<Value, WriteError> {
+    pub(crate) async fn reactions_report(&self, most: usize) -> Result<ReactionList, WriteError> {
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
         let (mut journal, declared) =
             (self.reactions.journal.lock().await, self.reactions.declared());
@@ -145,34 +145,46 @@ impl Node {
         let (summary, mut reactions) = (Summary::new(self, &journal, false, known), Vec::new());
         for (name, Tally { states, totals, problem }) in summary.reactions {
             let ledger = journal.ledger(&name);
-            let mut report =
-                json!({ "name": name, "problem": problem, "rejection": ledger.rejection });
-            for (field, count) in
-                STATES.into_iter().zip(states).chain(OUTCOMES.into_iter().zip(totals))
-            {
-                report[field] = count.into();
-            }
+            let rejection = ledger.rejection.clone();
             let mut open: Vec<_> = ledger.open.iter().collect();
             open.sort_by_key(|(_, work)| (work.state(), work.position));
             let open: Vec<_> =
                 open.into_iter().take(most).map(|(id, it)| (*id, it.clone())).collect();
             let reaction = declared.get(&name).cloned();
-            match reaction.as_ref().map(|reaction| &reaction.action) {
-                Some(ReactionAction::Post(address)) => report["post"] = json!(address),
+            let (post, command) = match reaction.as_ref().map(|reaction| &reaction.action) {
+                Some(ReactionAction::Post(url)) => (Some(url.clone()), None),
                 Some(ReactionAction::Command { command_type, .. }) => {
-                    report["command"] = json!(command_type);
+                    (None, Some(command_type.clone()))
                 }
-                None => {}
-            }
-            report["view"] = json!(reaction.as_ref().map(|reaction| &reaction.view));
+                None => (None, None),
+            };
+            let view = reaction.as_ref().map(|reaction| reaction.view.clone());
             let salt = if open.is_empty() { [0; 32] } else { journal.salt(&self.writer).await? };
             let work = self
                 .views
                 .run_on_latest(move |it| described(it, reaction.as_deref(), &salt, &open));
-            report["work"] = work.await.map_err(|_| WriteError::Stopped)?.into();
-            reactions.push(report);
+            let work = work.await.map_err(|_| WriteError::Stopped)?;
+            let [failed, retrying, held, waiting] = states;
+            let [done, rejected, left, discarded] = totals;
+            reactions.push(ListedReaction {
+                name,
+                problem,
+                rejection,
+                failed,
+                retrying,
+                held,
+                waiting,
+                done,
+                rejected,
+                left,
+                discarded,
+                post,
+                command,
+                view,
+                work,
+            });
         }
-        Ok(json!({ "worker": journal.worker, "reactions": reactions }))
+        Ok(ReactionList { worker: journal.worker.clone(), reactions })
     }
 
     /// Lets work that has failed be tried at once, or gives it up. Returns the number of pieces, or
@@ -229,26 +241,31 @@ fn described(
     reaction: Option<&Reaction>,
     salt: &[u8; 32],
     open: &[(Id, Work)],
-) -> Vec<Value> {
+) -> Vec<ListedWork> {
     let keys: BTreeSet<Id> = open.iter().filter_map(|(_, work)| work.key).collect();
     let reaction = reaction.filter(|_| !keys.is_empty());
     let columns = reaction.and_then(|reaction| Columns::of(reaction, engine).ok());
     let rows = reaction.map(|it| locate(engine, &it.view, salt, &keys)).unwrap_or_default();
     let describe = |(id, work): &(Id, Work)| {
-        let mut told = json!({ "id": id, "state": work.state(), "position": work.position });
+        let trouble = work.trouble.as_ref();
+        let retried = trouble.filter(|it| it.state == WorkState::Retrying);
+        let mut told = ListedWork {
+            id: id.to_string(),
+            state: work.state(),
+            position: work.position,
+            row: None,
+            due: None,
+            reason: trouble.map(|it| it.reason.clone()),
+            attempts: trouble.map(|it| it.attempts),
+            next_attempt: retried.map(|it| Timestamp::from_millis(it.next).to_string()),
+        };
         if let Some(((_, row), columns)) =
             work.key.and_then(|it| rows.get(&it)).zip(columns.as_ref())
         {
             let mut text = String::new();
             columns.all.write_object(row, &mut text);
-            told["row"] = serde_json::from_str(&text).unwrap_or_default();
-            told["due"] = json!(columns.due(row).ok().flatten().map(|due| due.to_string()));
-        }
-        if let Some(trouble) = &work.trouble {
-            (told["reason"], told["attempts"]) = (json!(trouble.reason), json!(trouble.attempts));
-            if trouble.state == WorkState::Retrying {
-                told["next_attempt"] = Timestamp::from_millis(trouble.next).to_string().into();
-            }
+            told.row = Some(serde_json::from_str(&text).unwrap_or_default());
+            told.due = Some(columns.due(row).ok().flatten().map(|due| due.to_string()));
         }
         told
     };

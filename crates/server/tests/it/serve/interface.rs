@@ -1,5 +1,6 @@
 //! The `OpenAPI` document, the definitions and the dashboard.
 
+use std::collections::BTreeSet;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -66,6 +67,48 @@ fn every_example_of_the_openapi_document_gets_a_documented_status() {
                 "{method} {path}: {status}"
             );
         }
+    }
+}
+
+fn members(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object.as_object().into_iter().flatten()
+}
+
+#[test]
+fn every_operation_has_a_name_of_its_own_and_a_shape_for_each_json_response() {
+    let (_, document) = Node::start().get("/openapi.json");
+    let has_shape = |content: &Value| {
+        let reference = content["schema"]["$ref"].as_str();
+        let schema = reference.and_then(|it| document.pointer(&it[1..]));
+        schema.is_some_and(|it| it["properties"].is_object() || it["oneOf"].is_array())
+    };
+    let mut names = BTreeSet::new();
+
+    for (_, operation) in members(&document["paths"]).flat_map(|(_, item)| members(item)) {
+        let name = operation["operationId"].as_str().unwrap();
+        assert!(names.insert(name), "two operations are called {name}");
+        for (status, response) in members(&operation["responses"]) {
+            let is_empty = matches!(status.as_str(), "204" | "304");
+            assert_eq!(response["content"].is_null(), is_empty, "{name}: {status}");
+            for (kind, content) in members(&response["content"]) {
+                let is_json = kind.ends_with("/json") || kind.ends_with("+json");
+                assert!(!is_json || has_shape(content), "{name}: {status} is {content}");
+            }
+        }
+    }
+    assert!(names.contains("append"));
+}
+
+#[test]
+fn every_reference_of_the_openapi_document_resolves() {
+    let (_, document) = Node::start().get("/openapi.json");
+    let text = document.to_string();
+    let references: Vec<_> = text.split("\"$ref\":\"#").skip(1).collect();
+
+    assert!(!references.is_empty());
+    for rest in references {
+        let (pointer, _) = rest.split_once('"').unwrap();
+        assert!(document.pointer(pointer).is_some(), "there is no {pointer}");
     }
 }
 
