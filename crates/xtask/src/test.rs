@@ -8,6 +8,7 @@ mod gate;
 mod javascript;
 mod layers;
 mod manual;
+mod openapi;
 mod package;
 mod packaged;
 mod readme;

@@ -61,7 +61,7 @@ pub(super) struct ErasureBody {
 
 /// Streams that are erased.
 #[derive(Serialize, ToSchema)]
-pub(super) struct ErasedStreams {
+pub(super) struct ErasedBatch {
     /// The number of their events.
     events: u64,
     /// Their new names in order, and null for one that was erased before.
@@ -76,7 +76,7 @@ pub(super) struct ErasedStreams {
     path = "/erasures",
     request_body(content = ErasureBody, example = json!({ "streams": ["order-1"] })),
     responses(
-        (status = 200, description = "The keys are destroyed, and only the nodes in `unreached` may still answer with the data. `streams` has the new names in order, and null for a stream that was erased before", body = ErasedStreams,
+        (status = 200, description = "The keys are destroyed, and only the nodes in `unreached` may still answer with the data. `streams` has the new names in order, and null for a stream that was erased before", body = ErasedBatch,
             example = json!({ "events": 3, "streams": ["$erased-17"], "unreached": [] })),
         (status = 404, description = "One of the streams does not exist"),
         (status = 409, description = "The log is not encrypted, the erasure would widen a right, or a node has to be updated"),
@@ -89,7 +89,7 @@ pub(super) async fn erase_all(
     State(node): State<Arc<Node>>,
     Caller(by): Caller,
     Json(ErasureBody { streams }): Json<ErasureBody>,
-) -> Result<Json<ErasedStreams>, Problem> {
+) -> Result<Json<ErasedBatch>, Problem> {
     if !(1..=MAX_ERASED_STREAMS).contains(&streams.len()) {
         let detail = format!(
             "expected 1 to {MAX_ERASED_STREAMS} streams in a request, found {}",
@@ -101,7 +101,7 @@ pub(super) async fn erase_all(
     let ErasureReport { streams, unreached } = erased.await??;
     let events: u64 = streams.iter().flatten().map(|it| it.events).sum();
     let names: Vec<_> = streams.into_iter().map(|it| Some(it?.stream)).collect();
-    Ok(Json(ErasedStreams { events, streams: names, unreached }))
+    Ok(Json(ErasedBatch { events, streams: names, unreached }))
 }
 
 impl From<ErasureError> for Problem {

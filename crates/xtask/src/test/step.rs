@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::gate::Gate;
 use super::{
-    analysis, deploy, e2e, javascript, manual, package, readme, released, rust, tidy, wasm,
+    analysis, deploy, e2e, javascript, manual, openapi, package, readme, released, rust, tidy, wasm,
 };
 use crate::{api, bench, simulate};
 
@@ -81,6 +81,7 @@ pub(super) const FULL: &[Step] = &[
     step("bundlers", "the npm package in bundlers and frameworks", package::in_bundlers),
     step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
+    step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run),
     step("readme", "the commands in README.md, with the packaged crates", readme::run),
     step("tutorial", "the steps of docs/tutorial.md, as they are written", e2e::tutorial),
     step("alerts", "the alert rules fire when they should, by promtool", deploy::alerts),
