@@ -9,7 +9,7 @@ use crate::build::Build;
 use crate::{folder, node, npm, project, shell};
 
 /// The folder of the application.
-pub(crate) const FOLDER: &str = "docs/tracker";
+pub(crate) const FOLDER: &str = "examples/tracker";
 
 /// The address of its page.
 pub(crate) const PAGE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 4310);

@@ -10,6 +10,7 @@ import { stripVTControlCharacters } from "node:util";
 import { test as base, expect } from "@playwright/test";
 
 export const DOCS = resolve(import.meta.dirname, "../../../docs");
+export const TRACKER = resolve(DOCS, "../examples/tracker");
 
 const PORTS = ["4300", "4310", "4311", "4312", "5173"];
 
@@ -89,8 +90,8 @@ export class Machine {
 
   /** Copies the tracker into a checkout, and returns its folder. */
   checkOut() {
-    const copy = join(this.folder, "everview/docs/tracker");
-    for (const [path, text] of sources(join(DOCS, "tracker"))) write(join(copy, path), this.local(text));
+    const copy = join(this.folder, "everview/examples/tracker");
+    for (const [path, text] of sources(TRACKER)) write(join(copy, path), this.local(text));
     return copy;
   }
 

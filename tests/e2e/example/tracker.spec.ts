@@ -4,11 +4,11 @@ import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { AxeBuilder } from "@axe-core/playwright";
 import { type Browser, expect, type Page } from "@playwright/test";
-import { DOCS, type Machine, test } from "./machine.js";
+import { type Machine, TRACKER, test } from "./machine.js";
 
 async function start(machine: Machine) {
   const folder = machine.checkOut();
-  symlinkSync(join(DOCS, "tracker/node_modules"), join(folder, "node_modules"));
+  symlinkSync(join(TRACKER, "node_modules"), join(folder, "node_modules"));
   const terminal = machine.open("npm start", folder);
   await terminal.type("", /NOT FOR PRODUCTION/);
   return terminal;
@@ -244,5 +244,5 @@ test("every screen passes axe, light and wide or dark and narrow", { tag: "@full
 });
 
 test("the shared module has at most 120 lines", () => {
-  expect(readFileSync(join(DOCS, "tracker/tracker.ts"), "utf8").trimEnd().split("\n").length).toBeLessThanOrEqual(120);
+  expect(readFileSync(join(TRACKER, "tracker.ts"), "utf8").trimEnd().split("\n").length).toBeLessThanOrEqual(120);
 });
