@@ -29,7 +29,10 @@ for (const [first, last, lanes] of [[0x20, 0x22, [1]], [0x0c, 0x0d, [2]], [0x41,
 
 split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));
-compile(entries);
+// Apart from the others, so that no code for pages can use the globals of Node.js.
+const tools = entries.filter((entry) => ["bin.ts", "vite.ts"].includes(entry));
+if (tools.length > 0) compile(tools, { types: ["node"], skipLibCheck: true });
+compile(entries.filter((entry) => !tools.includes(entry)));
 if (existsSync(join(folder, "worker.js"))) await bundleHosts();
 
 /** Writes the functions that `seldom.json` lists and the time zones to the files of their parts, and the rest to `wasm.js`. */
@@ -101,9 +104,10 @@ function declared(text) {
 }
 
 /** Compiles the sources into the folder. */
-function compile(files) {
+function compile(files, options) {
   const project = join(folder, "tsconfig.json");
   const compilerOptions = {
+    ...options,
     rootDirs: [sources, folder],
     outDir: folder,
     typeRoots: [join(import.meta.dirname, "node_modules/@types")],

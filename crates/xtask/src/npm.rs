@@ -5,6 +5,7 @@
 //! folder of its own.
 
 mod border;
+mod platform;
 mod seldom;
 
 use std::fs;
@@ -15,10 +16,13 @@ use serde_json::Value;
 use wasm_bindgen_cli_support::Bindgen;
 
 use crate::build::Build;
-use crate::{folder, node, project, shell};
+use crate::{demo, folder, node, project, shell};
+pub(crate) use platform::pack_with_program;
 
 /// The folder with the package's TypeScript, its compiler and its tests.
 pub(crate) const SOURCES: &str = "crates/wasm/npm";
+
+const LICENCES: [&str; 2] = ["LICENSE-MIT", "LICENSE-APACHE"];
 
 const WASM: &str = "everview_bg.wasm";
 
@@ -54,6 +58,8 @@ const MODULES: [PackageModule; 2] = [
             "worker.ts",
             "app.ts",
             "bin.ts",
+            "vite.ts",
+            "trial.ts",
             "bundled.ts",
             "zones.ts",
             "everview.node.ts",
@@ -74,11 +80,11 @@ pub(crate) const SIMULATOR: &str = "simulator";
 /// Build the npm package, into target/npm/everview.
 #[derive(Debug, clap::Args)]
 pub(crate) struct NpmOptions {
-    /// Make the tarball that would be published, too.
+    /// Make its tarball too, and that of the `everview` program for this machine.
     #[arg(long)]
     pack: bool,
     /// Build quickly, to try something. The package is larger and slower.
-    #[arg(long, conflicts_with = "pack")]
+    #[arg(long)]
     quick: bool,
 }
 
@@ -87,7 +93,10 @@ pub(crate) fn run(options: &NpmOptions) -> Result<()> {
     let package = if options.quick { build_as(Build::Quick)? } else { build()? };
     eprintln!("The package is in {}", package.display());
     if options.pack {
-        eprintln!("The tarball is {}", pack(&package, &project::target("npm"))?.display());
+        let program = demo::build(!options.quick)?;
+        let [own, platform] = pack_with_program(&package, &program, &project::target("npm"))?;
+        eprintln!("\nTo install the tarballs, run in the folder of your project:\n");
+        println!("npm install \"{}\" \"{}\"", own.display(), platform.display());
     }
     Ok(())
 }
@@ -111,11 +120,12 @@ pub(crate) fn assemble(build: Build) -> Result<PathBuf> {
     for module in &MODULES {
         module.assemble(build, &package.join(module.folder))?;
     }
-    for file in ["LICENSE-MIT", "LICENSE-APACHE", "crates/wasm/npm/README.md"] {
-        let from = project::path(file);
-        copy(&from, &package.join(from.file_name().unwrap_or_default()))?;
+    for file in LICENCES.into_iter().chain(["crates/wasm/npm/README.md"]) {
+        copy_into(&project::path(file), &package)?;
     }
-    folder::mirror(&project::path(&format!("{SOURCES}/docs")), &package.join("docs"))?;
+    for name in ["docs", "template"] {
+        folder::mirror(&project::path(SOURCES).join(name), &package.join(name))?;
+    }
     fs::write(package.join("package.json"), manifest()?)?;
     Ok(package)
 }
@@ -187,6 +197,10 @@ fn manifest() -> Result<String> {
     }
     manifest.shift_insert(1, "version".to_owned(), project::version()?.into());
     Ok(serde_json::to_string_pretty(&manifest)?)
+}
+
+fn copy_into(file: &Path, folder: &Path) -> Result<()> {
+    copy(file, &folder.join(file.file_name().unwrap_or_default()))
 }
 
 fn copy(from: &Path, to: &Path) -> Result<()> {

@@ -1,19 +1,29 @@
 #!/usr/bin/env node
 // The command of the package: `npx everview`.
 
-/// <reference path="./node.d.ts" />
-
 import { writeFileSync } from "node:fs";
 import process from "node:process";
 import { parseArgs } from "node:util";
 
 import { buildApp } from "./build.js";
+import { init } from "./dev/init.js";
+import { Session } from "./dev/session.js";
 import { declarations } from "./generate.js";
 import { readOrigin } from "./origin.js";
 import { runProgram } from "./program.js";
 
-const USAGE = `usage: npx everview build APP [--out FILE] [--watch]
+const USAGE = `usage: npx everview init [--no-install]
+       npx everview dev [APP] [--port PORT] [--allow-webhook HOST]
+       npx everview build APP [--out FILE] [--watch]
        npx everview types SOURCE [--out FILE]
+
+init writes a small application with a test into this folder, and installs its packages. It overwrites no file.
+
+dev runs a node with its dashboard and trial users, on this machine only. The node takes each change of the application.
+
+  APP                   a module whose default export is from defineApp; app.ts by default
+  --port PORT           the port of the node; 4300 by default, and 0 for any free one
+  --allow-webhook HOST  a host that reactions may call, such as localhost:9000; may be repeated
 
 build makes one file of an application and its imports, for everview serve --app.
 
@@ -27,17 +37,25 @@ types writes the types of views and commands, for Everview.open<Types>(…).
   --out FILE  the file to write; everview-types.ts by default
 
 The variable EVERVIEW_TOKEN has the key or token for a node that needs one.
-Other commands, such as serve, are passed to the program everview, which is installed separately.`;
+Other commands, such as serve, are passed to the program everview. npx everview help lists them.`;
 
-try {
-  const given = process.argv.slice(2);
-  if (given.length > 0 && !/^(build$|types$|-)/.test(given[0])) process.exit(await runProgram(given));
-  const options = { out: { type: "string" }, watch: { type: "boolean" }, help: { type: "boolean", short: "h" } };
+async function dev(args: string[]): Promise<void> {
+  const options = { port: { type: "string" }, "allow-webhook": { type: "string", multiple: true } } as const;
+  const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
+  const { port = "4300", "allow-webhook": allowWebhooks } = values;
+  if (positionals.length > 1) throw new Error(`expected one application, found ${positionals.join(", ")}`);
+  if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected a port up to 65535, found ${port}`);
+  const session = await Session.start(".", { app: positionals[0], port: Number(port), allowWebhooks });
+  await new Promise((end) => process.on("SIGINT", end).on("SIGTERM", end));
+  await session.close();
+}
+
+async function buildOrTypes(): Promise<void> {
+  const options = { out: { type: "string" }, watch: { type: "boolean" } } as const;
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
   const [command, source, ...others] = positionals;
-  if (values.help) console.log(USAGE);
-  else if (!["build", "types"].includes(command) || source === undefined || others.length > 0)
-    throw new Error(`expected \`build\` or \`types\`, and one source\n\n${USAGE}`);
+  if (!["build", "types"].includes(command) || source === undefined || others.length > 0)
+    throw new Error(`expected \`init\`, \`dev\`, or \`build\` or \`types\` with one source\n\n${USAGE}`);
   else if (command === "build") process.exit((await buildApp(source, values.out, Boolean(values.watch))) ? 0 : 1);
   else if (values.watch) throw new Error("expected --watch only with `build`");
   else {
@@ -45,6 +63,18 @@ try {
     writeFileSync(out, await declarations(await readOrigin(source, out)));
     console.log(`The types are in ${out}`);
   }
+}
+
+try {
+  const given = process.argv.slice(2);
+  const [command, ...args] = given;
+  if (command && !/^((init|dev|build|types)$|-(?!-version$))/.test(command)) process.exit(await runProgram(given));
+  if (given.includes("--help") || given.includes("-h")) console.log(USAGE);
+  else if (command === "dev") await dev(args);
+  else if (command === "init") {
+    const { values } = parseArgs({ args, options: { "no-install": { type: "boolean" } } });
+    init(!values["no-install"]);
+  } else await buildOrTypes();
   // The application's module may have left timers or connections.
   process.exit(0);
 } catch (error) {

@@ -13,11 +13,9 @@ export async function buildApp(source: string, given: string | undefined, watch:
   if (!identity(source)) throw new Error(`expected the file of an application, found nothing at ${source}`);
   checkNotAmong([source], out);
   let isBuilt = false;
-  const finish = (result: BuildResult) => {
-    for (const warning of result.warnings) console.error(`warning: ${described(warning)}`);
-    const errors = result.errors.map(described);
+  const builder = await bundler(source, out, ({ text, errors }) => {
     try {
-      if (errors.length === 0) write(out, moduleOf(result, source, out));
+      if (text !== undefined) write(out, text);
     } catch (error) {
       errors.push((error as Error).message);
     }
@@ -25,6 +23,32 @@ export async function buildApp(source: string, given: string | undefined, watch:
     isBuilt = errors.length === 0;
     if (isBuilt) console.log(`The application is in ${out}`);
     else if (watch) console.error(`${out} stays as it was`);
+  });
+  if (watch) return builder.watch().then(() => new Promise(() => {}));
+  await builder.rebuild().catch((error) => {
+    // The errors of the sources are printed.
+    if (!error.errors) throw error;
+  });
+  await builder.dispose();
+  return isBuilt;
+}
+
+/** The text of a module, or else the errors of its build. */
+interface Built {
+  text?: string;
+  errors: string[];
+}
+
+/** Returns a bundler that passes each result to `finish`, and writes no file. */
+export function bundler(source: string, out: string, finish: (built: Built) => void | Promise<void>) {
+  const read = (result: BuildResult): Built => {
+    for (const warning of result.warnings) console.error(`warning: ${described(warning)}`);
+    if (result.errors.length > 0) return { errors: result.errors.map(described) };
+    try {
+      return { text: moduleOf(result, source, out), errors: [] };
+    } catch (error) {
+      return { errors: [(error as Error).message] };
+    }
   };
   const plugin: Plugin = {
     name: "everview",
@@ -33,10 +57,10 @@ export async function buildApp(source: string, given: string | undefined, watch:
       build.onResolve({ filter: /^(https?:)?\/\// }, ({ path }) => ({
         errors: [{ text: `expected a file or an installed package, found the address "${path}"` }],
       }));
-      build.onEnd(finish);
+      build.onEnd((result) => finish(read(result)));
     },
   };
-  const builder = await context({
+  return context({
     entryPoints: [resolve(source)],
     outfile: resolve(out),
     bundle: true,
@@ -52,13 +76,6 @@ export async function buildApp(source: string, given: string | undefined, watch:
     logLevel: "silent",
     plugins: [plugin],
   });
-  if (watch) return builder.watch().then(() => new Promise(() => {}));
-  await builder.rebuild().catch((error) => {
-    // `finish` has printed the errors of the sources.
-    if (!error.errors) throw error;
-  });
-  await builder.dispose();
-  return isBuilt;
 }
 
 /** Returns the text of the module, or throws if a server could not use it. */

@@ -1,23 +1,67 @@
-// Runs the program `everview`. In scripts of npm and under npx, the package's command has that name and comes first.
+// Finds and runs the program `everview`: that of this platform's package, or else one on the PATH.
 
 import { spawn } from "node:child_process";
-import { delimiter } from "node:path";
+import { existsSync, realpathSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { basename, delimiter, join, resolve } from "node:path";
 import process from "node:process";
+
+const require = createRequire(import.meta.url);
+
+const PACKAGE = `everview-${process.platform}-${process.arch}`;
+const FILE = process.platform === "win32" ? "everview.exe" : "everview";
+
+/** Returns the path of the program. Throws if there is none, or if its package has another version. */
+export function findProgram(): string {
+  const { version } = require("./package.json");
+  const hint =
+    `Install the tarball ${PACKAGE}-${version}.tgz, which \`cargo xtask npm --pack\` makes in a checkout of Everview. ` +
+    "A package of that name on a registry is somebody else's";
+  const manifest = platformManifest();
+  if (manifest) {
+    const found = require(manifest).version;
+    if (found !== version) throw new Error(`expected version ${version} in ${manifest}, found ${found}. ${hint}`);
+    return join(manifest, "..", FILE);
+  }
+  const program = programOnPath();
+  if (program) return program;
+  throw new Error(
+    `the package ${PACKAGE} is not installed, and the program everview is not on the PATH. ${hint}. ` +
+      "Or run `cargo install --path crates/everview` in the checkout",
+  );
+}
+
+function platformManifest(): string | undefined {
+  try {
+    return require.resolve(`${PACKAGE}/package.json`);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "MODULE_NOT_FOUND") return undefined;
+    throw error;
+  }
+}
+
+/** Leaves out the package's own command, which has the same name and comes first under npm. */
+function programOnPath(): string | undefined {
+  // A global installation may have a script in place of a link, which has then started this process.
+  if (process.env.STARTED_BY_EVERVIEW) return undefined;
+  return process.env.PATH?.split(delimiter)
+    .filter((folder) => folder && !/node_modules[\\/]\.bin[\\/]?$/.test(folder))
+    .map((folder) => resolve(folder, FILE))
+    .find((file) => existsSync(file) && statSync(file).isFile() && basename(realpathSync(file)) !== "bin.js");
+}
+
+/** Returns the error for a program that the system does not start. */
+export function cannotRun(program: string, error: Error): Error {
+  return new Error(`cannot run ${program}: ${error.message}. Was it built for this system and its C library?`);
+}
 
 /** Runs the program with these arguments, and returns its exit code. */
 export function runProgram(given: string[]): Promise<number> {
-  const missing = new Error(
-    `\`${given[0]}\` is no command of the npm package, and the program everview is not on the PATH. ` +
-      "To install it, run `cargo install --path crates/everview` in a checkout of Everview",
-  );
-  // A package that is installed globally finds itself.
-  if (process.env.EVERVIEW_FROM_PACKAGE) throw missing;
-  const folders = process.env.PATH?.split(delimiter).filter((folder) => !/node_modules[\\/]\.bin[\\/]?$/.test(folder));
-  const env = { ...process.env, PATH: folders?.join(delimiter), EVERVIEW_FROM_PACKAGE: "1" };
-  const program = spawn("everview", given, { env, stdio: "inherit" });
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => program.kill(signal));
-  return new Promise((resolve, reject) => {
-    program.on("error", (error) => reject(error.code === "ENOENT" ? missing : error));
-    program.on("exit", (code) => resolve(code ?? 1));
+  const path = findProgram();
+  const program = spawn(path, given, { env: { ...process.env, STARTED_BY_EVERVIEW: "1" }, stdio: "inherit" });
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => program.kill(signal));
+  return new Promise((done, fail) => {
+    program.on("error", (error) => fail(cannotRun(path, error)));
+    program.on("exit", (code) => done(code ?? 1));
   });
 }

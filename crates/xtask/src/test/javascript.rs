@@ -29,6 +29,8 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
     typed.retain(|file| !Path::new(file).starts_with(format!("{}/src", npm::SOURCES)));
     // The example imports the package, so the step `tracker` checks it.
     typed.retain(|file| !Path::new(file).starts_with(tracker::FOLDER));
+    // So does the template, which `init.test.mjs` of the package checks.
+    typed.retain(|file| !Path::new(file).starts_with(format!("{}/template", npm::SOURCES)));
     if typed.is_empty() {
         return Ok(());
     }

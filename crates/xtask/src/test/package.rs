@@ -25,7 +25,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         ["app", "deciders", "types", "first", "rows"].map(|name| format!("test/{name}.test.mjs")),
     );
     test.args(
-        ["rules", "build", "same", "behind", "zones", "nested", "roads"]
+        ["rules", "build", "same", "behind", "zones", "nested", "roads", "dev", "init"]
             .map(|name| format!("test/{name}.test.mjs")),
     );
     test.args(["folder", "commands", "chromium"].map(|name| format!("test/keep/{name}.test.mjs")));

@@ -1,0 +1,97 @@
+# Builds the npm tarballs and the archives of all platforms. For a tag, it drafts a release with them.
+# It publishes nothing to a registry.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - platform: darwin-arm64
+            system: macos-15
+          - platform: darwin-x64
+            system: macos-15-intel
+          # The oldest Ubuntu, since the program needs at least the glibc of its build.
+          - platform: linux-arm64
+            system: ubuntu-22.04-arm
+          - platform: linux-x64
+            system: ubuntu-22.04
+          - platform: win32-x64
+            system: windows-2025
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 150
+    env:
+      PLATFORM: ${{ matrix.platform }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "22"
+      - run: echo "VERSION=$(node -p 'require("./package.json").version')" >> "$GITHUB_ENV"
+      - if: github.ref_type == 'tag'
+        run: test "$GITHUB_REF_NAME" = "v$VERSION"
+      - run: cargo xtask npm --pack
+      - name: Install the tarballs, and use them
+        run: |
+          mkdir target/tried && cd target/tried
+          npm init --yes
+          npm install "../npm/everview-$VERSION.tgz" "../npm/everview-$PLATFORM-$VERSION.tgz"
+          npx --no everview init
+          npm test
+          npx --no everview build app.ts
+          npx --no everview serve --app app.js --data data --check
+      - name: Collect the tarballs, and make the archive
+        run: |
+          mkdir target/assets && cd target/npm/platform
+          name="everview-$PLATFORM-$VERSION"
+          cp "../$name.tgz" ../../assets
+          if [ "$PLATFORM" = linux-x64 ]; then cp "../everview-$VERSION.tgz" ../../assets; fi
+          if [ "$RUNNER_OS" = Windows ]; then
+            7z a "../../assets/$name.zip" everview.exe LICENSE-*
+          else
+            tar -czf "../../assets/$name.tar.gz" everview LICENSE-*
+          fi
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.platform }}
+          path: target/assets
+          if-no-files-found: error
+
+  draft:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          merge-multiple: true
+      - name: Make the tarballs of all platforms optional dependencies of the package
+        run: |
+          tar -xzf everview-[0-9]*.tgz
+          for tarball in everview-[a-z]*.tgz; do
+            npm pkg set --prefix package "optionalDependencies.${tarball%%-[0-9]*}=file:$tarball"
+          done
+          npm pack ./package && rm -r package
+          sha256sum everview-* > SHA256SUMS
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: .
+      - if: github.ref_type == 'tag'
+        run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --generate-notes everview-* SHA256SUMS
+        env:
+          GH_TOKEN: ${{ github.token }}

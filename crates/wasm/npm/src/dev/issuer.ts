@@ -1,0 +1,34 @@
+// Signs the tokens of trial users, and writes the access file by which the node trusts them.
+
+import { createHmac, randomBytes } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+const NAME = "everview-dev";
+const TOKEN_SECONDS = 3_600;
+
+export class Issuer {
+  readonly accessFile: string;
+  readonly #secret: string;
+
+  /** Keeps its secret in a folder, so that the tokens of open pages outlive a restart. */
+  constructor(folder: string) {
+    const secretFile = join(folder, "secret");
+    if (!existsSync(secretFile)) writeFileSync(secretFile, randomBytes(32).toString("hex"), { mode: 0o600 });
+    this.#secret = readFileSync(secretFile, "utf8");
+    this.accessFile = join(folder, "access.toml");
+    const access = `[tokens]\nissuer = "${NAME}"\naudience = "${NAME}"\nalgorithm = "HS256"\nkeys = "secret"\n`;
+    writeFileSync(this.accessFile, access);
+  }
+
+  token(user: string, role: string): string {
+    const claims = { iss: NAME, aud: NAME, sub: user, role, exp: Math.floor(Date.now() / 1_000) + TOKEN_SECONDS };
+    const text = [{ alg: "HS256" }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
+    return [...text, createHmac("sha256", this.#secret).update(text.join(".")).digest("base64url")].join(".");
+  }
+
+  /** Returns the header `Authorization` of the developer, who may do everything. */
+  developer(): string {
+    return `Bearer ${this.token("developer", "admin")}`;
+  }
+}

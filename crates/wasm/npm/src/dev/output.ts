@@ -1,0 +1,37 @@
+// What `everview dev` prints.
+
+/** A line of `everview serve --log-format json`. */
+export interface LogLine {
+  message: string;
+  [field: string]: unknown;
+}
+
+/** The errors of commands that also get a line with their reason. */
+const EXPLAINED = ["command-invalid", "command-undecided", "command-breaks-view"];
+
+/** Prints a line. Control characters are escaped, since a terminal would act on those in a command's data. */
+export function print(text: string): void {
+  const escaped = (character: string) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
+  console.log(`everview: ${text.replace(/\p{Cc}/gu, escaped)}`);
+}
+
+/** Reads a line of the node. Those about wrong options are plain text. */
+export function parseLine(text: string): LogLine {
+  try {
+    return { message: "", ...JSON.parse(text) };
+  } catch {
+    return { message: text };
+  }
+}
+
+/** Prints a line of the node if it tells a developer something. */
+export function printLine({ timestamp: _, level, message, ...fields }: LogLine): void {
+  const { command, stream, user, outcome, place, reason, code } = fields;
+  const isRoutine = level === "INFO" && !message.startsWith("rules: ");
+  const isExplained = message === "the rules have failed" || EXPLAINED.includes(String(code));
+  if (message === "a command was not accepted") {
+    print(`${command} on ${stream}${user ? ` by ${user}` : ""} ${outcome}: ${place ? `${place}: ` : ""}${reason}`);
+  } else if (message && !isRoutine && !isExplained) {
+    print([message, ...Object.entries(fields).map(([name, value]) => `${name}=${value}`)].join(" "));
+  }
+}

@@ -1,0 +1,70 @@
+// `everview/vite`: does what `npx everview dev` does, inside Vite.
+
+import process from "node:process";
+import { unescape as decode } from "node:querystring";
+import { fileURLToPath } from "node:url";
+
+import type { Plugin, PreviewServer, ViteDevServer } from "vite";
+
+import { refuse, respond } from "./dev/gateway.js";
+import { FOLDER } from "./dev/node.js";
+import type { DevOptions } from "./dev/options.js";
+import { Session } from "./dev/session.js";
+
+export type { DevOptions } from "./dev/options.js";
+
+const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\", "/");
+
+/** The last session of each project. At a restart, Vite sets the new server up before it closes the old one. */
+const sessions = new Map<string, Session>();
+
+/**
+ * Returns a plugin that runs a node with your module, and serves it to pages at `/everview`. In the mode `production`,
+ * and in Vitest, it starts nothing.
+ *
+ * ```ts
+ * export default defineConfig({ plugins: [everview({ app: "app.ts" })] });
+ * ```
+ */
+export function everview(options: DevOptions = {}): Plugin {
+  let isProduction = true;
+
+  async function attach(server: ViteDevServer | PreviewServer): Promise<void> {
+    // Vite serves all files of a project, and with `--host` to other machines.
+    server.middlewares.use((request, response, next) => {
+      const names = decode(String(request.url)).toLowerCase().split(/[\\/]/);
+      return names.includes(FOLDER) ? refuse(response, 403, `the folder ${FOLDER} is private`) : next();
+    });
+    if (isProduction || process.env.VITEST) return;
+    const { root } = server.config;
+    await sessions.get(root)?.close();
+    const session = await Session.start(root, options);
+    sessions.set(root, session);
+    server.middlewares.use((request, response, next) => {
+      const path = request.url?.match(/^\/everview(?:\/|$|(?=\?))(.*)/)?.[1];
+      if (path === undefined) return next();
+      request.url = `/${path}`;
+      void respond(session.node, request, response);
+    });
+    // No hook tells which server closes, and a preview has none at all.
+    const close = server.close.bind(server);
+    server.close = () => session.close().then(close);
+  }
+
+  return {
+    name: "everview",
+    // Vite would clear the URL of the dashboard, and the errors of rules.
+    config: ({ clearScreen = false }) => ({ clearScreen, server: { watch: { ignored: [`**/${FOLDER}/**`] } } }),
+    configResolved({ mode }) {
+      isProduction = mode === "production";
+    },
+    configureServer: attach,
+    configurePreviewServer: attach,
+    renderChunk(_, { modules }) {
+      if (isProduction && modules[TRIAL]?.renderedLength) {
+        this.warn("the page uses everview/trial, which throws in production: give `follow` the token of your login");
+      }
+      return null;
+    },
+  };
+}

@@ -1,0 +1,56 @@
+// Tests `npx everview init`, its template, and how the package finds the program.
+
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { EVERVIEW, PLATFORM, Project, VITE } from "./project.mjs";
+
+const INIT = [EVERVIEW, "init", "--no-install"];
+
+test("the template has no type errors, passes its test, and warns of trial users in a build", (context) => {
+  const project = new Project(context);
+  project.run(INIT);
+
+  project.run(["node_modules/typescript/bin/tsc"]);
+  assert.match(project.run(["node_modules/vitest/vitest.mjs", "run"]), /2 passed/);
+  assert.match(project.run([VITE, "build"]), /uses everview\/trial, which throws in production/);
+  assert.ok(!readdirSync(project.folder).includes(".everview"));
+});
+
+test("the template names the versions that it is tested with", () => {
+  const read = (folder) => JSON.parse(readFileSync(join(import.meta.dirname, folder, "package.json")));
+  const { dependencies, devDependencies } = read("../template");
+  const tested = read("..").devDependencies;
+
+  assert.deepEqual({ ...tested, ...dependencies, ...devDependencies }, tested);
+});
+
+test("init keeps the files, scripts and versions that are there", (context) => {
+  const project = new Project(context);
+  const dependencies = { everview: "file:mine.tgz", valibot: "1", vite: "7" };
+  project.write("package.json", JSON.stringify({ name: "mine", scripts: { dev: "mine" }, dependencies }));
+  project.write("app.ts", "mine");
+
+  assert.match(project.run(INIT), /kept your "dev".*kept your app\.ts.*wrote index\.html/s);
+  const after = JSON.parse(project.read("package.json"));
+  assert.deepEqual([project.read("app.ts"), after.name, after.scripts.dev], ["mine", "mine", "mine"]);
+  assert.deepEqual([after.dependencies, after.devDependencies.vite], [dependencies, undefined]);
+});
+
+test("init asks for the tarballs, and not a registry for Everview", (context) => {
+  const project = new Project(context);
+  project.write("package.json", "{}");
+
+  assert.match(project.run(INIT, 1), /install Everview's tarballs/);
+  assert.deepEqual(readdirSync(project.folder).sort(), ["node_modules", "package.json"]);
+});
+
+test("commands go to the platform package, unless it has another version", (context) => {
+  const project = new Project(context);
+  assert.match(project.run([EVERVIEW, "key", "lead", "--role", "user"]), /^everview_/);
+
+  project.write(`${PLATFORM}/package.json`, '{ "version": "0.0.1" }');
+  assert.match(project.run([EVERVIEW, "help"], 1), /expected version .* found 0\.0\.1\. Install the tarball/);
+});

@@ -1,0 +1,63 @@
+//! The npm packages that carry the `everview` program, one for each platform.
+
+use std::env::consts::{ARCH, EXE_EXTENSION, OS};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use serde_json::{Value, json};
+
+use super::{LICENCES, copy_into, pack};
+use crate::{folder, project};
+
+/// Makes the tarballs of the package and of this machine's program in a folder, and returns their paths.
+pub(crate) fn pack_with_program(
+    package: &Path,
+    program: &Path,
+    out: &Path,
+) -> Result<[PathBuf; 2]> {
+    let name = format!("everview-{}-{}", node_name(OS), node_name(ARCH));
+    let tarball = pack(&assemble(&name, program)?, out)?;
+    let copy = project::target("npm/packed");
+    folder::mirror(package, &copy)?;
+    let path = copy.join("package.json");
+    let mut manifest: Value = serde_json::from_slice(&fs::read(&path)?)?;
+    // For a version, npm would ask a registry, where anybody may take the name. Other platforms are
+    // added by the release workflow, since `npm ci` fails if a tarball is missing.
+    let beside = format!("file:{}", tarball.file_name().unwrap_or_default().display());
+    manifest["optionalDependencies"][&name] = beside.into();
+    fs::write(path, serde_json::to_string_pretty(&manifest)?)?;
+    Ok([pack(&copy, out)?, tarball])
+}
+
+/// Makes the package of a program, and returns its folder.
+fn assemble(name: &str, program: &Path) -> Result<PathBuf> {
+    let manifest = json!({
+        "name": name,
+        "version": project::version()?,
+        "description": format!("The everview program for {OS} on {ARCH}"),
+        "license": project::setting("Cargo.toml", &["workspace", "package", "license"])?,
+        "os": [node_name(OS)],
+        "cpu": [node_name(ARCH)],
+        // Yarn would keep the program in an archive, where it cannot run.
+        "preferUnplugged": true,
+    });
+    let package = project::empty_target("npm/platform")?;
+    fs::write(package.join("package.json"), serde_json::to_string_pretty(&manifest)?)?;
+    copy_into(&program.with_extension(EXE_EXTENSION), &package)?;
+    for licence in LICENCES {
+        copy_into(&project::path(licence), &package)?;
+    }
+    Ok(package)
+}
+
+/// Returns the name that Node.js has for a system or a processor.
+fn node_name(name: &str) -> &str {
+    match name {
+        "macos" => "darwin",
+        "windows" => "win32",
+        "x86_64" => "x64",
+        "aarch64" => "arm64",
+        same => same,
+    }
+}
