@@ -1,6 +1,6 @@
-// The client of the trial login. In production, the library of your login service takes its place.
+// Logs trial users in. In production, the library of your login service takes this place.
 
-const ISSUER = "http://127.0.0.1:4311";
+import { trialToken } from "everview/trial";
 
 /** Each tab has its own user, so that two can be tried side by side. It is empty before the login. */
 export const user = sessionStorage.getItem("user") ?? "";
@@ -10,13 +10,4 @@ export function switchTo(account: string) {
   location.replace("/");
 }
 
-let current = { token: "", renewAt: 0 };
-
-export async function token() {
-  if (Date.now() >= current.renewAt) {
-    const response = await fetch(`${ISSUER}/token?${new URLSearchParams({ user })}`);
-    if (!response.ok) throw new Error(await response.text());
-    current = { token: await response.text(), renewAt: Date.now() + 5_000 };
-  }
-  return current.token;
-}
+export const token = trialToken(user);

@@ -38,4 +38,4 @@ export function dismiss(key: string) {
   db.dismiss(key).catch(report);
 }
 
-db.follow("http://127.0.0.1:4300", { token }).catch(report);
+db.follow("/everview", { token }).catch(report);

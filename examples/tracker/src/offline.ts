@@ -4,7 +4,8 @@ type FetchEvent = Event & { request: Request; respondWith(response: Promise<Resp
 
 addEventListener("fetch", (event) => {
   const { request } = event as FetchEvent;
-  if (new URL(request.url).origin !== location.origin) return;
+  const { origin, pathname } = new URL(request.url);
+  if (origin !== location.origin || pathname.startsWith("/everview")) return;
   const cached = async () => (await caches.match(request, { ignoreVary: true })) ?? Response.error();
   (event as FetchEvent).respondWith(fetch(request).catch(cached));
 });

@@ -1,7 +1,6 @@
 // The sample data. It is made by commands of the sample accounts, so it obeys the rules.
 
 import { ACCOUNTS } from "./accounts.ts";
-import { tokenOf } from "./login.ts";
 
 const [lead, developer, tester, otherLead, otherDeveloper] = ACCOUNTS;
 
@@ -48,9 +47,10 @@ const PROJECTS: Project[] = [
 export async function addSamples(node: string) {
   let count = 0;
   async function send(user: string, type: string, stream: string, data: object) {
+    const token = await (await fetch(`${node}/trial/token?user=${user}`)).text();
     const response = await fetch(`${node}/commands/${type}?stream=${stream}`, {
       method: "POST",
-      headers: { authorization: `Bearer ${await tokenOf(user)}`, "idempotency-key": `sample-${++count}` },
+      headers: { authorization: `Bearer ${token}`, "idempotency-key": `sample-${++count}` },
       body: JSON.stringify(data),
     });
     if (!response.ok) throw new Error(`the sample command ${type} has failed: ${await response.text()}`);

@@ -2,7 +2,17 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join, resolve } from "node:path";
@@ -12,13 +22,18 @@ import { test as base, expect } from "@playwright/test";
 export const DOCS = resolve(import.meta.dirname, "../../../docs");
 export const TRACKER = resolve(DOCS, "../examples/tracker");
 
-const PORTS = ["4300", "4310", "4311", "4312", "5173"];
+const PORTS = ["4300", "4310", "4312", "5173"];
+
+/** The folders of the PATH, without those that have Rust or Everview. */
+const FOLDERS = String(process.env.PATH)
+  .split(delimiter)
+  .filter((folder) => !["cargo", "everview"].some((program) => existsSync(join(folder, program))));
 
 /** Returns the text of each source file of a copy of the tracker, by its path. */
 export function sources(folder: string, below = ""): [string, string][] {
   return readdirSync(join(folder, below), { withFileTypes: true }).flatMap((entry) => {
     const path = join(below, entry.name);
-    if (["node_modules", "data", "dist", "tracker.js"].includes(path)) return [];
+    if (["node_modules", ".everview", "dist"].includes(path)) return [];
     return entry.isDirectory() ? sources(folder, path) : [[path, readFileSync(join(folder, path), "utf8")]];
   });
 }
@@ -36,7 +51,7 @@ export class Terminal {
   constructor(command: string, cwd: string, programs: string) {
     const { EVERVIEW: _, ...inherited } = process.env;
     // `npx` must not fetch a package that is missing.
-    const env = { ...inherited, PATH: programs + delimiter + process.env.PATH, npm_config_yes: "false" };
+    const env = { ...inherited, PATH: [programs, ...FOLDERS].join(delimiter), npm_config_yes: "false" };
     this.child = spawn("bash", ["-c", command], { cwd, env, detached: true });
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream.on("data", (bytes) => {
@@ -79,6 +94,15 @@ export class Machine {
 
   constructor(ports: number[]) {
     this.#ports = ports;
+  }
+
+  /** Puts the tarballs where `cargo xtask npm --pack` leaves them in a checkout. */
+  addTarballs() {
+    cpSync(String(process.env.TARBALLS), join(this.folder, "everview/target/npm"), { recursive: true });
+  }
+
+  /** Puts the program on the PATH. */
+  addProgram() {
     mkdirSync(join(this.folder, "bin"));
     symlinkSync(resolve(process.env.EVERVIEW ?? "../../target/debug/everview"), join(this.folder, "bin/everview"));
   }
@@ -93,6 +117,11 @@ export class Machine {
     const copy = join(this.folder, "everview/examples/tracker");
     for (const [path, text] of sources(TRACKER)) write(join(copy, path), this.local(text));
     return copy;
+  }
+
+  /** Does what n and Enter do in a real terminal. */
+  async switchNode(action: "start" | "stop") {
+    expect((await fetch(this.local(`http://127.0.0.1:4300/trial/${action}`), { method: "POST" })).status).toBe(204);
   }
 
   open(command: string, cwd: string) {

@@ -1,4 +1,4 @@
-// Plays the example application as `npm start` starts it.
+// Plays the example application as `npm run preview` starts it, with its service worker.
 
 import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
@@ -9,8 +9,9 @@ import { type Machine, TRACKER, test } from "./machine.js";
 async function start(machine: Machine) {
   const folder = machine.checkOut();
   symlinkSync(join(TRACKER, "node_modules"), join(folder, "node_modules"));
-  const terminal = machine.open("npm start", folder);
-  await terminal.type("", /NOT FOR PRODUCTION/);
+  machine.addProgram();
+  const terminal = machine.open("npm run preview", folder);
+  await terminal.type("", /Local: +http/);
   return terminal;
 }
 
@@ -79,12 +80,12 @@ test("three users of two companies work through going offline, a removal and a k
   });
 
   await test.step("a killed node loses no change, webhook or reminder", async () => {
-    await terminal.type("\n", /The node is killed/);
+    await machine.switchNode("stop");
     await card(lead, "Written on a train").click();
     await lead.getByLabel("Assignee").selectOption("Tester");
     await add(outsider, "New issue", "Count the vans");
     for (const page of [lead, outsider]) await expect(status(page)).toHaveText("Offline, 1 change to send");
-    await terminal.type("\n", /The node runs again/);
+    await machine.switchNode("start");
     for (const page of [lead, developer, outsider]) await expect(status(page)).toHaveText("Saved");
     await expect(card(developer, "Written on a train")).toContainText("Tester");
     await expect(counts(outsider)).toHaveText(["2", "1", "1"]);
@@ -135,7 +136,7 @@ test("three users of two companies work through going offline, a removal and a k
   });
 
   await terminal.interrupt();
-  for (const port of [4300, 4310, 4311, 4312]) {
+  for (const port of [4300, 4310, 4312]) {
     await expect(fetch(machine.local(`http://127.0.0.1:${port}`))).rejects.toThrow();
   }
 });
@@ -144,7 +145,7 @@ test("no choice of streams or data opens another's project", async ({ machine })
   // It goes on without an input, as in the background.
   (await start(machine)).child.stdin.end();
   const ask = async (user: string, path: string, body?: object) => {
-    const token = await (await fetch(machine.local(`http://127.0.0.1:4311/token?user=${user}`))).text();
+    const token = await (await fetch(machine.local(`http://127.0.0.1:4300/trial/token?user=${user}`))).text();
     const options = { headers: { authorization: `Bearer ${token}` }, body: JSON.stringify(body) };
     return fetch(machine.local("http://127.0.0.1:4300") + path, { ...options, method: body ? "POST" : "GET" });
   };

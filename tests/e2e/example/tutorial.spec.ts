@@ -3,23 +3,20 @@
 // | block | after a sentence with | is |
 // |---|---|---|
 // | any | "Write `FILE`:" | written to that file |
-// | any | "from `FILE`:" | looked for in that file |
-// | `sh` | "the node's terminal", "the page's terminal", … | started there, after Ctrl+C |
+// | `sh` | "the node's terminal", "the receiver's terminal", … | started there, after Ctrl+C |
 // | other `sh`, `diff` | | typed into the first terminal |
-// | `text` | | looked for in what was printed since the last one; … stands for any part of a line |
+// | `text` | | looked for in what was printed during its step; … stands for any part of a line |
 // | `console` | | not run: it installs Everview, which the caller has built |
 
-import { copyFileSync, mkdirSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { DOCS, sources, type Terminal, test, write } from "./machine.js";
 
 test("the tutorial leads from an empty folder to the tracker", async ({ context, machine }) => {
   test.setTimeout(600_000);
   const example = machine.checkOut();
-  const tarball = String(process.env.TARBALL);
-  mkdirSync(join(machine.folder, "everview/target/npm"), { recursive: true });
-  copyFileSync(tarball, join(machine.folder, "everview/target/npm", basename(tarball)));
+  machine.addTarballs();
   const shell = machine.open("bash -e -o pipefail", machine.folder);
   const running = new Map<string, Terminal>();
   const read = new Map<Terminal, number>();
@@ -27,22 +24,18 @@ test("the tutorial leads from an empty folder to the tracker", async ({ context,
 
   async function follow(sentence: string, language: string, code: string) {
     const written = sentence.match(/[Ww]rite `(\S+)`:$/)?.[1];
-    const quoted = sentence.match(/from `(\S+)`:$/)?.[1];
     const owner = sentence.match(/the (\w+)'s terminal\b[^.]*:$/)?.[1];
     if (written) write(join(folder, written), code);
-    else if (quoted) {
-      const unindented = (text: string) => text.replace(/^ +/gm, "");
-      expect(unindented(readFileSync(join(folder, quoted), "utf8"))).toContain(unindented(code));
-    } else if (language === "text") {
+    else if (language === "text") {
       const pattern = new RegExp(code.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&").replaceAll("…", ".*"));
       const printed = () => machine.terminals.map((one) => one.output.slice(read.get(one))).join("\n");
       await expect.poll(() => printed().replace(/\n+/g, "\n")).toMatch(pattern);
-      for (const one of machine.terminals) read.set(one, one.output.length);
     } else if (owner) {
       await running.get(owner)?.interrupt();
-      const port = { node: " --listen 127.0.0.1:4300", page: " --port 5173" }[owner] ?? "";
-      running.set(owner, machine.open(code.trimEnd() + machine.local(port), folder));
-      await running.get(owner)?.type("", /http:\/\/(localhost|127\.0\.0\.1):\d+/);
+      const isVite = code.startsWith("npm run dev");
+      const port = isVite ? " -- --port 5173" : " --port 4300";
+      running.set(owner, machine.open(code.trimEnd() + (owner === "node" ? machine.local(port) : ""), folder));
+      await running.get(owner)?.type("", isVite ? /Local: +http/ : /http:\/\/127\.0\.0\.1:\d+/);
     } else {
       expect(["sh", "diff"]).toContain(language);
       const output = await shell.type(`{\n${code}} </dev/null\necho "done in $PWD"\n`, /done in .*\n/, 300_000);
@@ -67,16 +60,15 @@ test("the tutorial leads from an empty folder to the tracker", async ({ context,
       await one.getByRole("button", { name: "Dark mode" }).click();
       await expect(column(other, "done")).toHaveText("done (1)Dark mode");
       await other.close();
-      const node = running.get("node") as Terminal;
-      await node.interrupt();
+      await machine.switchNode("stop");
       await one.getByLabel("New issue").fill("Work offline");
       await one.keyboard.press("Enter");
       await expect(one.getByRole("status")).toHaveText("reconnecting, 1 to send");
       await one.reload();
       await expect(column(one, "todo")).toHaveText("todo (1)Work offline");
-      running.set("node", machine.open(node.child.spawnargs[2], folder));
+      await machine.switchNode("start");
       await expect(one.getByRole("status")).toHaveText("live, 0 to send");
-      await one.getByRole("slider").fill("1");
+      await one.getByRole("slider").fill("3");
       await expect(column(one, "todo")).toHaveText("todo (1)Dark mode");
     },
     async () => {
@@ -104,7 +96,8 @@ test("the tutorial leads from an empty folder to the tracker", async ({ context,
   expect(steps).toHaveLength(promises.length);
   for (const [number, step] of steps.entries()) {
     await test.step(step.split("\n")[0], async () => {
-      if (/^Stop all three\b/m.test(step)) await Promise.all([...running.values()].map((one) => one.interrupt()));
+      for (const one of machine.terminals) read.set(one, one.output.length);
+      if (/^Stop both\b/m.test(step)) await Promise.all([...running.values()].map((one) => one.interrupt()));
       const blocks = [...step.matchAll(/((?:^(?!```).+\n)*)\n```(\w+)\n([\s\S]*?)^```$/gm)];
       expect(blocks).toHaveLength(step.split("```").length >> 1);
       for (const [, paragraph, language, code] of blocks) {
@@ -120,9 +113,9 @@ test("the tutorial leads from an empty folder to the tracker", async ({ context,
   const manifest = (of: string) => JSON.parse(readFileSync(join(of, "package.json"), "utf8"));
   const majors = ({ dependencies, devDependencies }: Record<string, Record<string, string>>) =>
     Object.entries({ ...dependencies, ...devDependencies })
-      .filter(([name]) => !["everview", "esbuild"].includes(name))
+      .filter(([name]) => !/^(everview|esbuild)/.test(name))
       .map(([name, version]) => `${name} ${version.match(/\d+/)}`)
       .sort();
   expect(majors(manifest(folder))).toEqual(majors(manifest(example)));
-  expect(manifest(folder).scripts.start).toBe(manifest(example).scripts.start);
+  expect(manifest(folder).scripts).toEqual(manifest(example).scripts);
 });

@@ -44,9 +44,16 @@ pub(super) fn tracker(gate: &mut Gate) -> Result<()> {
     gate.run(Runner::Playwright, &mut of_example("tracker.spec.ts")?)
 }
 
+/// Follows the quick start and the tutorial, one after the other, since the first is timed.
 pub(super) fn tutorial(gate: &mut Gate) -> Result<()> {
-    let tarball = npm::pack(&gate.package()?, &project::empty_target("tutorial")?)?;
-    gate.run(Runner::Playwright, of_example("tutorial.spec.ts")?.env("TARBALL", tarball))
+    let tarballs = project::empty_target("tutorial")?;
+    // Before the server, which contains it.
+    gate.dashboard()?;
+    npm::pack_with_program(&gate.package()?, &rust::server()?, &tarballs)?;
+    for spec in ["init.spec.ts", "tutorial.spec.ts"] {
+        gate.run(Runner::Playwright, of_example(spec)?.env("TARBALLS", &tarballs))?;
+    }
+    Ok(())
 }
 
 /// Returns the command that runs a spec of the folder `example`.

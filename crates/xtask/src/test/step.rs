@@ -83,7 +83,7 @@ pub(super) const FULL: &[Step] = &[
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
     step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run),
     step("readme", "the commands in README.md, with the packaged crates", readme::run),
-    step("tutorial", "the steps of docs/tutorial.md, as they are written", e2e::tutorial),
+    step("tutorial", "`npx everview init` and the tutorial, from the tarballs", e2e::tutorial),
     step("alerts", "the alert rules fire when they should, by promtool", deploy::alerts),
     step("compose", "the Compose file and its settings for NATS are valid", deploy::compose),
     step("unit", "the systemd unit is valid", deploy::unit),
