@@ -136,6 +136,20 @@ test("a module that is broken at the start can be fixed, and a port in use is na
   assert.match(project.run([EVERVIEW, "dev", "--port", new URL(node).port], 1), /cannot listen on port/);
 });
 
+test("a misspelt field is printed, but not a view that has had no event yet", async (context) => {
+  const project = new Project(context);
+  const later = { key: "subject", on: { Later: {} } };
+  const notes = { key: "subject", on: { Noted: { set: { text: "data.txet" } } } };
+  project.write("app.ts", `export default ${JSON.stringify({ views: { later, notes } })};`);
+  const dev = project.start(DEV);
+  const start = await dev.says(/^(.*dashboard are at \S+)\n/s);
+  const event = { specversion: "1.0", id: "1", source: "/a", type: "Noted", subject: "a", data: { text: "a" } };
+  const headers = { "content-type": "application/cloudevents+json" };
+  await fetch(`${start.split(" ").at(-1)}/events`, { method: "POST", headers, body: JSON.stringify(event) });
+
+  assert.doesNotMatch(start + (await dev.says(/^(.*)txet/s)), /Later/);
+});
+
 test("Vite serves no file of the node, and restarts with it", async (context) => {
   const project = projectWithApp(context);
   const dev = project.start([VITE, ...LISTEN]);

@@ -9,6 +9,9 @@ export interface LogLine {
 /** The errors of commands that also get a line with their reason. */
 const EXPLAINED = ["command-invalid", "command-undecided", "command-breaks-view"];
 
+/** The notice of a view without events, which lists the types of the audit. In a new log, every view has it. */
+const EMPTY_VIEW = /: no event has `[^`]*`; there is `everview\./;
+
 /** Prints a line. Control characters are escaped, since a terminal would act on those in a command's data. */
 export function print(text: string): void {
   const escaped = (character: string) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
@@ -27,7 +30,7 @@ export function parseLine(text: string): LogLine {
 /** Prints a line of the node if it tells a developer something. */
 export function printLine({ timestamp: _, level, message, ...fields }: LogLine): void {
   const { command, stream, user, outcome, place, reason, code } = fields;
-  const isRoutine = level === "INFO" && !message.startsWith("rules: ");
+  const isRoutine = level === "INFO" ? !message.startsWith("rules: ") : EMPTY_VIEW.test(message);
   const isExplained = message === "the rules have failed" || EXPLAINED.includes(String(code));
   if (message === "a command was not accepted") {
     print(`${command} on ${stream}${user ? ` by ${user}` : ""} ${outcome}: ${place ? `${place}: ` : ""}${reason}`);
