@@ -4,12 +4,20 @@
 //! events to clients over HTTP. [`Server`] starts a node with the commands and views of a Rust
 //! program, and [`Everview`] is a node inside a program. The crate `everview` has both, with a guide.
 
+#![cfg_attr(
+    feature = "demo",
+    allow(unused, unreachable_pub, clippy::unused_async, reason = "the demo runs only a part")
+)]
+
 mod access;
 mod client;
 mod clock;
 mod cluster;
+#[cfg(not(feature = "demo"))]
 #[doc(hidden)]
 pub mod command_line;
+#[cfg(feature = "demo")]
+mod demo;
 mod everview;
 mod example;
 mod feed;
@@ -36,6 +44,8 @@ mod writer;
 
 pub use access::AccessError;
 pub use cluster::{Mode, SharedLog};
+#[cfg(feature = "demo")]
+use demo::main;
 pub use everview::{Error, Everview, NamedView, Result};
 pub use node::TimeAhead;
 pub use region::Region;

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::command::CommandBus;
+use everview_core::orders::{self, Orders};
 use everview_core::{Definitions, Engine, Limits};
 
 use crate::access::Access;
@@ -243,6 +244,14 @@ impl Server {
     pub const fn example(mut self, rate: f64) -> Self {
         self.example = Some(rate);
         self
+    }
+
+    /// Does the same, with the decider and the views of the shop.
+    pub(crate) fn example_shop(self, rate: f64) -> Self {
+        let register = |bus: &mut CommandBus| {
+            bus.register(Orders).unwrap_or_else(|error| unreachable!("the bus is new: {error}"));
+        };
+        self.commands(register).first_definitions(orders::VIEWS).example(rate)
     }
 
     /// Begins the [example](Self::example) so many days ago. The shop is then quieter by night.

@@ -140,6 +140,7 @@ pub(crate) struct NewCertificate {
     out: PathBuf,
 }
 
+#[cfg(not(feature = "demo"))]
 impl NewCertificate {
     /// Writes the two files, unless there are such files. Returns the name of the key's file.
     pub(crate) fn run(&self) -> io::Result<PathBuf> {

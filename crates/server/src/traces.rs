@@ -2,7 +2,9 @@
 //!
 //! Spans go to the tracer provider of the program. Without one they cost almost nothing.
 
+#[cfg(not(feature = "demo"))]
 mod collector;
+#[cfg(not(feature = "demo"))]
 mod export;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,9 +15,8 @@ use axum::response::Response;
 use opentelemetry::propagation::TextMapPropagator as _;
 use opentelemetry::trace::{FutureExt as _, SpanKind, Status, TraceContextExt as _, Tracer as _};
 use opentelemetry::{Context, KeyValue, global};
-use opentelemetry_http::HeaderExtractor;
-use opentelemetry_sdk::propagation::TraceContextPropagator;
 
+#[cfg(not(feature = "demo"))]
 pub(crate) use export::Export;
 
 const TRACER: &str = "everview";
@@ -31,11 +32,7 @@ pub(crate) async fn request(
     next: Next,
 ) -> Response {
     let name = format!("{} {route}", request.method());
-    let sender = if IS_CONTINUED.load(Ordering::Relaxed) {
-        TraceContextPropagator::new().extract(&HeaderExtractor(request.headers()))
-    } else {
-        Context::new()
-    };
+    let sender = context_of_sender(&request);
     let tracer = global::tracer(TRACER);
     let span = tracer.span_builder(name).with_kind(SpanKind::Server);
     let context = sender.with_span(span.start_with_context(&tracer, &sender));
@@ -57,6 +54,16 @@ pub(crate) async fn request(
     // The events of the request may keep the context longer than the response takes.
     context.span().end();
     response
+}
+
+/// Returns the trace that a request names, or an empty one.
+fn context_of_sender(request: &Request) -> Context {
+    #[cfg(not(feature = "demo"))]
+    if IS_CONTINUED.load(Ordering::Relaxed) {
+        let headers = opentelemetry_http::HeaderExtractor(request.headers());
+        return opentelemetry_sdk::propagation::TraceContextPropagator::new().extract(&headers);
+    }
+    Context::new()
 }
 
 /// Spans that begin and end together, each in the trace of another request.

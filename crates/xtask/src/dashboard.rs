@@ -16,9 +16,14 @@ pub(crate) use embed::{embed, pack_into};
 
 /// Builds the dashboard and returns its folder.
 pub(crate) fn build(build: Build) -> Result<PathBuf> {
+    build_with(build, "")
+}
+
+/// Does the same with further options of cargo.
+pub(crate) fn build_with(build: Build, options: &str) -> Result<PathBuf> {
     // Node.js is only needed at the end. Without it, the build would fail after minutes.
     shell::find("node").context("Node.js is missing: install it (README.md names versions)")?;
-    build.compile("--package everview-dashboard --bins")?;
+    build.compile(&format!("--package everview-dashboard --bins {options}"))?;
     bundle(build)
 }
 

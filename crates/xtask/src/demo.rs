@@ -1,15 +1,22 @@
 //! `cargo xtask demo`: builds and starts a server with its dashboard.
 
 use std::env;
+use std::io::{self, BufRead as _, BufReader};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::{Child, ChildStderr, Command, Stdio};
 use std::thread;
-use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 
 use crate::build::Build;
 use crate::{dashboard, project, shell};
+
+/// The option of cargo for the shortest build.
+const PROFILES: &str = "--config crates/demo/profiles.toml";
+
+/// The words that a node logs once its views have the past orders.
+const OPENS: &str = "the example shop opens";
 
 /// Build and start a server with example orders, and open its dashboard.
 #[derive(Debug, clap::Args)]
@@ -28,12 +35,76 @@ pub(crate) fn run(options: &DemoOptions) -> Result<()> {
     TcpListener::bind(address).with_context(|| {
         format!("port {} is not free; choose another with --port", options.port)
     })?;
-    let program = build(options.release)?;
-    thread::spawn(move || announce(address));
-    let mut server = shell::command(&program.display().to_string());
+    let data = project::target("demo-week");
+    let node =
+        if options.release { start_release(address, &data)? } else { start_quick(address, &data)? };
+    open(&format!("http://{address}/"));
+    node.wait()
+}
+
+fn start_release(address: SocketAddr, data: &Path) -> Result<DemoNode> {
+    let mut server = Command::new(build(true)?);
     server.args(["serve", "--example", "0.5", "--example-days", "7"]);
-    server.args(["--listen", &address.to_string(), "--data"]);
-    shell::run(server.arg(project::target("demo-week")))
+    DemoNode::start(server.args(["--listen", &address.to_string(), "--data"]).arg(data))
+}
+
+/// Builds and fills the node while the dashboard is built, since each often keeps only one core busy.
+fn start_quick(address: SocketAddr, data: &Path) -> Result<DemoNode> {
+    let page = project::empty_target("demo-page")?;
+    eprintln!("\n== Building the dashboard, and a node with a week of orders beside it");
+    eprintln!("   The first time, this takes some minutes.\n");
+    thread::scope(|scope| {
+        let node = scope.spawn(|| {
+            let build = format!("build --quiet --package everview-demo --features demo {PROFILES}");
+            shell::run(&mut shell::cargo(&build))?;
+            let mut node = Command::new(project::target("debug/everview-demo"));
+            DemoNode::start(node.current_dir(&page).arg(address.to_string()).arg(data))
+        });
+        let built = dashboard::build_with(Build::Quick, PROFILES)?;
+        dashboard::pack_into(Build::Quick, &built, &page)?;
+        if !node.is_finished() {
+            eprintln!("\n== The dashboard is built. Waiting for the node and its orders");
+        }
+        node.join().map_err(|_| anyhow!("starting the node has panicked"))?
+    })
+}
+
+/// A running node, whose lines are passed on. Dropping it ends the process.
+struct DemoNode {
+    process: Child,
+    lines: BufReader<ChildStderr>,
+}
+
+impl DemoNode {
+    /// Returns the node once it has its past orders.
+    fn start(command: &mut Command) -> Result<Self> {
+        let mut process =
+            command.stderr(Stdio::piped()).spawn().context("cannot start the node")?;
+        let lines = BufReader::new(process.stderr.take().context("the node has no output")?);
+        let mut node = Self { process, lines };
+        for line in (&mut node.lines).lines() {
+            let line = line?;
+            eprintln!("{line}");
+            if line.contains(OPENS) {
+                return Ok(node);
+            }
+        }
+        bail!("the node has ended before it had its orders")
+    }
+
+    fn wait(mut self) -> Result<()> {
+        io::copy(&mut self.lines, &mut io::stderr())?;
+        let status = self.process.wait()?;
+        ensure!(status.success(), "the node has failed ({status})");
+        Ok(())
+    }
+}
+
+impl Drop for DemoNode {
+    fn drop(&mut self) {
+        // It may have ended already.
+        let _ = self.process.kill();
+    }
 }
 
 /// Builds the server with its dashboard, and returns its path.
@@ -54,14 +125,6 @@ pub(crate) fn build(is_release: bool) -> Result<PathBuf> {
     eprintln!("\n== 3/3 the server with the dashboard inside");
     shell::run(&mut server())?;
     Ok(project::target(folder).join("everview"))
-}
-
-/// Waits until the dashboard answers, then prints its address and opens it.
-fn announce(address: SocketAddr) {
-    while !dashboard::is_served(address).is_ok_and(|is_served| is_served) {
-        thread::sleep(Duration::from_millis(200));
-    }
-    open(&format!("http://{address}/"));
 }
 
 /// Prints the address of a dashboard, and opens it if there is a screen.

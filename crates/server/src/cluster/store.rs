@@ -1,6 +1,8 @@
 //! The engine that replicates the shared log. It knows only numbered bytes.
 
+#[cfg(not(feature = "demo"))]
 mod jetstream;
+#[cfg(not(feature = "demo"))]
 mod postgres;
 
 use std::error::Error;
@@ -201,7 +203,13 @@ impl StoreAddress {
         }
     }
 
+    #[cfg(feature = "demo")]
+    pub(super) async fn connect(&self, _: usize, _: Hear) -> Result<Arc<dyn Store>, LogError> {
+        Err(LogError::Unsuitable("the demo is built without shared stores".into()))
+    }
+
     /// Connects. Each `attempt` begins with another server.
+    #[cfg(not(feature = "demo"))]
     pub(super) async fn connect(
         &self,
         attempt: usize,

@@ -9,8 +9,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 use std::{io, process, thread};
 
-use everview_core::command::CommandBus;
-use everview_core::orders::{self, Orders};
 use everview_protocol::definitions::span;
 
 use super::budget::BudgetOption;
@@ -283,12 +281,7 @@ fn server(options: ServeOptions) -> Server {
     if options.unguarded {
         server = server.unguarded();
     }
-    if let Some(rate) = options.example {
-        let register = |bus: &mut CommandBus| {
-            bus.register(Orders).unwrap_or_else(|error| unreachable!("the bus is new: {error}"));
-        };
-        server = server.commands(register).first_definitions(orders::VIEWS).example(rate);
-    }
+    server = options.example.into_iter().fold(server, Server::example_shop);
     options.example_days.into_iter().fold(server, Server::example_days)
 }
 

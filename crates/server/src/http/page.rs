@@ -5,15 +5,12 @@ use std::sync::LazyLock;
 
 use axum::http::{HeaderMap, Method, Uri, header};
 use axum::response::{Html, IntoResponse, Response};
+use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 
 use super::{Problem, gzip};
-
-/// The files by name, compressed with gzip. The list is empty if the dashboard was not built before
-/// the program.
-static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
 const INDEX: &str = "index.html";
 
@@ -35,13 +32,13 @@ const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; 
                       connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /// The start page with [`CONNECTED`], compressed.
-static CONNECTED_INDEX: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let index = find(INDEX).map(unpacked).unwrap_or_default();
+static CONNECTED_INDEX: LazyLock<Bytes> = LazyLock::new(|| {
+    let index = find(INDEX).as_deref().map(unpacked).unwrap_or_default();
     let index = String::from_utf8_lossy(&index).replacen("<head>", CONNECTED, 1);
     let mut packed = GzEncoder::new(Vec::new(), Compression::best());
     // Writing to memory cannot fail.
     let _ = packed.write_all(index.as_bytes());
-    packed.finish().unwrap_or_default()
+    packed.finish().unwrap_or_default().into()
 });
 
 /// Returns a file of the dashboard. All addresses without a route come here.
@@ -56,7 +53,7 @@ pub(super) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Re
         }
         return Problem::not_found("there is nothing at this address").into_response();
     };
-    let file = if name == INDEX { CONNECTED_INDEX.as_slice() } else { file };
+    let file = if name == INDEX { CONNECTED_INDEX.clone() } else { file };
     let caching =
         if is_named_by_content(name) { "public, max-age=31536000, immutable" } else { "no-cache" };
     let about = [
@@ -69,11 +66,24 @@ pub(super) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Re
     if gzip::is_accepted(&headers) {
         return (about, [(header::CONTENT_ENCODING, "gzip")], file).into_response();
     }
-    (about, unpacked(file)).into_response()
+    (about, unpacked(&file)).into_response()
 }
 
-fn find(name: &str) -> Option<&'static [u8]> {
-    FILES.iter().find(|(known, _)| *known == name).map(|(_, file)| *file)
+/// Returns a file, compressed with gzip. There is none if the dashboard was not built before the program.
+#[cfg(not(feature = "demo"))]
+fn find(name: &str) -> Option<Bytes> {
+    static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
+    FILES.iter().find(|(known, _)| *known == name).map(|(_, file)| Bytes::from_static(file))
+}
+
+/// Reads a file from the working directory, since the demo's node starts before its dashboard is built.
+#[cfg(feature = "demo")]
+fn find(name: &str) -> Option<Bytes> {
+    use std::path::{Component, PathBuf};
+
+    let file = PathBuf::from(format!("{name}.gz"));
+    let is_inside = file.components().all(|part| matches!(part, Component::Normal(_)));
+    is_inside.then(|| std::fs::read(file))?.ok().map(Bytes::from)
 }
 
 fn unpacked(file: &[u8]) -> Vec<u8> {

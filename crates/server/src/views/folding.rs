@@ -347,5 +347,6 @@ impl Folding {
 
 /// Returns freed memory to the system. The allocator would wait until it is used again.
 fn give_back_memory() {
+    #[cfg(not(feature = "demo"))]
     mimalloc::collect(true);
 }

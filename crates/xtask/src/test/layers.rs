@@ -16,7 +16,7 @@ const SERVER: &str = "crates/server/src/";
 
 /// The modules of the server, from the highest floor down. None imports one of a higher floor.
 const FLOORS: [&[&str]; 8] = [
-    &["lib", "main", "command_line"],
+    &["lib", "main", "command_line", "demo"],
     &["server", "everview"],
     &["http"],
     &["node", "reads", "reactions", "status", "region", "example"],

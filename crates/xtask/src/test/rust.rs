@@ -22,7 +22,7 @@ pub(super) fn fmt(_: &mut Gate) -> Result<()> {
 /// other crates turn on all features of each other.
 pub(super) fn clippy(_: &mut Gate) -> Result<()> {
     shell::run(&mut shell::cargo(
-        "clippy --features xtask/native,xtask/simulate --all-targets -- -D warnings",
+        "clippy --features xtask/native,xtask/simulate,everview-demo/demo --all-targets -- -D warnings",
     ))
 }
 
