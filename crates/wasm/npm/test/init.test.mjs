@@ -30,7 +30,7 @@ test("the template names the versions that it is tested with", () => {
 test("init keeps the files, scripts and versions that are there", (context) => {
   const project = new Project(context);
   const dependencies = { everview: "file:mine.tgz", valibot: "1", vite: "7" };
-  project.write("package.json", JSON.stringify({ name: "mine", scripts: { dev: "mine" }, dependencies }));
+  project.write("package.json", `\uFEFF${JSON.stringify({ name: "mine", scripts: { dev: "mine" }, dependencies })}`);
   project.write("app.ts", "mine");
 
   assert.match(project.run(INIT), /kept your "dev".*kept your app\.ts.*wrote index\.html/s);

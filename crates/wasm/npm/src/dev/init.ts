@@ -41,7 +41,7 @@ function copy(file: string): void {
 /** Adds the entries of the template that are missing. Everview is none of them: npm would ask a registry for it. */
 function completeManifest(): void {
   const text = existsSync("package.json") ? readFileSync("package.json", "utf8") : "{}";
-  const own: Manifest = JSON.parse(text);
+  const own: Manifest = JSON.parse(text.replace(/^\uFEFF/, ""));
   const template: Required<Manifest> = JSON.parse(readFileSync(new URL("package.json", TEMPLATE), "utf8"));
   const packages = { ...own.dependencies, ...own.devDependencies };
   if (!packages.everview) {
