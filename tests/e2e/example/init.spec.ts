@@ -44,6 +44,16 @@ test("three commands lead from an empty folder to a live row in two browsers wit
     await expect(one.getByText("Try it").first()).toBeVisible();
   });
 
+  await test.step("the package has a reference of each entry point", () => {
+    const read = (file: string) => readFileSync(join(folder, "node_modules/everview", file), "utf8");
+    const entries = Object.keys(JSON.parse(read("package.json")).exports).filter((path) => /^\.\/\w+$/.test(path));
+    for (const name of entries.map((path) => path.slice(2))) {
+      expect(read(`reference/${name}.md`)).toContain(`# ${name}\n`);
+      expect(read("docs/reference.md")).toContain(`\`everview/${name}\``);
+    }
+    expect(read("reference/everview.md")).toMatch(/# Everview\n.*# send\(\)\n.*Sends a command/s);
+  });
+
   await test.step("no package of Everview comes from a registry, and the lock file installs again", async () => {
     await terminal.interrupt();
     const { packages } = JSON.parse(readFileSync(join(folder, "package-lock.json"), "utf8"));

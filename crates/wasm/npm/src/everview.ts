@@ -1,3 +1,4 @@
+/** @module everview */
 export * from "./index.js";
 export { connect } from "./connect.js";
 export type { LeftOut } from "./change.js";

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use super::{LICENCES, copy_into, pack};
-use crate::{folder, project};
+use super::{LICENCES, SOURCES, copy_into, pack};
+use crate::{folder, node, project, shell};
 
 /// Makes the tarballs of the package and of this machine's program in a folder, and returns their paths.
 pub(crate) fn pack_with_program(
@@ -20,6 +20,7 @@ pub(crate) fn pack_with_program(
     let tarball = pack(&assemble(&name, program)?, out)?;
     let copy = project::target("npm/packed");
     folder::mirror(package, &copy)?;
+    add_reference(&copy)?;
     let path = copy.join("package.json");
     let mut manifest: Value = serde_json::from_slice(&fs::read(&path)?)?;
     // For a version, npm would ask a registry, where anybody may take the name. Other platforms are
@@ -28,6 +29,16 @@ pub(crate) fn pack_with_program(
     manifest["optionalDependencies"][&name] = beside.into();
     fs::write(path, serde_json::to_string_pretty(&manifest)?)?;
     Ok([pack(&copy, out)?, tarball])
+}
+
+/// Writes a page for each entry point into `reference`. `typedoc/tsconfig.json` names the package's folder too.
+fn add_reference(package: &Path) -> Result<()> {
+    let folder = format!("{SOURCES}/typedoc");
+    let mut typedoc = node::command(&folder, "node")?;
+    let folder = project::path(&folder);
+    typedoc.arg(folder.join("node_modules/typedoc/bin/typedoc"));
+    typedoc.arg("--options").arg(folder.join("typedoc.json"));
+    shell::run(typedoc.args(["--out", "reference"]).current_dir(package))
 }
 
 /// Makes the package of a program, and returns its folder.
