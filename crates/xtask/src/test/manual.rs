@@ -90,7 +90,7 @@ fn index_problems(texts: &Texts) -> Vec<String> {
 }
 
 /// Returns the lines of a page that are not in a block of code.
-fn prose(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn prose(text: &str) -> impl Iterator<Item = &str> {
     let mut is_code = false;
     text.lines().filter(move |line| {
         is_code ^= line.trim_start().starts_with("```");

@@ -1,8 +1,8 @@
-//! Running the commands in README.md.
+//! Running the commands in README.md and docs/command-line.md.
 //!
 //! Every block fenced as `sh` must succeed in an empty folder, with an `everview` that is installed
 //! from the packaged crates. A line that serves a page runs at the root of the project until that
-//! page answers. `cargo xtask test` and `lint` are left out, since they are running. Blocks with
+//! page answers. `cargo xtask test` is left out, since it is running. Blocks with
 //! another name, such as `console`, are not run.
 
 use std::io;
@@ -23,16 +23,14 @@ const PATIENCE: Duration = Duration::from_mins(20);
 const TRACKER: &str = "cargo xtask tracker";
 
 pub(super) fn run(_: &mut Gate) -> Result<()> {
-    let readme = project::read("README.md")?;
+    let readme = project::read("README.md")? + &project::read("docs/command-line.md")?;
     let blocks = blocks(&readme);
     ensure!(!blocks.is_empty(), "README.md has no block of commands (```sh)");
     let (programs, folder) = (packaged::install()?, project::empty_target("readme")?);
     for block in blocks {
         let (serving, rest): (Vec<&str>, Vec<&str>) = block
             .lines()
-            .filter(|line| {
-                !line.starts_with("cargo xtask test") && !line.starts_with("cargo xtask lint")
-            })
+            .filter(|line| !line.starts_with("cargo xtask test"))
             .partition(|line| serves(line));
         let script = format!("PATH=\"$PROGRAMS:$PATH\"\n{}", rest.join("\n"));
         shell::run(
@@ -45,7 +43,7 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
             serve_until_it_answers(line)?;
         }
     }
-    Ok(())
+    serve_until_it_answers(TRACKER)
 }
 
 /// Returns the blocks to run.
@@ -94,7 +92,7 @@ fn install_arguments(readme: &str) -> Option<&str> {
 }
 
 fn serves(line: &str) -> bool {
-    ["cargo xtask demo", TRACKER, "trunk serve"].iter().any(|command| line.starts_with(command))
+    line.starts_with("cargo xtask demo")
 }
 
 fn serve_until_it_answers(line: &str) -> Result<()> {
@@ -123,8 +121,8 @@ fn wait_for_page(child: &mut Child, is_served: impl Fn() -> io::Result<bool>) ->
         }
         match is_served() {
             Ok(true) => return Ok(()),
-            Ok(false) => bail!("it serves another page"),
-            Err(_) => thread::sleep(Duration::from_millis(200)),
+            // The node of the demo answers before its dashboard is built.
+            Ok(false) | Err(_) => thread::sleep(Duration::from_millis(200)),
         }
     }
     bail!("its page did not answer within {PATIENCE:?}")

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result, ensure};
 
 use super::gate::Gate;
-use super::layers;
+use super::{layers, manual};
 use crate::{project, shell};
 
 /// The crates on which each crate may depend: arrows point from the leaves to the core.
@@ -97,13 +97,7 @@ fn file_problems(path: &Path, text: &str) -> Vec<String> {
 
 /// Returns the number of first-level headings in a Markdown text, outside code.
 fn titles(text: &str) -> usize {
-    let mut is_code = false;
-    text.lines()
-        .filter(|line| {
-            is_code ^= line.starts_with("```");
-            !is_code && line.starts_with("# ")
-        })
-        .count()
+    manual::prose(text).filter(|line| line.starts_with("# ")).count()
 }
 
 /// Finds types of one crate that share a name. Whoever reads such a name has to look up which type
