@@ -46,7 +46,7 @@ impl Everview {
     /// When the log cannot be opened, or another process has it open.
     pub fn open(folder: impl AsRef<Path>) -> Result<Self> {
         let folder = folder.as_ref();
-        let log = open_log(folder, None, None)?;
+        let log = open_log(folder, None, None, false)?;
         // With the last definitions, the views start from their snapshot. Those that read a view in
         // Rust do not fit yet, and the program defines them again.
         let last = DefinitionsText::read(folder, None, Some(String::new()), None).ok();

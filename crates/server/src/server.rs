@@ -317,7 +317,7 @@ impl Server {
             NodeLog::Shared(Box::new(replica))
         } else {
             let given = self.definitions.as_deref();
-            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone(), given)?))
+            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone(), given, first.is_some())?))
         };
         if self.region.is_none() {
             region::note_if_left(&log);
@@ -472,6 +472,7 @@ pub(crate) fn open_log(
     folder: &Path,
     keys: Option<Arc<LogKeys>>,
     given: Option<&Path>,
+    has_first_definitions: bool,
 ) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
     crate::machine::create_folder_for_owner(folder).map_err(failed)?;
@@ -480,7 +481,7 @@ pub(crate) fn open_log(
     // With `--data . --views views.toml`, every change of the stored file is meant.
     let stored = folder.join(CHOSEN).canonicalize().ok();
     if given.is_none_or(|given| given.canonicalize().ok() != stored) {
-        DefinitionsMismatch::repair(folder, log.keys().as_deref())?;
+        DefinitionsMismatch::repair(folder, log.keys().as_deref(), has_first_definitions)?;
     }
     if let Some(bytes) = log.cut() {
         logging::warn!(

@@ -25,8 +25,13 @@ pub(crate) struct DefinitionsMismatch {
 }
 
 impl DefinitionsMismatch {
-    /// Returns the mismatch in a data folder, if its log can be read with these keys.
-    fn find(folder: &Path, keys: Option<&LogKeys>) -> Result<Option<Self>, LogError> {
+    /// Returns the mismatch in a data folder, if its log can be read with these keys. A program that
+    /// `has_first` definitions brings them at each start, so they are a version without a file.
+    fn find(
+        folder: &Path,
+        keys: Option<&LogKeys>,
+        has_first: bool,
+    ) -> Result<Option<Self>, LogError> {
         let connection = file::open_to_read(&folder.join(file::FOLDER).join(file::NAME))?;
         // A copy of a shared log has no such file, and a restore may have yet to choose one.
         if file::seal_of(&connection)? != keys.map(LogKeys::seal_of_log)
@@ -36,8 +41,13 @@ impl DefinitionsMismatch {
             return Ok(None);
         }
         let mut memo = |name: &str| answer::find(&connection, &memo_key(name), keys);
-        let Some(Release { version, hash, .. }) = last_release(&mut memo)? else { return Ok(None) };
+        let Some(Release { version, hash, via, .. }) = last_release(&mut memo)? else {
+            return Ok(None);
+        };
         let stored = StoredDefinitions::in_folder(folder)?.filter(|it| it.are_chosen);
+        if has_first && stored.is_none() && via == "start" {
+            return Ok(None);
+        }
         let found = stored.and_then(|stored| stored.text(keys).ok());
         if found.as_ref().is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == *hash) {
             return Ok(None);
@@ -54,7 +64,8 @@ impl DefinitionsMismatch {
     /// When the definitions are missing or damaged.
     pub(crate) fn verify(path: &Path, keys: Option<&LogKeys>) -> Result<Option<Self>, LogError> {
         let Some(folder) = file::data_folder(path) else { return Ok(None) };
-        match Self::find(folder, keys)? {
+        // The folder does not tell whether its program has first definitions.
+        match Self::find(folder, keys, true)? {
             Some(Self { file, version, replacement: Some(_) }) => Err(LogError::Incomplete {
                 file: file.display().to_string(),
                 problem: format!("is missing or damaged: expected version {version}"),
@@ -65,8 +76,12 @@ impl DefinitionsMismatch {
     }
 
     /// Puts missing or damaged definitions back from the log, and tells of any other mismatch.
-    pub(crate) fn repair(folder: &Path, keys: Option<&LogKeys>) -> Result<(), LogError> {
-        let mismatch = match Self::find(folder, keys) {
+    pub(crate) fn repair(
+        folder: &Path,
+        keys: Option<&LogKeys>,
+        has_first: bool,
+    ) -> Result<(), LogError> {
+        let mismatch = match Self::find(folder, keys, has_first) {
             Ok(Some(mismatch)) => mismatch,
             // The events can still be read.
             Err(error @ LogError::Corrupt { .. }) => {

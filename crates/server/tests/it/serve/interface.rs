@@ -188,6 +188,29 @@ fn a_node_does_not_start_if_its_definitions_do_not_fit_its_views_in_rust() {
 }
 
 #[test]
+fn a_program_can_change_its_first_definitions_between_starts() {
+    let folder = tempfile::tempdir().unwrap();
+    for (version, view) in [(1, "earlier"), (2, "later")] {
+        let server = Server::new(folder.path()).listen(([127, 0, 0, 1], 0).into());
+        let views = format!("views.{view} = {{ key = 'subject', on.Noted = {{}} }}");
+        let running = server.first_definitions(views).start().unwrap();
+        assert!(running.everview().view(view).is_ok(), "there is no view {view}");
+
+        let url = format!("http://{}/definitions/versions", running.address());
+        let recorded = || {
+            let versions = ureq::get(&url).call().unwrap().body_mut().read_to_string().unwrap();
+            versions.matches(r#""via":"start""#).count()
+        };
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while recorded() < version {
+            assert!(Instant::now() < deadline, "version {version} is not recorded");
+            thread::sleep(Duration::from_millis(10));
+        }
+        running.stop();
+    }
+}
+
+#[test]
 fn the_root_serves_the_dashboard_or_says_how_to_build_it() {
     let node = Node::start();
     let mut response = node.agent.get(node.address("/")).call().unwrap();
