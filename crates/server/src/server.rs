@@ -2,6 +2,7 @@
 
 mod app_file;
 mod check;
+mod engine;
 mod error;
 mod keys;
 mod running;
@@ -13,9 +14,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use everview_core::Engine;
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
-use everview_core::{Definitions, Engine, Limits};
 
 use crate::access::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
@@ -24,20 +25,19 @@ use crate::http::{Allowed, Forwarder};
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::logging;
 use crate::node::{DefinitionsText, NodeSetup};
-use crate::reactions::{self, ReactionSettings};
+use crate::reactions::ReactionSettings;
 use crate::region::{self, Exchange, Region};
 use crate::tls::{Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{example, machine};
 use app_file::AppFile;
 pub(crate) use check::Checked;
+use engine::checking_reactions;
+pub(crate) use engine::new_engine;
 pub use error::ServeError;
 use running::Entrance;
 pub use running::Running;
 use views_file::ViewsFile;
-
-/// Creates the engine on the thread of the views.
-pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
 
 /// The settings of a node that has not started yet.
 ///
@@ -246,7 +246,7 @@ impl Server {
         self
     }
 
-    /// Does the same, with the decider and the views of the shop.
+    /// Runs the example with the decider and the views of the shop.
     pub(crate) fn example_shop(self, rate: f64) -> Self {
         let register = |bus: &mut CommandBus| {
             bus.register(Orders).unwrap_or_else(|error| unreachable!("the bus is new: {error}"));
@@ -421,50 +421,6 @@ impl Server {
             socket: None,
         })
     }
-}
-
-pub(crate) fn new_engine(
-    register_views: Box<dyn FnOnce(&mut Engine) + Send>,
-    definitions: Definitions,
-    are_proposed: bool,
-    given: Option<PathBuf>,
-) -> MakeEngine {
-    Box::new(move || {
-        // The log drops repeated events, so the engine need not remember their ids.
-        let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
-        register_views(&mut engine);
-        match engine.define(&definitions) {
-            // Only chosen definitions must fit the views written in Rust.
-            Err(error) if !are_proposed => {
-                let file = match given {
-                    _ if engine.views().next().is_some() => {
-                        "the definitions do not fit the views written in Rust".into()
-                    }
-                    Some(file) => file.display().to_string(),
-                    None => "the definitions".into(),
-                };
-                Err(ServeError::Define { file, error: Box::new(error) })
-            }
-            _ => Ok(engine),
-        }
-    })
-}
-
-/// Refuses a file with a reaction that the node cannot carry out. Stored or shared definitions must
-/// not keep it from starting: their work waits.
-fn checking_reactions(
-    make_engine: MakeEngine,
-    file: Option<PathBuf>,
-    definitions: &DefinitionsText,
-    settings: &ReactionSettings,
-) -> MakeEngine {
-    let Some(file) = file.map(|file| file.display().to_string()) else { return make_engine };
-    let (text, settings) = (definitions.text().to_owned(), settings.clone());
-    Box::new(move || {
-        let engine = make_engine()?;
-        let checked = reactions::check(&text, &settings, &engine);
-        checked.map(|()| engine).map_err(|error| ServeError::Definitions { file, error })
-    })
 }
 
 /// Opens a node's own log. `given` is the definitions file that the node is started with.

@@ -19,7 +19,7 @@ pub(crate) fn build(build: Build) -> Result<PathBuf> {
     build_with(build, "")
 }
 
-/// Does the same with further options of cargo.
+/// Builds the dashboard with further options of cargo.
 pub(crate) fn build_with(build: Build, options: &str) -> Result<PathBuf> {
     // Node.js is only needed at the end. Without it, the build would fail after minutes.
     shell::find("node").context("Node.js is missing: install it (README.md names versions)")?;

@@ -102,8 +102,9 @@ impl DemoNode {
 
 impl Drop for DemoNode {
     fn drop(&mut self) {
-        // It may have ended already.
-        let _ = self.process.kill();
+        if let Err(error) = self.process.kill() {
+            eprintln!("cannot stop the node, process {}: {error}", self.process.id());
+        }
     }
 }
 

@@ -6,6 +6,7 @@
 //! another name, such as `console`, are not run.
 
 use std::io;
+use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -31,7 +32,7 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
         let (serving, rest): (Vec<&str>, Vec<&str>) = block
             .lines()
             .filter(|line| !line.starts_with("cargo xtask test"))
-            .partition(|line| serves(line));
+            .partition(|line| is_demo(line));
         let script = format!("PATH=\"$PROGRAMS:$PATH\"\n{}", rest.join("\n"));
         shell::run(
             shell::command("bash")
@@ -91,8 +92,16 @@ fn install_arguments(readme: &str) -> Option<&str> {
     commands.find(|command| command.starts_with("install") && command.contains("--git ADDRESS"))
 }
 
-fn serves(line: &str) -> bool {
+fn is_demo(line: &str) -> bool {
     line.starts_with("cargo xtask demo")
+}
+
+/// Counts a node without a dashboard as silent, since that of the demo starts before its dashboard is built.
+fn is_demo_served(address: SocketAddr) -> io::Result<bool> {
+    if http::ask(address, "GET /")?.contains("built without its dashboard") {
+        return Err(io::ErrorKind::NotFound.into());
+    }
+    dashboard::is_served(address)
 }
 
 fn serve_until_it_answers(line: &str) -> Result<()> {
@@ -104,7 +113,8 @@ fn serve_until_it_answers(line: &str) -> Result<()> {
         (format!("exec {line}"), tracker::PAGE, is_served)
     } else {
         let address = http::free_address()?;
-        (format!("exec {line} --port {}", address.port()), address, dashboard::is_served)
+        let is_served = if is_demo(line) { is_demo_served } else { dashboard::is_served };
+        (format!("exec {line} --port {}", address.port()), address, is_served)
     };
     let mut bash = shell::command("bash");
     let mut child = in_own_group(bash.args(["-c", &script]).stdin(Stdio::null())).spawn()?;
@@ -121,8 +131,8 @@ fn wait_for_page(child: &mut Child, is_served: impl Fn() -> io::Result<bool>) ->
         }
         match is_served() {
             Ok(true) => return Ok(()),
-            // The node of the demo answers before its dashboard is built.
-            Ok(false) | Err(_) => thread::sleep(Duration::from_millis(200)),
+            Ok(false) => bail!("it serves another page"),
+            Err(_) => thread::sleep(Duration::from_millis(200)),
         }
     }
     bail!("its page did not answer within {PATIENCE:?}")
@@ -157,7 +167,7 @@ fn stop(child: &mut Child) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::{blocks, install_arguments, project, serves};
+    use super::{blocks, install_arguments, is_demo, project};
 
     #[test]
     fn only_blocks_of_commands_are_run() {
@@ -176,7 +186,7 @@ mod tests {
 
     #[test]
     fn a_command_that_serves_is_known() {
-        assert!(serves("cargo xtask demo  # opens the dashboard"));
-        assert!(!serves("cargo xtask test"));
+        assert!(is_demo("cargo xtask demo  # opens the dashboard"));
+        assert!(!is_demo("cargo xtask test"));
     }
 }

@@ -1,4 +1,4 @@
-// What `everview dev` prints.
+// Prints the messages of `everview dev`, and those lines of the node's log that a developer needs.
 
 /** A line of `everview serve --log-format json`. */
 export interface LogLine {

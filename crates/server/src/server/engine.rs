@@ -1,0 +1,56 @@
+//! Creates the engine of a node, and checks that its definitions fit.
+
+use std::path::PathBuf;
+
+use everview_core::{Definitions, Engine, Limits};
+
+use super::ServeError;
+use crate::node::DefinitionsText;
+use crate::reactions::{self, ReactionSettings};
+
+/// Creates the engine on the thread of the views.
+pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
+
+pub(crate) fn new_engine(
+    register_views: Box<dyn FnOnce(&mut Engine) + Send>,
+    definitions: Definitions,
+    are_proposed: bool,
+    given: Option<PathBuf>,
+) -> MakeEngine {
+    Box::new(move || {
+        // The log drops repeated events, so the engine need not remember their ids.
+        let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
+        register_views(&mut engine);
+        match engine.define(&definitions) {
+            // Only chosen definitions must fit the views written in Rust.
+            Err(error) if !are_proposed => {
+                let file = match given {
+                    _ if engine.views().next().is_some() => {
+                        "the definitions do not fit the views written in Rust".into()
+                    }
+                    Some(file) => file.display().to_string(),
+                    None => "the definitions".into(),
+                };
+                Err(ServeError::Define { file, error: Box::new(error) })
+            }
+            _ => Ok(engine),
+        }
+    })
+}
+
+/// Refuses a file with a reaction that the node cannot carry out. Stored or shared definitions must
+/// not keep it from starting: their work waits.
+pub(super) fn checking_reactions(
+    make_engine: MakeEngine,
+    file: Option<PathBuf>,
+    definitions: &DefinitionsText,
+    settings: &ReactionSettings,
+) -> MakeEngine {
+    let Some(file) = file.map(|file| file.display().to_string()) else { return make_engine };
+    let (text, settings) = (definitions.text().to_owned(), settings.clone());
+    Box::new(move || {
+        let engine = make_engine()?;
+        let checked = reactions::check(&text, &settings, &engine);
+        checked.map(|()| engine).map_err(|error| ServeError::Definitions { file, error })
+    })
+}
