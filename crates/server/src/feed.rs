@@ -262,7 +262,10 @@ impl Feed {
     }
 
     /// Adds a commit and wakes the followers.
-    pub(crate) fn publish(&self, commit: &Arc<Commit>) {
+    ///
+    /// Readers wait while `queue_for_views` runs. So whoever has seen an event in the feed finds it in
+    /// the views, and the other way round. It must neither wait nor read the feed.
+    pub(crate) fn publish(&self, commit: &Arc<Commit>, queue_for_views: impl FnOnce()) {
         {
             let mut recent = self.recent.write().unwrap_or_else(PoisonError::into_inner);
             recent.bytes += commit.frames.len();
@@ -271,8 +274,11 @@ impl Feed {
                 let oldest = recent.commits.pop_front();
                 recent.bytes -= oldest.map_or(0, |oldest| oldest.frames.len());
             }
+            self.head.send_modify(|head| {
+                *head = commit.last();
+                queue_for_views();
+            });
         }
-        self.head.send_replace(commit.last());
         let streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
         if streams.is_empty() {
             return;

@@ -265,13 +265,10 @@ impl Node {
     }
 }
 
-/// Returns the function that passes each change of the log to the views, and then to the followers.
+/// Returns the function that passes each change of the log to the views and the followers.
 fn publisher(feed: Arc<Feed>, views: Views) -> Publish {
     Box::new(move |change| match change {
-        LogChange::Appended(commit) => {
-            views.fold(&commit);
-            feed.publish(&commit);
-        }
+        LogChange::Appended(commit) => feed.publish(&commit, || views.fold(&commit)),
         LogChange::Term(histories) => {
             views.begin_term(histories.of_log.clone());
             feed.begin(histories);
