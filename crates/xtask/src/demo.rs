@@ -116,7 +116,7 @@ pub(crate) fn build(is_release: bool) -> Result<PathBuf> {
     thread::scope(|scope| {
         // Beside the page, since both often keep only one core busy. It says nothing, so that the
         // page's progress can be read; its errors come again in the last part.
-        let first = scope.spawn(|| shell::try_output(&mut server()));
+        let first = scope.spawn(|| shell::try_output(server().arg("--lib")));
         eprintln!("\n== 1/3 the dashboard, and beside it the server; the first time takes minutes");
         dashboard::embed(build, &dashboard::build(build)?)?;
         eprintln!("\n== 2/3 the rest of the server");
