@@ -82,7 +82,9 @@ impl<'a> Claims<'a> {
             let hint = format!(": `{path}` names the user, so they have to verify it first");
             return Err(self.unexpected(&flag, "`true`") + &hint);
         }
-        let name = find(self.all, path).and_then(text).filter(|name| !name.is_empty());
+        // Rules know the node's own senders by these names, and users often choose theirs.
+        let is_free = |name: &String| !["", "$anonymous", "$reaction"].contains(&name.as_str());
+        let name = find(self.all, path).and_then(text).filter(is_free);
         name.ok_or_else(|| self.unexpected(path, "the name of a user"))
     }
 

@@ -68,6 +68,8 @@ fn supabase_has_roles_of_its_own() {
         (json!({ "role": "anon" }), "claim `role`, found \"anon\""),
         (json!({ "role": "service_role" }), "claim `role`"),
         (json!({ "sub": "" }), "claim `sub`"),
+        (json!({ "sub": "$reaction" }), "claim `sub`"),
+        (json!({ "sub": "$anonymous" }), "claim `sub`"),
     ];
     check_provider("Supabase", &usual, &cases);
 }
