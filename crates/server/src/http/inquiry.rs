@@ -29,8 +29,9 @@ use crate::reads;
 use crate::slices::matches;
 use crate::views::PointInTime;
 
-/// How long a question for the head waits for new events.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long a question for the head waits for new events. After a second, the node would warn of a slow
+/// request whenever a dashboard watches a quiet log.
+const PATIENCE: Duration = Duration::from_millis(750);
 
 /// The fewest events from which their usual size is measured, and the bytes of one until then.
 const SAMPLE: (u64, u64) = (4_096, 100);
