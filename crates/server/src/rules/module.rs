@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use oxc_sourcemap::SourceMap;
+use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 
 use crate::log::LogError;
@@ -117,7 +118,9 @@ impl AppModule {
             let column = column.saturating_sub(1).max(blanks.try_into().ok()?);
             let line = line.saturating_sub(1);
             let token = map.lookup_token_approx(&map.generate_lookup_table(), line, column)?;
-            let source = map.get_source(token.get_source_id()?)?;
+            // A source is a URL.
+            let source = percent_decode_str(map.get_source(token.get_source_id()?)?);
+            let source = source.decode_utf8_lossy();
             Some(format!("{source}:{}", token.get_src_line().saturating_add(1)))
         });
         mapped.unwrap_or_else(|| format!("{}:{line}", self.name))

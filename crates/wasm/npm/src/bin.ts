@@ -68,8 +68,9 @@ async function buildOrTypes(): Promise<void> {
 try {
   const given = process.argv.slice(2);
   const [command, ...args] = given;
-  if (command && !/^((init|dev|build|types)$|-(?!-version$))/.test(command)) process.exit(await runProgram(given));
-  if (given.includes("--help") || given.includes("-h")) console.log(USAGE);
+  const isOwn = /^((init|dev|build|types)$|-(?!-version$))/.test((command === "help" && args[0]) || command);
+  if (command && !isOwn) process.exit(await runProgram(given));
+  if (command === "help" || given.includes("--help") || given.includes("-h")) console.log(USAGE);
   else if (command === "dev") await dev(args);
   else if (command === "init") {
     const { values } = parseArgs({ args, options: { "no-install": { type: "boolean" } } });

@@ -1,6 +1,6 @@
 // `npx everview build`: makes one file of an application and all that it imports, for `everview serve --app`.
 
-import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, resolve } from "node:path";
 import process from "node:process";
@@ -45,6 +45,7 @@ export function bundler(source: string, out: string, finish: (built: Built) => v
     for (const warning of result.warnings) console.error(`warning: ${described(warning)}`);
     if (result.errors.length > 0) return { errors: result.errors.map(described) };
     try {
+      for (const input of Object.keys(result.metafile?.inputs ?? {})) warnOfVariables(input);
       return { text: moduleOf(result, source, out), errors: [] };
     } catch (error) {
       return { errors: [(error as Error).message] };
@@ -76,6 +77,19 @@ export function bundler(source: string, out: string, finish: (built: Built) => v
     logLevel: "silent",
     plugins: [plugin],
   });
+}
+
+/** Warns if a source of the application reads a variable that only the page's bundler sets. */
+function warnOfVariables(input: string): void {
+  // Packages read them for their own warnings. Some inputs, such as `data:` URLs, are no files.
+  if (input.includes("node_modules/") || !existsSync(input)) return;
+  for (const [index, line] of readFileSync(input, "utf8").split("\n").entries()) {
+    const name = line.match(/^(?!\s*(?:\/[/*]|\*)).*?\b(import\.meta\.env|process\.env)\b/)?.[1];
+    if (!name) continue;
+    console.error(
+      `warning: ${input}:${index + 1}: the node lacks the page's \`${name}\`, so their rows and decisions can differ: write the value into the module`,
+    );
+  }
 }
 
 /** Returns the text of the module, or throws if a server could not use it. */

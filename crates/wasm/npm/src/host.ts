@@ -240,7 +240,9 @@ export class Host {
   /** Returns refused records, event types that no view reads, mistakes in queries and the notices of the engine, a sentence each. */
   ignored(): string[] {
     const refused = this.#engine.intake().refusals.map(({ reason, excerpt }) => `refused: ${reason}: ${excerpt}`);
-    const unread = this.#engine.ignoredTypes().map((type) => `no view reads events of the type \`${type}\``);
+    // A node writes its audit into every log with logins, and few applications read it.
+    const types = this.#engine.ignoredTypes().filter((type) => !type.startsWith("everview."));
+    const unread = types.map((type) => `no view reads events of the type \`${type}\``);
     return [...refused, ...unread, ...this.#notices.sentences(this.#engine), ...this.#engine.notices()];
   }
 

@@ -23,7 +23,8 @@ export interface TrialOptions {
  * await db.follow("/everview", { token: trialToken("tester") });
  * ```
  */
-export function trialToken(user: string, { node = "/everview", role }: TrialOptions = {}): () => Promise<string> {
+export function trialToken(user: string, options: TrialOptions = {}): () => Promise<string> {
+  const { node = "/everview", role } = options;
   if (isProduction()) {
     throw coded("trial-unavailable", "a production build has no trial users: give `follow` the token of your login");
   }

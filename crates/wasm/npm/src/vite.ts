@@ -6,12 +6,12 @@ import { fileURLToPath } from "node:url";
 
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 
+import { FOLDER } from "./dev/folder.js";
 import { refuse, respond } from "./dev/gateway.js";
-import { FOLDER } from "./dev/node.js";
 import type { DevOptions } from "./dev/options.js";
 import { Session } from "./dev/session.js";
 
-export type { DevOptions } from "./dev/options.js";
+export type { DevOptions, SetupNode } from "./dev/options.js";
 
 const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\", "/");
 
@@ -43,6 +43,10 @@ export function everview(options: DevOptions = {}): Plugin {
     server.middlewares.use((request, response, next) => {
       const path = request.url?.match(/^\/everview(?:\/|$|(?=\?))(.*)/)?.[1];
       if (path === undefined) return next();
+      // Here the dashboard would ask for a key.
+      if (path === "" && request.headers["sec-fetch-mode"] === "navigate") {
+        return void response.writeHead(307, { location: session.url }).end();
+      }
       request.url = `/${path}`;
       void respond(session.node, request, response);
     });

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import app from "./app.ts";
 
 // With `post`, a command needs no node: the rules decide here, and its events show in the views.
+// A rule that throws leaves the decision to `post`, so check the rows too.
 const locally = { post: async () => {} };
 
 async function open() {

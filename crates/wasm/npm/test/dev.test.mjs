@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { renameSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -150,6 +151,35 @@ test("a misspelt field is printed, but not a view that has had no event yet", as
   assert.doesNotMatch(start + (await dev.says(/^(.*)txet/s)), /Later/);
 });
 
+test("a stream can be erased, and a deleted log begins anew with the module", async (context) => {
+  const project = projectWithApp(context);
+  const dev = project.start(DEV);
+  const node = await dev.says(DASHBOARD);
+  const post = (path, body) =>
+    fetch(node + path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+
+  for (const [index, folder] of [".everview", ".everview/data"].entries()) {
+    const event = { specversion: "1.0", id: "1", source: "/a", type: "Noted", subject: "b" };
+    assert.equal((await post("/events", event)).status, 201);
+    assert.equal((await post("/erasures", { streams: ["b"] })).status, 200);
+    renameSync(join(project.folder, folder), join(project.folder, `trash-${index}`));
+
+    await dev.says(/begins a new one.*The node runs app\.ts/s);
+    assert.deepEqual((await (await fetch(`${node}/views/notes`)).json()).rows, []);
+    assert.equal((await send(node, "Reject")).reason, "first");
+  }
+});
+
+test("a variable of the page's bundler gets a warning, and files keep their names", async (context) => {
+  const project = new Project(context);
+  project.write("règles.ts", APP.replace('"first"', "import.meta.env?.MODE"));
+  const dev = project.start([...DEV, "règles.ts"]);
+
+  await send(await dev.says(DASHBOARD), "Throw");
+  await dev.says(/failed: règles\.ts:7/);
+  assert.match(project.run([EVERVIEW, "build", "règles.ts"]), /règles\.ts:5: the node lacks the page's `import/);
+});
+
 test("Vite serves no file of the node, and restarts with it", async (context) => {
   const project = projectWithApp(context);
   const dev = project.start([VITE, ...LISTEN]);
@@ -157,6 +187,8 @@ test("Vite serves no file of the node, and restarts with it", async (context) =>
   for (const folder of [".everview", "%2Eeverview", `@fs${project.folder}/.everview`]) {
     assert.equal((await head(`${page}/${folder}/secret?raw`)).statusCode, 403);
   }
+
+  assert.equal((await head(`${page}/everview/`, { "sec-fetch-mode": "navigate" })).statusCode, 307);
 
   project.write("vite.config.mjs", `${CONFIG}\n`);
   const node = await dev.says(DASHBOARD);

@@ -136,6 +136,7 @@ test("events need no id, and mistakes are told", async (context) => {
   const time = "2026-01-02T03:04:05Z";
   const added = await shop.add([placed("a", 1, { time }), placed("a", 1, { time })]);
   assert.deepEqual(added, { accepted: 2, duplicates: 0, refused: 0, refusals: [] });
+  await shop.add({ type: "everview.LogTakenOver", subject: "$audit" });
   assert.deepEqual(await shop.ignored(), []);
 
   const misspelt = await opened(context, {

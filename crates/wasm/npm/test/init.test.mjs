@@ -39,6 +39,24 @@ test("init keeps the files, scripts and versions that are there", (context) => {
   assert.deepEqual([after.dependencies, after.devDependencies.vite], [dependencies, undefined]);
 });
 
+test("init says what the files of an existing project lack, and writes no second config", (context) => {
+  const project = new Project(context);
+  project.write("vite.config.ts", "export default {};");
+
+  const printed = project.run(INIT);
+  assert.match(printed, /steps are left.*\n- vite\.config\.ts: add `everview\(\)`.*\n$/);
+  assert.ok(!readdirSync(project.folder).includes("vite.config.mts"));
+});
+
+test("two projects keep their commands apart in a browser", (context) => {
+  const [one, other] = [new Project(context), new Project(context)].map((project) => {
+    assert.match(project.run(INIT), /run dev` starts/);
+    return project.read("src/main.ts").match(/keep: (.*)/)[1];
+  });
+
+  assert.notEqual(one, other);
+});
+
 test("init asks for the tarballs, and not a registry for Everview", (context) => {
   const project = new Project(context);
   project.write("package.json", "{}");
@@ -50,6 +68,7 @@ test("init asks for the tarballs, and not a registry for Everview", (context) =>
 test("commands go to the platform package, unless it has another version", (context) => {
   const project = new Project(context);
   assert.match(project.run([EVERVIEW, "key", "lead", "--role", "user"]), /^everview_/);
+  assert.match(project.run([EVERVIEW, "help", "dev"]), /^usage: npx everview/);
 
   project.write(`${PLATFORM}/package.json`, '{ "version": "0.0.1" }');
   assert.match(project.run([EVERVIEW, "help"], 1), /expected version .* found 0\.0\.1\. Install the tarball/);

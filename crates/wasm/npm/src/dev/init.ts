@@ -1,19 +1,43 @@
 // `npx everview init`: copies the package's folder `template` into the current one.
 
 import { spawnSync } from "node:child_process";
-import { constants, copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
 
 const TEMPLATE = new URL("../template/", import.meta.url);
-const FILES = ["app.ts", "app.test.ts", "index.html", "src/main.ts", "tsconfig.json", "vite.config.mts", ".gitignore"];
+
+interface TemplateFile {
+  name: string;
+  /** The names of other files that have the same job. */
+  others?: RegExp;
+  /** A text that the project's own file needs, and the advice if it lacks that. */
+  needs?: { text: string; advice: string };
+}
+
+const FILES: TemplateFile[] = [
+  { name: "app.ts", needs: { text: "defineApp", advice: "export the result of `defineApp` as its default" } },
+  { name: "app.test.ts" },
+  { name: "index.html", needs: { text: 'src/main.ts"', advice: "load a script that opens Everview" } },
+  { name: "src/main.ts", needs: { text: "Everview.open", advice: "call `Everview.open` and `follow`" } },
+  { name: "tsconfig.json", needs: { text: "allowImportingTsExtensions", advice: "set `allowImportingTsExtensions`" } },
+  {
+    name: "vite.config.mts",
+    others: /^vite\.config\.[cm]?[jt]s$/,
+    needs: { text: "everview/vite", advice: 'add `everview()` from "everview/vite" to the plugins' },
+  },
+  { name: ".gitignore" },
+];
 
 type Manifest = Partial<Record<"scripts" | "dependencies" | "devDependencies", Record<string, string>>>;
 
 /** Writes the files that are missing, completes `package.json`, and installs the packages if it may. */
 export function init(mayInstall: boolean): void {
-  completeManifest();
-  for (const file of FILES) copy(file);
+  const { scripts } = completeManifest();
+  const steps = FILES.flatMap(copy);
+  if (!/\bvite\b/.test(scripts?.dev ?? ""))
+    steps.push('run `npx vite`, or `npx everview dev` beside your script "dev"');
   const installer = process.env.npm_config_user_agent?.split("/")[0] ?? "npm";
   if (mayInstall && installer === "npm") {
     // On Windows, npm is a script of the shell.
@@ -23,25 +47,41 @@ export function init(mayInstall: boolean): void {
     });
     if (status !== 0) throw new Error("the files are written, but `npm install` has failed: run it again");
   } else console.log(`\nInstall the packages with \`${installer} install\`.`);
-  console.log(`\n\`${installer} run dev\` starts the application, and \`${installer} run test\` tests its rules.`);
+  if (steps.length > 0)
+    console.log(`\nThese steps are left; node_modules/everview/template shows how:\n- ${steps.join("\n- ")}`);
+  else console.log(`\n\`${installer} run dev\` starts the application, and \`${installer} run test\` tests its rules.`);
 }
 
-function copy(file: string): void {
-  mkdirSync(dirname(file), { recursive: true });
+/** Writes a file unless the project has its own. Returns the steps that are then left to the developer. */
+function copy({ name, others, needs }: TemplateFile): string[] {
+  const own = readdirSync(".").find((file) => others?.test(file)) ?? name;
+  if (existsSync(own)) {
+    console.log(`kept your ${own}`);
+    return needs && !readFileSync(own, "utf8").includes(needs.text) ? [`${own}: ${needs.advice}`] : [];
+  }
+  // npm packs no file with the name .gitignore.
+  const text = readFileSync(new URL(name.replace(/^\./, ""), TEMPLATE), "utf8");
+  mkdirSync(dirname(name), { recursive: true });
+  writeFileSync(name, text.replace("PROJECT_ID", randomBytes(4).toString("hex")), { flag: "wx" });
+  console.log(`wrote ${name}`);
+  return [];
+}
+
+function parseManifest(text: string): Manifest {
   try {
-    // npm packs no file with the name .gitignore.
-    copyFileSync(new URL(file.replace(/^\./, ""), TEMPLATE), file, constants.COPYFILE_EXCL);
-    console.log(`wrote ${file}`);
+    return JSON.parse(text.replace(/^\uFEFF/, ""));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
-    console.log(`kept your ${file}`);
+    throw new Error(`package.json: ${(error as Error).message}`);
   }
 }
 
-/** Adds the entries of the template that are missing. Everview is none of them: npm would ask a registry for it. */
-function completeManifest(): void {
+/**
+ * Adds the entries of the template that are missing, and returns the result. Everview is none of them: npm would ask
+ * a registry for it.
+ */
+function completeManifest(): Manifest {
   const text = existsSync("package.json") ? readFileSync("package.json", "utf8") : "{}";
-  const own: Manifest = JSON.parse(text.replace(/^\uFEFF/, ""));
+  const own = parseManifest(text);
   const template: Required<Manifest> = JSON.parse(readFileSync(new URL("package.json", TEMPLATE), "utf8"));
   const packages = { ...own.dependencies, ...own.devDependencies };
   if (!packages.everview) {
@@ -60,4 +100,5 @@ function completeManifest(): void {
   }
   writeFileSync("package.json", `${JSON.stringify(own, null, text.match(/^[ \t]+/m)?.[0] ?? 2)}\n`);
   console.log("completed package.json");
+  return own;
 }

@@ -8,17 +8,22 @@ const NAME = "everview-dev";
 const TOKEN_SECONDS = 3_600;
 
 export class Issuer {
-  readonly accessFile: string;
+  readonly #folder: string;
   readonly #secret: string;
 
   /** Keeps its secret in a folder, so that the tokens of open pages outlive a restart. */
   constructor(folder: string) {
-    const secretFile = join(folder, "secret");
-    if (!existsSync(secretFile)) writeFileSync(secretFile, randomBytes(32).toString("hex"), { mode: 0o600 });
-    this.#secret = readFileSync(secretFile, "utf8");
-    this.accessFile = join(folder, "access.toml");
-    const access = `[tokens]\nissuer = "${NAME}"\naudience = "${NAME}"\nalgorithm = "HS256"\nkeys = "secret"\n`;
-    writeFileSync(this.accessFile, access);
+    const file = join(folder, "secret");
+    this.#folder = folder;
+    this.#secret = existsSync(file) ? readFileSync(file, "utf8") : randomBytes(32).toString("hex");
+  }
+
+  /** Returns the path of the file. */
+  writeAccessFile(): string {
+    const file = join(this.#folder, "access.toml");
+    writeFileSync(join(this.#folder, "secret"), this.#secret, { mode: 0o600 });
+    writeFileSync(file, `[tokens]\nissuer = "${NAME}"\naudience = "${NAME}"\nalgorithm = "HS256"\nkeys = "secret"\n`);
+    return file;
   }
 
   token(user: string, role: string): string {

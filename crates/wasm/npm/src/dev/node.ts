@@ -1,18 +1,14 @@
-// The node of `everview dev`: its process, its folder and its module.
+// The node of `everview dev`: its process and its module.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import process from "node:process";
 import { createInterface } from "node:readline";
 
 import { cannotRun, findProgram } from "../program.js";
-import { Issuer } from "./issuer.js";
-import { parseLine, print, printLine } from "./output.js";
-
-/** The folder with the log, in that of the project. */
-export const FOLDER = ".everview";
+import { NodeFolder } from "./folder.js";
+import type { Issuer } from "./issuer.js";
+import { parseLine, print, printError, printLine } from "./output.js";
 
 /** A built module, with the name of its source. */
 interface Module {
@@ -25,40 +21,40 @@ export class DevNode {
   /** The URL at which the process listens, while it does. */
   url: string | undefined;
   readonly #program = findProgram();
-  readonly #arguments: string[];
-  readonly #onModule: () => Promise<void>;
+  readonly #folder: NodeFolder;
+  readonly #webhooks: readonly string[];
+  readonly #setup: () => Promise<void>;
+  #isSetUp = false;
   #process: ChildProcess | undefined;
   /** The module that the node has not been sent yet. */
   #unsent: Module | undefined;
+  /** The last module that the node has taken. */
+  #taken: Module | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
-  /** `onModule` is called whenever the node has taken a module. */
-  constructor(root: string, webhooks: readonly string[], onModule: () => Promise<void>) {
-    const folder = join(root, FOLDER);
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-    writeFileSync(join(folder, ".gitignore"), "*\n");
-    this.issuer = new Issuer(folder);
-    this.#onModule = onModule;
-    this.#arguments = [
-      ...["serve", "--dev", "--listen", "127.0.0.1:0", "--log-format", "json"],
-      ...["--data", join(folder, "data"), "--access", this.issuer.accessFile],
-      ...webhooks.map((host) => `--allow-webhook=${host}`),
-    ];
+  /** `setup` is called when the node has taken the first module, and again for each new log. */
+  constructor(root: string, webhooks: readonly string[], setup: () => Promise<void>) {
+    this.#folder = new NodeFolder(root);
+    this.issuer = this.#folder.issuer;
+    this.#webhooks = webhooks;
+    this.#setup = setup;
   }
 
   start(): Promise<void> {
     return this.#inTurn(async () => {
+      if (!this.#folder.hasLog) {
+        await this.#kill();
+        if (this.#process) print("The log was deleted, so the node begins a new one. Reload your pages");
+        this.#unsent ??= this.#taken;
+        this.#isSetUp = false;
+      }
       this.url ??= await this.#spawn();
       await this.#send();
     });
   }
 
-  /** Kills the process. The log has all that the node has confirmed. */
   stop(): Promise<void> {
-    return this.#inTurn(async () => {
-      this.url = undefined;
-      if (this.#process?.kill("SIGKILL")) await once(this.#process, "close");
-    });
+    return this.#inTurn(() => this.#kill());
   }
 
   /** Stops or starts the node at the developer's request, and says so. */
@@ -112,24 +108,40 @@ export class DevNode {
     this.#unsent = undefined;
     // The node has one name for all modules that it is sent.
     if (!response.ok) return this.refuseModule([detail.replace(/^app\.js: /, `${source}: `)]);
-    await this.#onModule();
+    this.#taken = { source, text };
+    if (!this.#isSetUp) await this.#setup();
+    this.#isSetUp = true;
     print(
       building && !version ? `The node builds the views of ${source}, and then runs it` : `The node runs ${source}`,
     );
+  }
+
+  /** Kills the process. The log has all that the node has confirmed. */
+  async #kill(): Promise<void> {
+    this.url = undefined;
+    if (this.#process?.kill("SIGKILL")) await once(this.#process, "close");
   }
 
   /** Starts the process, and resolves to its URL. */
   #spawn(): Promise<string> {
     // A variable such as EVERVIEW_LOG could name the store of a real node, which would then get each edit.
     const variables = Object.entries(process.env).filter(([name]) => !/^EVERVIEW_(?!WEBHOOK_|REACTION_)/i.test(name));
+    const words = [
+      ...["serve", "--dev", "--listen", "127.0.0.1:0", "--log-format", "json"],
+      ...this.#folder.prepare(this.#program),
+      ...this.#webhooks.map((host) => `--allow-webhook=${host}`),
+    ];
     // With `--dev`, the node ends when this process does, since its input closes.
-    const child = spawn(this.#program, this.#arguments, { env: Object.fromEntries(variables) });
+    const child = spawn(this.#program, words, { env: Object.fromEntries(variables) });
     this.#process = child;
     return new Promise((resolve, reject) => {
       createInterface({ input: child.stderr }).on("line", (text) => {
         const line = parseLine(text);
-        if (line.message === "the node has started") resolve(`http://${line.address}`);
         printLine(line);
+        if (line.message !== "the node has started") return;
+        const unwatch = this.#folder.watchDeletion(() => this.url && this.start().catch(printError));
+        child.on("close", unwatch);
+        resolve(`http://${line.address}`);
       });
       child.on("error", (error) => reject(cannotRun(this.#program, error)));
       child.on("close", (status, signal) => {

@@ -1,3 +1,10 @@
+/** The node that `setup` fills. */
+export interface SetupNode {
+  url: string;
+  /** Aborts when Vite ends, and before `setup` runs again. */
+  signal: AbortSignal;
+}
+
 /** The options of `everview/vite`. */
 export interface DevOptions {
   /** The module whose default export is from `defineApp`; `app.ts` by default. */
@@ -6,6 +13,6 @@ export interface DevOptions {
   port?: number | undefined;
   /** The hosts that reactions may call, such as `localhost:9000`. */
   allowWebhooks?: readonly string[] | undefined;
-  /** Runs once, when the node has taken the module: the place for sample data. `signal` aborts at the end. */
-  setup?: ((node: { url: string; signal: AbortSignal }) => unknown) | undefined;
+  /** Runs at the start and for each new log, when the node has the module: the place for sample data. */
+  setup?: ((node: SetupNode) => unknown) | undefined;
 }

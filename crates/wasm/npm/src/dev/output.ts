@@ -18,6 +18,10 @@ export function print(text: string): void {
   console.log(`everview: ${text.replace(/\p{Cc}/gu, escaped)}`);
 }
 
+export function printError(error: Error): void {
+  print(`error: ${error.message}`);
+}
+
 /** Reads a line of the node. Those about wrong options are plain text. */
 export function parseLine(text: string): LogLine {
   try {
@@ -35,6 +39,8 @@ export function printLine({ timestamp: _, level, message, ...fields }: LogLine):
   if (message === "a command was not accepted") {
     print(`${command} on ${stream}${user ? ` by ${user}` : ""} ${outcome}: ${place ? `${place}: ` : ""}${reason}`);
   } else if (message && !isRoutine && !isExplained) {
-    print([message, ...Object.entries(fields).map(([name, value]) => `${name}=${value}`)].join(" "));
+    // `everview dev` has no such option.
+    const text = message.replace(", or choose another folder with --data", "");
+    print([text, ...Object.entries(fields).map(([name, value]) => `${name}=${value}`)].join(" "));
   }
 }

@@ -13,15 +13,13 @@ import { bundler } from "../build.js";
 import { respond } from "./gateway.js";
 import { DevNode } from "./node.js";
 import type { DevOptions } from "./options.js";
-import { print } from "./output.js";
-
-const printError = (error: Error) => print(`error: ${error.message}`);
+import { print, printError } from "./output.js";
 
 export class Session {
   readonly node: DevNode;
   readonly #server: Server;
   readonly #ending = new AbortController();
-  #setup: DevOptions["setup"];
+  #setupEnding: AbortController | undefined;
   #bundler: BuildContext | undefined;
 
   /** Resolves when the node listens, and has taken or refused the module. `root` is the project's folder. */
@@ -41,15 +39,19 @@ export class Session {
       await session.close();
       throw error;
     }
-    print(`The node and its dashboard are at ${session.#url}`);
+    print(`The node and its dashboard are at ${session.url}`);
     print("Trial users need no password, and work only on this machine");
     if (process.stdin.isTTY) session.#readKeys();
     return session;
   }
 
   private constructor(root: string, { allowWebhooks = [], setup }: DevOptions) {
-    this.#setup = setup;
-    this.node = new DevNode(root, allowWebhooks, () => this.#runSetup().catch(printError));
+    const runSetup = async () => {
+      this.#setupEnding?.abort();
+      this.#setupEnding = new AbortController();
+      await setup?.({ url: this.url, signal: this.#setupEnding.signal });
+    };
+    this.node = new DevNode(root, allowWebhooks, () => runSetup().catch(printError));
     this.#server = createServer((request, response) => {
       const { origin, host } = request.headers;
       // The dashboard and curl need no login. A page of the application does, as it will in production.
@@ -61,11 +63,13 @@ export class Session {
   /** Resolves when the node has ended. */
   async close(): Promise<void> {
     this.#ending.abort();
+    this.#setupEnding?.abort();
     this.#server.close().closeAllConnections();
     await Promise.all([this.node.stop(), this.#bundler?.dispose()]);
   }
 
-  get #url(): string {
+  /** The URL of the node and its dashboard. */
+  get url(): string {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
@@ -87,12 +91,6 @@ export class Session {
       builds.dispatchEvent(new Event("end"));
     });
     await Promise.all([once(builds, "end"), this.#bundler.watch()]);
-  }
-
-  async #runSetup(): Promise<void> {
-    const setup = this.#setup;
-    this.#setup = undefined;
-    await setup?.({ url: this.#url, signal: this.#ending.signal });
   }
 
   #readKeys(): void {

@@ -3,8 +3,10 @@ import { trialToken } from "everview/trial";
 import app from "../app.ts";
 
 const user = new URLSearchParams(location.search).get("user") || "guest";
-const db = await Everview.open({ app, keep: user });
-const tasks = db.live({ view: "tasks", orderBy: "added_at" });
+// Projects on one port share the browser's storage. The prefix keeps their rows and unsent commands apart.
+const db = await Everview.open({ app, keep: `PROJECT_ID/${user}` });
+// An erased task has no title any more.
+const tasks = db.live({ view: "tasks", where: "title IS NOT NULL", orderBy: "added_at" });
 
 const find = (selector: string) => document.querySelector(selector) as HTMLElement;
 
@@ -14,6 +16,9 @@ function showError(error: Error & { reason?: string }) {
 
 function draw() {
   find("[role=status]").textContent = `${user}: ${db.connection?.status ?? "not connected"}`;
+  // These commands were left from an earlier visit, so no `send` can throw for them.
+  const reasons = db.rejected.map(({ type, reason }) => `${type} was rejected: ${reason}`);
+  find("#rejected").textContent = reasons.join(". ");
   const items = tasks.rows.map((task) => {
     const text = document.createElement(task.is_done ? "s" : "span");
     text.textContent = `${task.title} (${task.author ?? user})`;
@@ -34,6 +39,7 @@ draw();
 const form = document.forms[0];
 form.onsubmit = (event) => {
   event.preventDefault();
+  for (const { key } of db.rejected) db.dismiss(key);
   find("[role=alert]").textContent = "";
   // The row shows at once. If the node rejects the command, it goes again.
   db.send("Add", crypto.randomUUID(), { title: String(new FormData(form).get("title")) }).catch(showError);
@@ -42,6 +48,7 @@ form.onsubmit = (event) => {
 
 try {
   // Trial users exist only in development. In production, pass the token of your login service.
+  // Its role has to be `writer` until the application has `slices`.
   await db.follow("/everview", { token: trialToken(user) });
   find("form button").removeAttribute("disabled");
 } catch (error) {

@@ -1,0 +1,54 @@
+// The folder of the node of `everview dev`, which the developer may delete at any time.
+
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, rmSync, unwatchFile, watchFile, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { cannotRun } from "../program.js";
+import { Issuer } from "./issuer.js";
+
+/** The name of the folder, in that of the project. */
+export const FOLDER = ".everview";
+
+export class NodeFolder {
+  readonly issuer: Issuer;
+  readonly #path: string;
+  readonly #data: string;
+
+  constructor(root: string) {
+    this.#path = join(root, FOLDER);
+    this.#data = join(this.#path, "data");
+    this.issuer = new Issuer(this.#path);
+  }
+
+  get hasLog(): boolean {
+    return existsSync(this.#data);
+  }
+
+  /** Writes the files that a node needs, and returns the options of `everview serve` that name them. */
+  prepare(program: string): string[] {
+    mkdirSync(this.#path, { recursive: true, mode: 0o700 });
+    writeFileSync(join(this.#path, ".gitignore"), "*\n");
+    // Only an encrypted log can erase a stream.
+    const keys = join(this.#path, "keys");
+    const keysFile = join(keys, "log.keys");
+    if (!this.hasLog) {
+      // The secrets of a deleted log lie beside its keys.
+      rmSync(keys, { recursive: true, force: true });
+      mkdirSync(keys);
+      try {
+        execFileSync(program, ["log-key", keysFile], { stdio: "pipe" });
+      } catch (error) {
+        throw cannotRun(program, error as Error);
+      }
+    }
+    return ["--data", this.#data, "--log-keys", keysFile, "--access", this.issuer.writeAccessFile()];
+  }
+
+  /** Calls a function when the log is deleted. Returns one that ends this. */
+  watchDeletion(onDeleted: () => void): () => void {
+    const check = () => this.hasLog || onDeleted();
+    watchFile(this.#data, { interval: 500, persistent: false }, check);
+    return () => unwatchFile(this.#data, check);
+  }
+}
