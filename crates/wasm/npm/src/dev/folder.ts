@@ -1,7 +1,7 @@
 // The folder of the node of `everview dev`, which the developer may delete at any time.
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, rmSync, unwatchFile, watchFile, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, unwatchFile, watchFile, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { cannotRun } from "../program.js";
@@ -33,8 +33,8 @@ export class NodeFolder {
     const keys = join(this.#path, "keys");
     const keysFile = join(keys, "log.keys");
     if (!this.hasLog) {
-      // The secrets of a deleted log lie beside its keys.
-      rmSync(keys, { recursive: true, force: true });
+      // The secrets beside the keys belong to the earlier log. It may only have been moved, and then needs both.
+      if (existsSync(keys)) renameSync(keys, `${keys}-${Date.now()}`);
       mkdirSync(keys);
       try {
         execFileSync(program, ["log-key", keysFile], { stdio: "pipe" });
