@@ -47,7 +47,8 @@ pub(super) fn checking_reactions(
     settings: &ReactionSettings,
 ) -> MakeEngine {
     let Some(file) = file.map(|file| file.display().to_string()) else { return make_engine };
-    let (text, settings) = (definitions.text().to_owned(), settings.clone());
+    let text = definitions.text().to_owned();
+    let settings = settings.clone();
     Box::new(move || {
         let engine = make_engine()?;
         let checked = reactions::check(&text, &settings, &engine);
