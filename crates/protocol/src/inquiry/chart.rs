@@ -1,5 +1,6 @@
 //! The rows of a view as bars.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
@@ -40,10 +41,16 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     let columns = view.columns();
     let rows: Vec<_> = view.keyed(0, ROWS).collect();
     let names = view.key_columns().max(1);
+    // A derived view does not say which columns are its key. If the first one is not enough, the key names a bar.
+    let firsts: BTreeSet<_> = rows.iter().map(|(_, row)| row.get(..names)).collect();
+    let is_ambiguous = firsts.len() < rows.len();
+    let is_key = |column: usize| {
+        is_ambiguous && rows.iter().all(|(key, row)| key.get(column) == row.get(column))
+    };
     let has_numbers = |column: &usize| {
         let known =
             rows.iter().filter_map(|(_, row)| row.get(*column)).find(|cell| !cell.is_null());
-        known.is_some_and(|cell| number(cell).is_some())
+        known.is_some_and(|cell| number(cell).is_some()) && !is_key(*column)
     };
     let wanted = columns.iter().position(|name| Some(name) == query.column.as_ref());
     // `revenue_by_region` is about `revenue_cents`.
@@ -56,10 +63,12 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
         .find(has_numbers)?;
     let bar = |(key, row): &(Key, Row)| {
         let value = row.get(column)?;
-        let label = row.iter().take(names).map(text).collect::<Vec<_>>().join(", ");
+        let leading = row.get(..names)?;
+        let further = key.iter().filter(|part| is_ambiguous && !leading.contains(part));
+        let label = leading.iter().chain(further).map(text).collect::<Vec<_>>().join(", ");
         Some(Bar {
             key: text_from_key(key),
-            time_ms: row.first().filter(|_| names == 1).and_then(time),
+            time_ms: row.first().filter(|_| names == 1 && !is_ambiguous).and_then(time),
             label,
             value: number(value)?,
             text: text(value),

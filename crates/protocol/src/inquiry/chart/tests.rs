@@ -48,3 +48,13 @@ fn a_row_for_each_of_many_streams_gives_no_chart() {
 fn a_view_that_is_not_there_has_no_chart() {
     assert_eq!(chart(&engine(), &query("nothing", None)), None);
 }
+
+#[test]
+fn a_bar_is_named_by_all_the_columns_that_tell_its_row_apart() {
+    let mut engine = engine();
+    let sql = "SELECT region, status, count(*) AS n FROM orders GROUP BY region, status";
+    let views = format!("{VIEWS}\n[views.both]\nsql = \"{sql}\"\n");
+    engine.define(&definitions::parse(&views).unwrap()).unwrap();
+    let page = chart(&engine, &query("both", None)).unwrap();
+    assert!(page.bars.iter().any(|bar| bar.label == "north, paid"), "{page:?}");
+}
