@@ -1,6 +1,8 @@
 //! The past days of the shop, which is busy by day and quiet by night.
 
-use everview_core::orders::{Generated, OrderStream};
+use std::collections::VecDeque;
+
+use everview_core::orders::{Generated, OrderEvent, OrderStream};
 use everview_core::{Position, Timestamp};
 
 use super::{SEED, pause, placed};
@@ -25,10 +27,28 @@ const BATCH: usize = 2_000;
 /// The generated shops that are mixed. The bursts of a single one would hide the rhythm of the day.
 const BRANCHES: u64 = 9;
 
+/// The commands among which the next step of an order is looked for.
+const LOOKAHEAD: usize = 1_000;
+
+/// Lets the items and the payment of an order follow it at once. At this shop's rate they would take hours, and
+/// today's orders would always seem to bring less than yesterday's.
+fn paid_soon(mut all: OrderStream) -> impl Iterator<Item = Generated> + Send {
+    let mut waiting = VecDeque::new();
+    let mut next = 0;
+    std::iter::from_fn(move || {
+        waiting.extend(all.by_ref().take(LOOKAHEAD - waiting.len()));
+        let step: Generated = waiting.remove(next)?;
+        let is_unpaid = matches!(step.event, OrderEvent::OrderPlaced { .. } | OrderEvent::ItemAdded { .. });
+        let following = || waiting.iter().position(|later| later.stream == step.stream);
+        next = is_unpaid.then(following).flatten().unwrap_or(0);
+        Some(step)
+    })
+}
+
 /// Returns the commands of all branches in turn.
 pub(super) fn orders() -> impl Iterator<Item = Generated> + Send {
     let mut branches: Vec<_> =
-        (0..BRANCHES).map(|branch| OrderStream::new(SEED + branch)).collect();
+        (0..BRANCHES).map(|branch| paid_soon(OrderStream::new(SEED + branch))).collect();
     (0..branches.len()).cycle().map_while(move |branch| {
         let mut generated = branches[branch].next()?;
         generated.stream = format!("{}{}", generated.stream, branch + 1);
