@@ -388,6 +388,7 @@ impl Engine {
         }
         self.seek_checkpoint(position);
         let mut is_done = self.views.rewind(position, &self.log, &mut self.timeline);
+        self.subscriptions.rewind(&mut self.views);
         for build in [&mut self.building, &mut self.previous].into_iter().flatten() {
             is_done &= build.views.rewind(position, &self.log, &mut build.timeline);
         }

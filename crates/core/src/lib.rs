@@ -77,10 +77,13 @@ pub use reading::{
     Selection, Since, Violation, contains_in_any_case, is_safe_integer, quote_name, write_csv,
 };
 pub use rng::Rng;
-pub use sql::{EvaluateError, SqlError, SqlProblem};
+pub use sql::{
+    EvaluateError, Rollup, RollupColumn, RollupKind, SqlError, SqlProblem, sql_literal, sql_name,
+};
 pub use stale::{Stale, StaleRow};
 pub use table::Delta;
 pub(crate) use time::Civil;
+pub use time::zone::TimeZone;
 pub use time::zone::missing_zones;
 pub use time::{
     Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,

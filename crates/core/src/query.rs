@@ -212,6 +212,12 @@ impl Query {
         &self.branches[branch].reads[input]
     }
 
+    /// Returns true if it needs neither the rows of a source nor their keys after it has taken them in.
+    pub(crate) fn only_groups(&self, input: usize) -> bool {
+        let Branch { joins, plan, .. } = &self.branches[self.inputs[input].0];
+        joins.is_empty() && matches!(plan, ResultPlan::Group(it) if !it.aggregates.reads_keys())
+    }
+
     /// Returns the columns that it sorts by. Returns none if it does not sort, or not by its
     /// columns alone.
     pub(crate) fn terms(&self) -> Option<&[Term]> {

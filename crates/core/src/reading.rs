@@ -167,6 +167,12 @@ pub enum ReadError {
     /// A [`Selection::select`] has outgrown its budget.
     #[error("the SELECT has failed: {0}")]
     SelectFailed(OverBudget),
+    /// A `SELECT` reads `changes(view)`, but the engine has begun with a snapshot or has forgotten events.
+    #[error("the changes of `{view}` need all events of the log, and only later ones are here")]
+    ChangesForgotten {
+        /// The name of the view.
+        view: String,
+    },
     /// The `SELECT`, the condition, the order or an aggregate is invalid.
     #[error("{place}: {problem}")]
     Sql {

@@ -2,6 +2,7 @@
 
 mod aside;
 mod away;
+mod cursor;
 mod digest;
 mod held;
 mod history;
@@ -20,6 +21,7 @@ use crate::cell::{Cell, Dictionary};
 use crate::pages::{List, Pages};
 use crate::{Digest, Key, Position, Row, Value};
 use aside::Aside;
+pub(crate) use cursor::{EventCursor, RowCursor};
 use digest::RowsDigest;
 pub(crate) use held::{Candidates, FROZEN, Held, HeldEffect, HeldKey, LOOSE};
 pub(crate) use history::{CellChange, History};

@@ -1,21 +1,24 @@
 //! Boards: tiles that show views as numbers, charts and tables.
 //!
-//! A [`Board`] is plain data, which a node or a browser stores. A [`BoardReader`] computes what its
-//! tiles show at the playhead of an engine.
+//! A [`BoardSpec`] is plain data, which a node or a browser stores. A [`TileReader`] turns its tiles into
+//! `SELECT`s, and runs them at the playhead of an engine. [`Board`] and [`BoardReader`] are their earlier forms.
 
 mod alert;
 mod answer;
-mod levels;
+mod calendar;
+mod error;
 mod outline;
 mod period;
+mod plan;
 mod proposal;
-mod query;
+mod question;
 mod reader;
-mod table;
+mod released;
+mod spec;
 #[cfg(test)]
 mod tests;
+mod times;
 mod unit;
-mod why;
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -29,7 +32,12 @@ pub use answer::{
 };
 pub use outline::{ColumnFacts, ColumnKind, Outline, ViewFacts};
 pub use period::Period;
-pub use reader::{BoardReader, Effort};
+pub use question::{
+    BoardRange, BoardReading, Threshold, TileAnswer, TileFigure, TileQuestion, TileReading,
+};
+pub use reader::TileReader;
+pub use released::{BoardReader, Effort};
+pub use spec::{BoardSpec, SavedSpecs, TileSpec, TileTime};
 pub use unit::Unit;
 
 /// The most boards of a log.
@@ -41,7 +49,7 @@ pub const MOST_TILES: usize = 24;
 /// The most characters of a name or title.
 pub const MOST_CHARACTERS: usize = 80;
 
-/// The boards of a node, as `GET /boards` returns them.
+/// The boards of a node, as long as no tile has the further choices of a [`TileSpec`]. [`SavedSpecs`] reads all.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -160,13 +168,12 @@ pub enum Divisor {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Reach {
-    /// The number as the view has it. A curve covers the whole log.
+    /// All rows. Lines and columns show the running total.
     #[default]
     Total,
-    /// Its growth since the period began. Lines cover the period, and show the growth per
-    /// [window](Period::window_ms).
+    /// The board's range. Lines divide it into the next shorter periods.
     Period,
-    /// The same for a number. Lines cover the whole log, and show the growth per period.
+    /// The same for a number. Lines cover the whole log, period by period.
     EachPeriod,
 }
 
@@ -212,33 +219,5 @@ pub enum BoardsError {
 ///
 /// Returns the first problem.
 pub fn check(boards: &[Board]) -> Result<(), BoardsError> {
-    if MOST_BOARDS < boards.len() {
-        return Err(BoardsError::Boards(boards.len()));
-    }
-    for (index, Board { name, tiles, .. }) in boards.iter().enumerate() {
-        let titles = tiles.iter().map(|tile| &tile.title).chain([name]);
-        let longest = titles.map(|text| text.chars().count()).max().unwrap_or_default();
-        if name.trim().is_empty() {
-            return Err(BoardsError::Name(0));
-        } else if MOST_CHARACTERS < longest {
-            return Err(BoardsError::Name(longest));
-        } else if MOST_TILES < tiles.len() {
-            return Err(BoardsError::Tiles(tiles.len()));
-        } else if boards[..index].iter().any(|other| other.name == *name) {
-            return Err(BoardsError::Repeated(name.clone()));
-        }
-    }
-    Ok(())
-}
-
-/// Returns the name of a column as SQL writes it.
-fn sql_name(name: &str) -> String {
-    const WORDS: [&str; 14] = [
-        "all", "by", "case", "end", "from", "group", "in", "is", "limit", "on", "order", "select",
-        "to", "when",
-    ];
-    let is_plain = name.starts_with(|sign: char| sign.is_ascii_lowercase())
-        && name.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_')
-        && !WORDS.contains(&name);
-    if is_plain { name.into() } else { everview_core::quote_name(name) }
+    BoardSpec::check(&boards.iter().cloned().map(Into::into).collect::<Vec<_>>())
 }

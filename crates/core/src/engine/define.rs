@@ -330,6 +330,11 @@ impl Views {
         for query in waiting {
             let is_unknown = |name: &str| self.defined(name).is_none() && find(name).is_none();
             if let Some((name, offset)) = query.sources.iter().find(|(name, _)| is_unknown(name)) {
+                if crate::sql::changed_view(name).is_some() {
+                    let construct =
+                        "changes() in a view; put the time into the key of a table view";
+                    return error(query.name, "sql", SqlError::unsupported(construct, *offset));
+                }
                 let others = waiting.iter().map(|query| query.name);
                 let others = others.filter(|name| *name != query.name);
                 let known = self.all.iter().filter(|view| view.outer_view.is_none());

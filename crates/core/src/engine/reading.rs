@@ -76,8 +76,7 @@ impl Engine {
         keys: fn(&Views, usize, &[Slot]) -> Vec<Key>,
     ) -> Result<Found, ReadError> {
         let mut as_of = self.as_of(now);
-        let mut source = RowSource::of(selection, &self.views)?;
-        source.update(&self.views)?;
+        let mut source = RowSource::filled(selection, &self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
         as_of.digest = views.digest_of(view);
         let (rows, next, since) = views.with_source(view, |source, dictionary| {
@@ -173,8 +172,7 @@ impl Engine {
         now: Option<Timestamp>,
     ) -> Result<Found, ReadError> {
         let mut as_of = self.as_of(now);
-        let mut source = RowSource::of(selection, &self.views)?;
-        source.update(&self.views)?;
+        let mut source = RowSource::filled(selection, &self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
         as_of.digest = views.digest_of(view);
         let state = &views.all[view];
@@ -423,6 +421,11 @@ impl Subscriptions {
                 followed.detach(&views.all[view].table, &mut views.dictionary);
             }
         }
+    }
+
+    /// Takes note that the views have lost the events after their position.
+    pub(super) fn rewind(&mut self, views: &mut Views) {
+        self.lists.rewind(views);
     }
 
     /// Detaches the subscriptions to the views whose changes are known.

@@ -81,6 +81,16 @@ impl<'a> View<'a> {
         slots.filter_map(move |slot| Some(self.dictionary.values(self.state.table.row(slot)?)))
     }
 
+    /// Returns up to `count` rows that are spread evenly from old to new ones. Unlike a page, this sorts nothing.
+    pub fn sample(self, count: usize) -> impl Iterator<Item = Row> + 'a {
+        let table = &self.state.table;
+        let step = (table.slots() as usize).div_ceil(count.max(1)).max(1);
+        (0..table.slots()).step_by(step).take(count).filter_map(move |first| {
+            let row = (first..table.slots()).take(step).find_map(|slot| table.row(slot))?;
+            Some(self.dictionary.values(row))
+        })
+    }
+
     /// Returns the rows of [`View::page`] with their keys, for use with [`View::get`],
     /// [`why`](crate::Engine::why) and [`history`](crate::Engine::history).
     /// In a derived view, the key need not be among the

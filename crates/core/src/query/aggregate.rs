@@ -157,6 +157,11 @@ const FRACTION_UNIT: i128 = 10_i128.pow(FRACTION_DIGITS);
 const MOST_WHOLE: u128 = 1 << 94;
 
 impl Aggregates {
+    /// Returns true if the keys of the rows decide the order in a list.
+    pub(super) fn reads_keys(&self) -> bool {
+        self.collectors.iter().any(|it| matches!(it.aggregate, Aggregation::List(_)))
+    }
+
     /// Adds an aggregate, unless it is there already, and returns its number.
     pub(super) fn add_measure(
         &mut self,

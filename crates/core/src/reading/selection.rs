@@ -6,6 +6,7 @@ use core::ops::Range;
 
 use super::Read;
 use crate::Value;
+use crate::sql::bind_parameter;
 
 /// Some rows of a view or of a `SELECT`, in an order. [`Engine::find`](crate::Engine::find) returns them
 /// once, and [`Engine::open_list`](crate::Engine::open_list) follows them.
@@ -23,6 +24,7 @@ pub struct Selection {
     /// The `SELECT` that is read in place of a view, and the most bytes that it may take.
     pub(crate) select: Option<String>,
     pub(crate) budget: Option<u64>,
+    pub(crate) is_explained: bool,
     skip: usize,
     /// The text that a row must contain, in lower case.
     pub(super) text: Option<String>,
@@ -44,6 +46,9 @@ impl Selection {
 
     /// Selects all rows of a `SELECT` over the views. It is computed as a derived view is, but is in no
     /// digest, snapshot or list of views.
+    ///
+    /// It may also read `changes(view)` of a table view. For each event that changed a row, that has the row
+    /// before with `change_sign` −1 and the row after with 1, and the event's `change_position` and `change_time`.
     pub fn select(sql: impl Into<String>) -> Self {
         Self { select: Some(sql.into()), ..Self::default() }
     }
@@ -97,6 +102,16 @@ impl Selection {
     /// [view's budget](crate::Engine::view_budget).
     pub fn budget(self, bytes: u64) -> Self {
         Self { budget: Some(bytes), ..self }
+    }
+
+    /// Lets a `SELECT` keep the rows that it reads, which [`list_contributions`](crate::Engine::list_contributions) needs.
+    pub fn explained(self) -> Self {
+        Self { is_explained: true, ..self }
+    }
+
+    /// Gives the parameter `:name` of a `SELECT` a value.
+    pub fn bind(self, name: &str, value: &Value) -> Self {
+        Self { select: self.select.map(|sql| bind_parameter(&sql, name, value)), ..self }
     }
 
     /// Returns the indexes of the wanted rows among those that match.

@@ -10,6 +10,8 @@
 //! So after an event is removed or inserted, the blocks some way behind it are the same as before,
 //! and can be shared.
 
+mod cursor;
+
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
@@ -22,6 +24,7 @@ use crate::cell::Cell;
 use crate::cold::ColdStorage;
 use crate::pack::{LENGTH_BYTES, Packed, Unpacker};
 use crate::pages::List;
+pub(super) use cursor::HistoryCursor;
 
 /// The least and the most changes in a block. To read one of them, the changes before it have to be
 /// unpacked.

@@ -17,7 +17,7 @@ use core::hint::black_box;
 
 use memchr::{memchr, memrchr};
 
-use super::{Civil, MICROS_PER_DAY as DAY, days_from_civil, days_in_month};
+use super::{Civil, MICROS_PER_DAY as DAY, Timestamp, days_from_civil, days_in_month};
 
 static ZONES: &[u8] = include_bytes!("zone/zones.txt");
 
@@ -36,6 +36,35 @@ const SECOND: i64 = 1_000_000;
 pub fn missing_zones() -> Option<&'static [u8]> {
     // The compiler knows the first byte, and would not read it.
     (black_box(ZONES).first() == Some(&0)).then_some(ZONES)
+}
+
+/// A time zone of the IANA database, as views know it.
+///
+/// ```
+/// let berlin = everview_core::TimeZone::named("Europe/Berlin").unwrap();
+/// let moment = "2026-07-01T22:30:00Z".parse()?;
+/// assert_eq!(berlin.local(moment), "2026-07-02T00:30:00Z".parse()?);
+/// assert_eq!(berlin.first_moment(berlin.local(moment)), moment);
+/// # Ok::<(), everview_core::TimestampError>(())
+/// ```
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TimeZone(Zone);
+
+impl TimeZone {
+    /// Returns the zone with this name, in any case.
+    pub fn named(name: &str) -> Option<Self> {
+        Zone::find(name.as_bytes()).map(Self)
+    }
+
+    /// Returns what its clocks show at a moment, as if that were in UTC.
+    pub fn local(self, moment: Timestamp) -> Timestamp {
+        Timestamp::from_micros(self.0.local(moment.micros()))
+    }
+
+    /// Returns the first moment at which its clocks show a time or a later one.
+    pub fn first_moment(self, local: Timestamp) -> Timestamp {
+        Timestamp::from_micros(self.0.first(local.micros()))
+    }
 }
 
 /// A time zone: the place of its numbers. All times are microseconds since 1970, in UTC or on the

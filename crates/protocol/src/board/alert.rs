@@ -1,12 +1,20 @@
-//! A reaction that posts when the total of a measure passes a limit.
+//! Alerts: a view with a row for each period and group beyond a limit, and a reaction that calls a webhook for it.
 
-use alloc::format;
 use alloc::string::String;
+use alloc::{format, vec};
 
 use everview_core::json::quote;
-use everview_core::{Decimal, quote_name};
+use everview_core::{
+    Clause, Decimal, Definitions, Engine, Retain, TableDefinition, ViewDefinition, quote_name,
+    sql_literal, sql_name,
+};
 
-use super::{Divisor, Measure};
+use super::calendar::{Grain, moment};
+use super::error::TileError;
+use super::plan::{Formula, TilePlan, table, view, writes};
+use super::reader::Pass;
+use super::{Divisor, Kind, Measure, Reach, Threshold, TileAnswer, TileSpec};
+use crate::definitions::to_toml;
 
 /// A wish to be told when the total of a measure, or of one of its groups, passes a limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +42,7 @@ impl Alert {
                 format!("SUM({column}) * 1.0 / NULLIF(SUM({}), 0)", quote_name(other))
             }
         };
-        let (sign, side) = if *is_above { ('>', "above") } else { ('<', "below") };
+        let sign = if *is_above { '>' } else { '<' };
         let by = by.as_deref().map(quote_name);
         let sql = format!(
             "SELECT {}{value} AS alert_value FROM {}{} HAVING {value} {sign} {limit}",
@@ -42,20 +50,132 @@ impl Alert {
             quote_name(view),
             by.map(|by| format!(" GROUP BY {by}")).unwrap_or_default(),
         );
-        let stem = format!("alert_{}_{side}", column.as_ref().unwrap_or(view));
-        let stem = stem.replace(|sign: char| !sign.is_ascii_alphanumeric(), "_");
-        let mut name = stem.clone();
-        for number in 2.. {
-            if !definitions.contains(&name) {
-                break;
-            }
-            name = format!("{stem}_{number}");
-        }
-        let mut text = format!("{}\n\n[views.{name}]\nsql = ", definitions.trim_end());
-        quote(&sql, &mut text);
-        let mut text =
-            format!("{text}\n\n[reactions.{name}]\nview = \"{name}\"\nold = true\npost = ");
-        quote(address, &mut text);
-        (text + "\n", name)
+        let name = free_name(&self.measure, *is_above, &|name| definitions.contains(name));
+        (format!("{}\n\n{}", definitions.trim_end(), reaction(&name, &sql, address)), name)
     }
+}
+
+fn free_name(measure: &Measure, is_above: bool, is_taken: &dyn Fn(&str) -> bool) -> String {
+    let side = if is_above { "above" } else { "below" };
+    let stem = format!("alert_{}_{side}", measure.column.as_ref().unwrap_or(&measure.view));
+    let stem = stem.replace(|sign: char| !sign.is_ascii_alphanumeric(), "_");
+    let numbered = (2..=u16::MAX).map(|number| format!("{stem}_{number}"));
+    [stem.clone()].into_iter().chain(numbered).find(|name| !is_taken(name)).unwrap_or_default()
+}
+
+/// Returns a view and its reaction in TOML.
+fn reaction(name: &str, sql: &str, url: &str) -> String {
+    let mut text = format!("[views.{name}]\nsql = ");
+    quote(sql, &mut text);
+    let mut text = format!("{text}\n\n[reactions.{name}]\nview = \"{name}\"\nold = true\npost = ");
+    quote(url, &mut text);
+    text + "\n"
+}
+
+/// Returns the definitions that watch the figures of a tile.
+pub(super) fn of_tile(
+    pass: &Pass<'_>,
+    tile: &TileSpec,
+    threshold: &Threshold,
+) -> Result<TileAnswer, TileError> {
+    let Threshold { is_above, limit, url } = threshold;
+    let limit: Decimal = limit.parse().ok().ok_or_else(|| TileError::NotNumber(limit.clone()))?;
+    let beyond = format!("{} {limit}", if *is_above { '>' } else { '<' });
+    let name = free_name(&tile.measure, *is_above, &|name| pass.engine.view(name).is_some());
+    let mut tile = tile.clone();
+    if tile.reach == Reach::Total {
+        // A running total ends at the total.
+        tile.kind = if tile.split_by().is_some() { Kind::Bars } else { Kind::Number };
+    }
+    let mut plan = pass.plan(&tile)?;
+    plan.value_name = "alert_value".into();
+    let is_sum = plan.is_sum();
+    if plan.dating.is_none() {
+        if is_sum {
+            plan.formula = Formula::Other(format!("COALESCE({}, 0)", plan.value()));
+        }
+        let sql = format!("{}\nHAVING {} {beyond}", plan.select(None), plan.value());
+        return Ok(TileAnswer::Alert { toml: reaction(&name, &sql, url), name });
+    }
+    let grain = pass.grain(&tile);
+    let group = plan.group.as_ref().map(|it| sql_name(&it.name) + ", ").unwrap_or_default();
+    let mut toml = String::new();
+    let mut periods = plan.select(Some(&plan.period(&pass.calendar, grain)?));
+    if plan.reads_changes() {
+        let sums = sums_by_period(pass, &plan, grain, format!("{name}_periods"));
+        toml = to_toml(&sums.ok_or_else(|| TileError::NoAlert(plan.view.clone()))?) + "\n";
+        periods = format!("SELECT period_start, {group}alert_value FROM {name}_periods");
+    }
+    let first = sql_literal(&moment(pass.calendar.start(grain, pass.times()?.now)));
+    let later = format!("period_start + INTERVAL '{} seconds'", grain.stride_ms() / 1_000);
+    let next = pass.calendar.start_sql(grain, &later);
+    let mut rows = vec![String::from("SELECT * FROM alert_periods")];
+    if is_sum && !is_above {
+        // A period without rows is below the limit too. No clock reaches a view, so the one before it adds its row.
+        rows.push(format!("SELECT {next}, {group}0 FROM alert_periods"));
+        rows.extend(group.is_empty().then(|| format!("SELECT {first}, 0")));
+    }
+    let sql = format!(
+        "WITH alert_periods AS ({periods})\nSELECT period_start, {next} AS period_end, {group}SUM(alert_value) AS alert_value\n\
+         FROM ({})\nWHERE period_start >= {first}\nGROUP BY ALL HAVING SUM(alert_value) {beyond}",
+        rows.join(" UNION ALL "),
+    );
+    toml += &reaction(&name, &sql, url);
+    if !is_above {
+        // Every period begins below the limit.
+        toml += "at = \"period_end\"\n";
+    }
+    Ok(TileAnswer::Alert { name, toml })
+}
+
+/// Returns a table view that adds up by period what a plan reads from `changes`, which views cannot read.
+/// There is one if events only add to the column, and do so without regard to the row.
+fn sums_by_period(
+    pass: &Pass<'_>,
+    plan: &TilePlan,
+    grain: Grain,
+    name: String,
+) -> Option<Definitions> {
+    let view = view(pass.engine, &plan.view).ok()?;
+    let original = table(pass.engine, &plan.view)?;
+    let column = view.columns().iter().find(|it| plan.formula == Formula::Sum(sql_name(it)))?;
+    let others =
+        writes(original, column, |it| &it.set).chain(writes(original, column, |it| &it.max));
+    let is_only_added = others.chain(writes(original, column, |it| &it.min)).next().is_none()
+        && original.on.iter().all(|(_, clause)| !clause.delete)
+        && original
+            .columns
+            .iter()
+            .all(|(name, it)| name != column || it.default.as_deref().is_none_or(|it| it == "0"))
+        && original.retain == Retain::default();
+    if !is_only_added || !plan.conditions.is_empty() || view.key_columns() != original.key.len() {
+        return None;
+    }
+    let start = pass.calendar.start_sql(grain, "time");
+    let mut key = vec![format!("COALESCE({start}, '')")];
+    let mut set = vec![("period_start".into(), start)];
+    if let Some(group) = &plan.group {
+        let part =
+            original.key.get(view.columns().iter().position(|it| sql_name(it) == group.sql)?)?;
+        key.push(part.clone());
+        set.push((group.name.clone(), part.clone()));
+    }
+    let on = original.on.iter().filter_map(|(types, clause)| {
+        let (_, amount) = clause.add.iter().find(|(name, _)| name == column)?;
+        let add = vec![(plan.value_name.clone(), amount.clone())];
+        Some((
+            types.clone(),
+            Clause { when: clause.when.clone(), set: set.clone(), add, ..Clause::default() },
+        ))
+    });
+    let sums = TableDefinition {
+        key,
+        each: original.each.clone(),
+        on: on.collect(),
+        ..TableDefinition::default()
+    };
+    let definitions =
+        Definitions { views: vec![(name, ViewDefinition::Table(sums))], ..Definitions::default() };
+    // It is refused if an expression reads a column of the original.
+    Engine::default().define(&definitions).ok().map(|()| definitions)
 }

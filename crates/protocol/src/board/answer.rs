@@ -1,4 +1,4 @@
-//! The questions that a board asks, and their answers.
+//! The contents of tiles, and the questions and answers of a [`BoardReader`](super::BoardReader).
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -131,7 +131,7 @@ pub enum TileContent {
     Lines {
         /// The times at which the chart begins and ends.
         times: (i64, i64),
-        /// The time over which each value has grown, in milliseconds; none for totals.
+        /// The usual time that each point covers, in milliseconds; none for running totals.
         window_ms: Option<i64>,
         /// The lines of the largest groups.
         lines: Vec<Series>,
@@ -161,9 +161,9 @@ pub struct Figure {
     pub group: Option<String>,
     /// The value; none if there is nothing to divide by.
     pub value: Option<f64>,
-    /// The time since which the value has grown; none for a total.
+    /// The start of its period; none for a total.
     pub since_ms: Option<i64>,
-    /// The positions between which it has grown. A total begins at 0.
+    /// The last position before its period, and the last one within it. A total begins at 0.
     pub positions: (u64, u64),
 }
 

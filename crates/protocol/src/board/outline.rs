@@ -4,9 +4,10 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Row, Value, View, ViewDefinition};
+use everview_core::{Engine, RollupKind, Row, Value, View, ViewDefinition};
 use serde::{Deserialize, Serialize};
 
+use super::plan::{definition, rollup};
 use super::proposal::propose;
 use super::{Board, Unit};
 
@@ -70,25 +71,24 @@ pub enum ColumnKind {
 }
 
 impl Outline {
-    /// Judges the views at the head. Those with more than `most` rows are judged by their definitions
-    /// alone, since the first reading of a view sorts it.
-    pub(super) fn of(engine: &mut Engine, is_live: bool, most: u64) -> Self {
+    /// Judges the views at the head.
+    pub(super) fn of(engine: &mut Engine, is_live: bool, clock_ms: Option<i64>) -> Self {
         let playhead = engine.position();
         engine.seek(engine.head());
         let is_own = |view: &View<'_>| view.name().starts_with(char::is_alphanumeric);
-        let views: Vec<_> =
-            engine.views().filter(is_own).map(|it| facts(engine, it, most)).collect();
-        let has_times = engine.log().latest_up_to(engine.head()).is_some();
+        let views: Vec<_> = engine.views().filter(is_own).map(|it| facts(engine, it)).collect();
+        let proposed = propose(engine, &views, is_live, clock_ms);
         engine.seek(playhead);
-        Self { proposed: propose(&views, is_live, has_times), views }
+        Self { views, proposed }
     }
 }
 
-fn facts(engine: &Engine, view: View<'_>, most: u64) -> ViewFacts {
-    let definition = engine.definitions().views.iter().find(|(name, _)| name == view.name());
-    let definition = definition.map(|(_, definition)| definition);
-    let is_read = view.len() as u64 <= most;
-    let rows: Vec<Row> = if is_read { view.page(0, SAMPLE).collect() } else { Vec::new() };
+fn facts(engine: &Engine, view: View<'_>) -> ViewFacts {
+    let definition = definition(engine, view.name());
+    let has_streams =
+        matches!(definition, Some(ViewDefinition::Table(it)) if it.key == ["subject"]);
+    let rollup = rollup(engine, view.name());
+    let rows: Vec<Row> = view.sample(SAMPLE).collect();
     let column = |(index, name): (usize, &String)| {
         let cells = rows.iter().filter_map(|row| row.get(index)).filter(|cell| !cell.is_null());
         let values: BTreeSet<&Value> = cells.collect();
@@ -98,18 +98,25 @@ fn facts(engine: &Engine, view: View<'_>, most: u64) -> ViewFacts {
                 && text.bytes().take(4).all(|byte| byte.is_ascii_digit()))
         };
         let is_key = index < view.key_columns() && !view.is_derived();
+        let rolled = rollup.as_ref().and_then(|it| it.column(name)).map(|it| &it.kind);
+        let is_key = is_key || rolled == Some(&RollupKind::Group);
+        let is_sum = matches!(rolled, Some(RollupKind::Sum(_))) || is_added(definition, name);
+        // The names or titles of a few streams are no groups.
+        let is_name = has_streams && values.len() == rows.len();
         let kind = match () {
-            () if values.iter().all(is_number) && is_added(definition, name) => ColumnKind::Amount,
+            () if values.iter().all(is_number) && is_sum => ColumnKind::Amount,
             () if values.is_empty() => ColumnKind::Unknown,
             () if values.iter().all(is_number) && !is_key => {
-                let is_part =
-                    ["average", "avg", "largest", "smallest", "max", "min", "last", "unit"];
+                let is_part = [
+                    "average", "avg", "mean", "median", "largest", "smallest", "max", "min",
+                    "last", "unit",
+                ];
                 let is_money = Unit::of_column(name).is_money()
                     && !name.split('_').any(|word| is_part.contains(&word));
                 if is_money { ColumnKind::Amount } else { ColumnKind::Number }
             }
             () if values.iter().any(is_date) || GROUPS < values.len() => ColumnKind::Text,
-            () if 1 < values.len() => ColumnKind::Group,
+            () if 1 < values.len() && !is_name => ColumnKind::Group,
             () => ColumnKind::Text,
         };
         ColumnFacts { name: name.clone(), kind }
@@ -117,7 +124,7 @@ fn facts(engine: &Engine, view: View<'_>, most: u64) -> ViewFacts {
     ViewFacts {
         name: view.name().into(),
         rows: view.len() as u64,
-        has_streams: matches!(definition, Some(ViewDefinition::Table(it)) if it.key == ["subject"]),
+        has_streams,
         is_ranking: matches!(definition, Some(ViewDefinition::Query(sql))
             if has_word(&sql.to_lowercase(), "limit")),
         columns: view.columns().iter().enumerate().map(column).collect(),

@@ -72,19 +72,7 @@ impl Period {
         }
     }
 
-    /// Returns the time between two points of a curve within it.
-    pub(super) const fn step_ms(self) -> i64 {
-        match self {
-            Self::Minute => SECOND,
-            Self::Hour => MINUTE,
-            Self::Day => 15 * MINUTE,
-            Self::Week => 2 * HOUR,
-            Self::Month => 12 * HOUR,
-            Self::Year => 7 * DAY,
-        }
-    }
-
-    /// Returns the time over which a line within it shows growth.
+    /// Returns a time that suits a sliding window within it.
     pub const fn window_ms(self) -> i64 {
         match self {
             Self::Minute => 10 * SECOND,

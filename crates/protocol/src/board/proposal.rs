@@ -1,14 +1,18 @@
-//! The board that is proposed for some views: three numbers beside a chart, and four tiles below.
+//! The board that is proposed for some views: up to three numbers beside a chart or list, and four tiles below.
 
 use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
+use everview_core::{Engine, RollupKind, View, sql_name};
+
+use super::plan::{TilePlan, rollup};
+use super::times::{log_sample, time_at, time_columns, usual_span};
 use super::{
-    Board, ColumnKind, Divisor, Kind, Measure, Reach, Size, Tile, Unit, ViewFacts, sql_name,
+    Board, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, Tile, TileSpec, TileTime, Unit,
+    ViewFacts,
 };
-
-/// The most rows of a view that a proposed query reads.
-const QUERIED_ROWS: u64 = 100_000;
 
 /// The names of columns whose groups are the steps that a row goes through.
 const STEPS: [&str; 5] = ["status", "state", "stage", "phase", "last_type"];
@@ -30,11 +34,21 @@ impl ViewFacts {
         Measure { view: self.name.clone(), ..Measure::default() }
     }
 
-    fn group(&self) -> Option<alloc::string::String> {
-        // The names of a few streams are no groups.
-        let mut groups = self.named(ColumnKind::Group);
-        groups.find(|name| !self.has_streams || *name != "subject").map(Into::into)
+    fn group(&self) -> Option<String> {
+        self.named(ColumnKind::Group).next().map(Into::into)
     }
+}
+
+/// The sum of the first rows of an order means little, and so does that of an alert's rows.
+fn is_summable(view: &ViewFacts) -> bool {
+    !view.is_ranking && view.columns.iter().all(|column| column.name != "alert_value")
+}
+
+/// Returns true if a measure only counts the rows of another view again, as `n` of `COUNT(*) AS n` does.
+fn is_recount(engine: &Engine, measure: &Measure) -> bool {
+    let rollup = rollup(engine, &measure.view).filter(|rollup| rollup.filter.is_none());
+    let column = rollup.as_ref().and_then(|it| it.column(measure.column.as_deref()?));
+    column.is_some_and(|column| column.kind == RollupKind::Sum("1".into()))
 }
 
 fn is_money(measure: &Measure) -> bool {
@@ -42,9 +56,9 @@ fn is_money(measure: &Measure) -> bool {
 }
 
 /// Returns the sums and counts that the views offer, the most telling first and each name once.
-fn sums(views: &[ViewFacts]) -> Vec<(&ViewFacts, Measure)> {
+fn sums<'a>(engine: &Engine, views: &'a [ViewFacts]) -> Vec<(&'a ViewFacts, Measure)> {
     let mut sums = Vec::new();
-    for view in views.iter().filter(|view| !view.is_ranking) {
+    for view in views.iter().filter(|view| is_summable(view)) {
         let sum = |name: Option<&str>| {
             (view, Measure { column: name.map(Into::into), by: view.group(), ..view.count() })
         };
@@ -52,16 +66,19 @@ fn sums(views: &[ViewFacts]) -> Vec<(&ViewFacts, Measure)> {
         sums.extend(is_counted.then(|| sum(None)));
         sums.extend(view.named(ColumnKind::Amount).map(Some).map(sum));
     }
-    // Views that sum up come first: they are small, so a node reads them at once.
+    sums.retain(|(_, measure)| !is_recount(engine, measure));
+    // Somebody has written a view that sums up because that sum matters.
     let has_money = sums.iter().any(|(view, measure)| !view.has_streams && is_money(measure));
     sums.sort_by_key(|(view, measure)| {
-        let leads = is_money(measure) && !(has_money && view.has_streams);
-        (
-            !leads,
-            view.has_streams,
-            measure.column.is_none() != view.has_streams,
-            measure.by.is_none(),
-        )
+        let is_derived = engine.view(&view.name).is_some_and(View::is_derived);
+        match measure.column {
+            Some(_) if is_money(measure) && !(has_money && view.has_streams) => {
+                (0, Reverse(measure.by.is_some().into()))
+            }
+            Some(_) if !view.has_streams => (1, Reverse(measure.by.is_some().into())),
+            None if !is_derived => (2, Reverse(view.rows)),
+            _ => (3, Reverse(0)),
+        }
     });
     let mut names = Vec::new();
     sums.retain(|(_, measure)| {
@@ -77,13 +94,52 @@ fn tile(kind: Kind, measure: &Measure, reach: Reach, size: Size) -> Tile {
     Tile { kind, measure: measure.clone(), reach, size, ..Tile::default() }
 }
 
-/// Returns a board for some views. That of a live log shows the present period, and that of a file
-/// all of it.
-pub(super) fn propose(views: &[ViewFacts], is_live: bool, has_times: bool) -> Board {
+/// Returns the time by which a measure would be put into periods, and the view that has it.
+fn dating(engine: &Engine, measure: &Measure) -> Option<(TileTime, String)> {
+    let tile = TileSpec::from(tile(Kind::Number, measure, Reach::Period, Size::Small));
+    let plan = TilePlan::of(engine, &tile).ok()?;
+    Some((plan.times(engine, &tile).into_iter().next()?, plan.view))
+}
+
+/// The times of a measure that are worth a chart.
+struct History {
+    period: Period,
+    last_ms: i64,
+}
+
+fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<History> {
+    let now = clock_ms.or_else(|| time_at(engine.log(), engine.head()))?;
+    let mut times = match dating(engine, measure)? {
+        (TileTime::Events, _) => log_sample(engine.log()),
+        (TileTime::Column(name), view) => {
+            time_columns(engine.view(&view)?, None).into_iter().find(|it| it.name == name)?.sample
+        }
+    };
+    times.retain(|time| *time <= now);
+    let last_ms = *times.iter().max()?;
+    let span = usual_span(times)?;
+    // A chart reaches up to now. Beside a real clock, minutes would be over before anybody has looked.
+    let shortest = if clock_ms.is_some() { Period::Hour } else { Period::Minute };
+    let period = Period::of_span(now - span.from);
+    (2 * period.length_ms().max(shortest.length_ms()) <= span.to - span.from)
+        .then_some(History { period, last_ms })
+}
+
+/// Returns a board for some views. It shows the present period if money is coming in, and otherwise totals.
+pub(super) fn propose(
+    engine: &Engine,
+    views: &[ViewFacts],
+    is_live: bool,
+    clock_ms: Option<i64>,
+) -> Board {
     let mut board = Board { name: "Main board".into(), ..Board::default() };
-    let sums = sums(views);
+    let sums = sums(engine, views);
     let Some((view, main)) = sums.first() else { return board };
-    let reach = if is_live { Reach::Period } else { Reach::Total };
+    let history = history(engine, main, clock_ms);
+    board.period = history.as_ref().map(|it| it.period).or(clock_ms.map(|_| Period::Day));
+    let is_recent =
+        |it: &History| clock_ms.is_none_or(|now| now - it.last_ms < it.period.length_ms());
+    let is_current = is_live && is_money(main) && history.as_ref().is_some_and(is_recent);
     let mut numbers = Vec::from([main.clone()]);
     let count = view.named(ColumnKind::Amount).find(|name| !Unit::of_column(name).is_money());
     if let Some(count) = count.filter(|_| is_money(main)) {
@@ -91,55 +147,83 @@ pub(super) fn propose(views: &[ViewFacts], is_live: bool, has_times: bool) -> Bo
         numbers.push(Measure { per, ..main.clone() });
     }
     numbers.extend(sums.iter().skip(1).map(|(_, measure)| measure.clone()));
-    numbers.truncate(3);
-    board
-        .tiles
-        .extend(numbers.iter().map(|measure| tile(Kind::Number, measure, reach, Size::Small)));
+    let numbers = numbers.iter().take(3).map(|measure| {
+        let is_dated = is_current && dating(engine, measure) == dating(engine, main);
+        tile(
+            Kind::Number,
+            measure,
+            if is_dated { Reach::Period } else { Reach::Total },
+            Size::Small,
+        )
+    });
     let large = match () {
-        () if is_live => tile(Kind::Lines, main, Reach::Period, Size::Large),
-        () if has_times => tile(Kind::Lines, main, Reach::EachPeriod, Size::Large),
-        () if main.by.is_some() => tile(Kind::Bars, main, Reach::Total, Size::Large),
+        () if is_current => tile(Kind::Lines, main, Reach::Period, Size::Large),
+        () if history.is_some() => tile(Kind::Lines, main, Reach::EachPeriod, Size::Large),
+        () if main.by.is_some() && !view.has_streams => {
+            tile(Kind::Bars, main, Reach::Total, Size::Large)
+        }
         () => tile(Kind::Table, main, Reach::Total, Size::Large),
     };
-    let mut below = below(views, main, is_live || has_times);
-    below.retain(|tile| (tile.kind, &tile.measure) != (large.kind, &large.measure));
-    below.truncate(4);
-    let sizes: &[Size] = match below.len() {
+    let mut others = Vec::from([large]);
+    for tile in below(engine, views, main, history.is_some()) {
+        let is_same = |it: &Tile| it.kind == tile.kind && it.measure.view == tile.measure.view;
+        let is_repeated =
+            |it: &Tile| is_same(it) && (it.kind == Kind::Table || it.measure == tile.measure);
+        if others.len() < 5 && !others.iter().any(is_repeated) {
+            others.push(tile);
+        }
+    }
+    Board { tiles: arranged(numbers.collect(), others), ..board }
+}
+
+/// Gives tiles the order and the sizes with which they fill rows of four columns. `others` begin with the main one.
+fn arranged(mut tiles: Vec<Tile>, mut others: Vec<Tile>) -> Vec<Tile> {
+    let main = others.remove(0);
+    if tiles.len() == 3 {
+        // It is as high as three numbers.
+        tiles.insert(1, main);
+    } else {
+        tiles.extend((tiles.len() == 1 && !others.is_empty()).then(|| others.remove(0)));
+        let size = if tiles.len() == 1 { Size::Wide } else { Size::Medium };
+        tiles = tiles.into_iter().map(|tile| Tile { size, ..tile }).collect();
+        tiles.push(Tile { size: Size::Wide, ..main });
+    }
+    let sizes: &[Size] = match others.len() {
         1 => &[Size::Full],
         2 => &[Size::Wide, Size::Wide],
         3 => &[Size::Medium, Size::Wide],
         _ => &[],
     };
-    below.iter_mut().zip(sizes).for_each(|(tile, size)| tile.size = *size);
-    // The chart is as high as three numbers.
-    if numbers.len() < 3 {
-        board.tiles[0].size = Size::Medium;
-    }
-    board.tiles.insert(1, large);
-    board.tiles.extend(below);
-    board
+    others.iter_mut().zip(sizes).for_each(|(tile, size)| tile.size = *size);
+    tiles.extend(others);
+    tiles
 }
 
 /// Returns the tiles for the row below the chart, the most telling first.
-fn below(views: &[ViewFacts], main: &Measure, has_times: bool) -> Vec<Tile> {
+fn below(engine: &Engine, views: &[ViewFacts], main: &Measure, has_history: bool) -> Vec<Tile> {
     let medium = |kind, measure: &Measure| tile(kind, measure, Reach::Total, Size::Medium);
-    let streams = || views.iter().filter(|view| view.has_streams);
-    let steps = streams().find_map(|view| {
+    let mut streams: Vec<_> = views.iter().filter(|view| view.has_streams).collect();
+    streams.sort_by_key(|view| view.name != main.view);
+    let steps = streams.iter().find_map(|view| {
         let by = view.named(ColumnKind::Group).find(|name| STEPS.contains(name))?;
         Some(Measure { by: Some(by.into()), ..view.count() })
     });
-    let grouped = views.iter().filter(|view| !view.is_ranking && !view.has_streams);
-    let grouped = grouped.map(ViewFacts::measure).filter(|measure| measure.by.is_some());
-    let mut bars = steps.into_iter().chain(grouped).map(|measure| medium(Kind::Bars, &measure));
+    let grouped =
+        views.iter().filter(|view| is_summable(view) && !view.has_streams).map(ViewFacts::measure);
+    let grouped =
+        grouped.filter(|it| it.column.is_some() && !is_recount(engine, it)).chain([main.clone()]);
+    let grouped = steps.into_iter().chain(grouped).filter(|measure| measure.by.is_some());
+    let mut bars = grouped.map(|measure| medium(Kind::Bars, &measure));
+    let listed =
+        views.iter().filter(|view| view.is_ranking).chain(streams.iter().copied()).chain(views);
+    let mut tables = listed.map(|view| {
+        medium(Kind::Table, &if view.is_ranking { view.count() } else { view.measure() })
+    });
     let mut tiles: Vec<Tile> = bars.next().into_iter().collect();
-    tiles.extend(has_times.then(|| tile(Kind::Columns, main, Reach::Period, Size::Medium)));
-    let ranked = views.iter().find(|view| view.is_ranking).or_else(|| streams().next());
-    tiles.extend(ranked.or(views.first()).map(|view| {
-        let measure = if view.is_ranking { view.count() } else { view.measure() };
-        medium(Kind::Table, &measure)
-    }));
-    tiles.extend(streams().filter(|view| view.rows <= QUERIED_ROWS).find_map(query));
-    tiles.extend(bars);
+    tiles.extend(has_history.then(|| tile(Kind::Columns, main, Reach::Period, Size::Medium)));
+    tiles.extend(tables.next());
+    tiles.extend(streams.iter().copied().find_map(query));
+    tiles.extend(bars.chain(tables));
     tiles
 }
 

@@ -1,3 +1,5 @@
+mod specs;
+
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Engine, Epoch, Position, Read, Timestamp};
 
@@ -60,64 +62,17 @@ fn proposed(engine: &mut Engine, is_live: bool) -> Vec<Tile> {
     }
 }
 
-/// Returns the sum of all orders up to a time, as the engine computes it.
-fn total_at(engine: &mut Engine, time: i64, condition: &str) -> f64 {
-    let playhead = engine.position();
-    engine.seek(engine.log().at_time(Timestamp::from_millis(time)).unwrap().position);
-    let sum = "COALESCE(SUM(total_cents), 0)";
-    let answer = engine.aggregate(&Read::new("orders").filter(condition), sum, None).unwrap();
-    engine.seek(playhead);
-    answer.rows[0][0].to_string().parse().unwrap()
-}
-
-#[test]
-fn a_number_is_the_growth_since_midnight_and_is_compared_with_a_day_earlier() {
-    let mut engine = shop(VIEWS);
-    engine.seek(Position::new(2_000));
-    let now = engine.log().time(engine.position()).unwrap().millis();
-    let midnight = now - now % (24 * HOUR);
-    let mut grown = |from: i64, to: i64| {
-        Some(total_at(&mut engine, to, "true") - total_at(&mut engine, from - 1, "true"))
-    };
-    let expected = (grown(midnight, now), grown(midnight - 24 * HOUR, now - 24 * HOUR));
-
-    let number = tile(Kind::Number, "orders", Some("total_cents"), None, Reach::Period);
-    let TileContent::Number { line, earlier, before } = shown(&mut engine, number) else {
-        panic!()
-    };
-
-    assert_eq!((line.figure.value, earlier), expected);
-    assert_eq!((line.points[0], before[0]), ((midnight, 0.0), (midnight, 0.0)));
-    assert_eq!(before.last().map(|point| point.0), Some(now));
-    assert_eq!(engine.position(), Position::new(2_000));
-}
-
-#[test]
-fn each_point_of_a_line_is_the_growth_of_its_group_in_the_hour_before() {
-    let mut engine = shop(VIEWS);
-    let chart = tile(Kind::Lines, "orders", Some("total_cents"), Some("region"), Reach::Period);
-    let TileContent::Lines { lines, window_ms, .. } = shown(&mut engine, chart) else { panic!() };
-    assert_eq!((lines.len(), window_ms), (4, Some(HOUR)));
-    for Series { figure, points } in &lines {
-        let condition = format!("region = '{}'", figure.group.as_ref().unwrap());
-        for (time, value) in points.iter().step_by(5).take(5) {
-            let mut at = |time: i64| total_at(&mut engine, time - 1, &condition);
-            assert_eq!(Some(*value), Some(at(*time) - at(time - HOUR)));
-        }
-    }
-}
-
 #[test]
 fn lines_reach_into_yesterday_just_after_midnight() {
     let mut engine = shop(VIEWS);
     let (last, _) = engine.log().latest_up_to(engine.position()).unwrap();
     let midnight = last.millis() - last.millis() % (24 * HOUR) - 24 * HOUR;
-    for (hour, expected) in [(1, midnight - 16 * HOUR), (12, midnight)] {
+    for (hour, expected) in [(1, midnight - 24 * HOUR), (12, midnight)] {
         let at = engine.log().at_time(Timestamp::from_millis(midnight + hour * HOUR)).unwrap();
         engine.seek(at.position);
         let chart = tile(Kind::Lines, "orders", Some("total_cents"), None, Reach::Period);
         let TileContent::Lines { times, lines, .. } = shown(&mut engine, chart) else { panic!() };
-        assert_eq!((times, lines[0].points[0].0), ((expected, expected + 24 * HOUR), expected));
+        assert_eq!((times, lines[0].points[0].0), ((expected, midnight + 24 * HOUR), expected));
     }
 }
 
@@ -132,9 +87,7 @@ fn a_reader_that_has_been_elsewhere_answers_like_a_new_one() {
         engine.seek(Position::new(position));
         let reading = read(&mut reader, &mut engine, &tiles);
         let new = read(&mut BoardReader::default(), &mut engine, &tiles);
-        // Once too many groups were seen, the last tile shows totals everywhere.
-        let compared = if position < 1_500 { tiles.len() - 1 } else { tiles.len() };
-        assert_eq!(reading.tiles[..compared], new.tiles[..compared], "at {position}");
+        assert_eq!(reading.tiles, new.tiles, "at {position}");
         assert!(
             !reading.tiles.iter().any(|shown| matches!(shown, TileContent::Problem(_))),
             "{reading:?}"
@@ -146,8 +99,7 @@ fn a_reader_that_has_been_elsewhere_answers_like_a_new_one() {
 #[test]
 fn after_the_first_reading_a_seek_reads_only_the_rows_that_differ() {
     let (mut engine, mut reader) = (shop(VIEWS), BoardReader::default());
-    let tiles = [tile(Kind::Bars, "orders", None, Some("status"), Reach::Total)];
-    assert!(500 < engine.view("orders").unwrap().len());
+    let tiles = [tile(Kind::Lines, "orders", None, Some("status"), Reach::Total)];
     assert_eq!(
         read_once(&mut reader, &mut engine, &tiles, Effort::Rows(50)).tiles,
         [TileContent::Later]
@@ -198,9 +150,9 @@ fn a_tile_says_what_it_lacks() {
     for (tile, told) in [
         (number("gone", "items"), "no view `gone`"),
         (number("orders", "gone"), "no column `gone`"),
-        (number("orders", "region"), "`region` has text"),
+        (number("orders", "region"), "The query fails"),
         (tile(Kind::Table, "orders", Some("gone"), None, Reach::Total), "no column `gone`"),
-        (tile(Kind::Lines, "orders", None, Some("subject"), Reach::Total), "more than 100 values"),
+        (tile(Kind::Lines, "top_customers", None, None, Reach::Period), "have no time"),
         (sql("SELECT * FROM gone"), "There are orders, revenue_by_region"),
         (sql("SELECT region,\n  gone FROM orders"), "in line 2"),
         (sql("SELECT 1 / (items - items) AS share FROM orders"), "zero"),
@@ -243,7 +195,7 @@ fn a_query_has_the_rows_of_a_view_with_its_text_at_every_position() {
 fn a_figure_is_explained_by_its_last_events_and_a_query_by_its_rows() {
     let mut engine = shop(VIEWS);
     let bars =
-        tile(Kind::Bars, "revenue_by_region", Some("revenue_cents"), Some("region"), Reach::Period);
+        tile(Kind::Bars, "revenue_by_region", Some("revenue_cents"), Some("region"), Reach::Total);
     let measure = bars.measure.clone();
     let TileContent::Bars { mut bars, .. } = shown(&mut engine, bars) else { panic!() };
     let Figure { group, positions, value, .. } = bars.remove(0);

@@ -79,7 +79,7 @@ fn origin(data: &str) -> Vec<(String, String)> {
     ORIGINS.iter().filter_map(field).collect()
 }
 
-fn contribution(contribution: &Contribution) -> ContributionRow {
+pub(crate) fn contribution(contribution: &Contribution) -> ContributionRow {
     let amount = Some(&contribution.amount).filter(|amount| !amount.is_null());
     let row = |row: &everview_core::SourceRow| SourceRow {
         view: row.view.clone(),

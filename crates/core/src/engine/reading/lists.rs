@@ -9,8 +9,8 @@ use super::source::RowSource;
 use crate::engine::{Engine, ViewState, Views};
 use crate::reading::{Compiled, FoundRows, ListState, SlotEdit};
 use crate::{
-    Access, Columns, Contribution, Explain, Found, LeftOut, OverBudget, Position, ReadError, Row,
-    Selection, Value, WhyError,
+    Access, Columns, Contribution, Explain, Found, LeftOut, Log, OverBudget, Position, ReadError,
+    Row, Selection, SqlError, Value, WhyError,
 };
 
 /// A selection that an engine follows until this is dropped.
@@ -142,7 +142,7 @@ impl Engine {
     /// Returns an error if the list belongs to another engine, or while its selection does not fit the views.
     pub fn poll_list(&mut self, list: &LiveList) -> Result<Option<ListUpdate>, ReadError> {
         let position = self.position();
-        self.subscriptions.lists.get(list)?.poll(&mut self.views, position)
+        self.subscriptions.lists.get(list)?.poll(&mut self.views, &self.log, position)
     }
 
     /// Returns the present rows of a list that have these indexes. This does not count as a poll.
@@ -154,7 +154,7 @@ impl Engine {
     pub fn read_list(&mut self, list: &LiveList, part: Range<usize>) -> Result<Found, ReadError> {
         let mut as_of = self.as_of(None);
         let CurrentList { views, view, query, selection, rows } =
-            self.subscriptions.lists.get(list)?.refresh(&mut self.views)?;
+            self.subscriptions.lists.get(list)?.refresh(&mut self.views, &self.log)?;
         let found = FoundRows {
             slots: rows.slots(query, part),
             has_more: false,
@@ -174,24 +174,19 @@ impl Engine {
         Ok(Found { keys, ..views.found(view, selection, found, as_of) })
     }
 
-    /// Returns about how many rows the next poll or read of a list has to look at.
+    /// Lets the `SELECT` of a list take in up to `max_rows` changed rows of each view, so that other work need
+    /// not wait for all of them. Returns true if none are left.
     ///
     /// # Errors
     ///
     /// Returns the errors of [`Engine::poll_list`].
-    pub fn list_backlog(&mut self, list: &LiveList) -> Result<usize, ReadError> {
-        let list = self.subscriptions.lists.get(list)?;
-        let bound = list.bound.take().map_or_else(|| list.bind(&mut self.views), Ok)?;
-        Ok(match &list.bound.insert(bound).0 {
-            RowSource::View(view) => {
-                list.rows.backlog().unwrap_or(self.views.all[*view].table.len())
-            }
-            RowSource::Select(select) => select.backlog(&self.views),
-        })
+    pub fn advance_list(&mut self, list: &LiveList, max_rows: usize) -> Result<bool, ReadError> {
+        self.subscriptions.lists.get(list)?.advance(&mut self.views, &self.log, max_rows.max(1))
     }
 
     /// Returns the [contributions](crate::Why::contributions) to a cell of a list, at most `most`, and
-    /// the number of the others. [`Engine::why`] explains their rows in turn.
+    /// the number of the others. [`Engine::why`] explains their rows in turn. A `SELECT` must be
+    /// [explained](Selection::explained).
     ///
     /// # Errors
     ///
@@ -204,8 +199,12 @@ impl Engine {
         most: usize,
     ) -> Result<(Vec<Contribution>, usize), WhyError> {
         let position = self.position();
-        let CurrentList { views, view, .. } =
-            self.subscriptions.lists.get(list)?.refresh(&mut self.views)?;
+        let CurrentList { views, view, selection, .. } =
+            self.subscriptions.lists.get(list)?.refresh(&mut self.views, &self.log)?;
+        if selection.select.is_some() && !selection.is_explained {
+            let problem = SqlError::unsupported("explaining this SELECT; open it `explained()`", 0);
+            return Err(ReadError::Sql { place: "sql", problem }.into());
+        }
         Ok(views.contributions(views.locate(view, key, column, position)?, most))
     }
 }
@@ -224,7 +223,9 @@ impl OpenLists {
 
     /// Returns true if a list needs the changes of a view.
     pub(super) fn reads(&self, view: usize) -> bool {
-        self.all.iter().filter_map(|list| list.bound.as_ref()).any(|(it, _)| it.reads(view))
+        self.all
+            .iter()
+            .any(|list| matches!(list.bound, Some((RowSource::View(it), _)) if it == view))
     }
 
     /// Takes note of the changes that the last settling found.
@@ -234,10 +235,17 @@ impl OpenLists {
         }
         self.drop_closed();
         for list in &mut self.all {
-            match &mut list.bound {
-                Some((RowSource::View(view), query)) => list.rows.follow_in(views, *view, query),
-                Some((RowSource::Select(select), _)) => select.follow(views),
-                None => {}
+            if let Some((RowSource::View(view), query)) = &list.bound {
+                list.rows.follow_in(views, *view, query);
+            }
+        }
+    }
+
+    /// Makes the lists begin again that have read changes by removed events, which cannot be undone any more.
+    pub(super) fn rewind(&mut self, views: &mut Views) {
+        for list in &mut self.all {
+            if matches!(&list.bound, Some((RowSource::Select(it), _)) if it.is_ahead_of(views)) {
+                list.detach(views);
             }
         }
     }
@@ -295,28 +303,47 @@ impl OpenList {
         self.told = None;
     }
 
-    /// Returns its source with the rows at the playhead.
-    fn updated_source(&mut self, engine: &mut Views) -> Result<(RowSource, Compiled), ReadError> {
+    /// Takes a step towards the rows at the playhead. Returns true if it has them.
+    fn advance(
+        &mut self,
+        engine: &mut Views,
+        log: &Log,
+        max_rows: usize,
+    ) -> Result<bool, ReadError> {
         if matches!(&self.bound, Some((RowSource::Select(select), _)) if select.is_wasteful()) {
             self.detach(engine);
         }
-        let (mut source, query) = self.bound.take().map_or_else(|| self.bind(engine), Ok)?;
-        source.update(engine)?;
-        if let RowSource::Select(select) = &mut source {
-            let result = select.result();
-            self.rows.follow_in(&mut select.views, result, &query);
-        }
-        Ok((source, query))
-    }
-
-    fn refresh<'a>(&'a mut self, engine: &'a mut Views) -> Result<CurrentList<'a>, ReadError> {
-        let bound = self.updated_source(engine).inspect_err(|error| {
+        self.step(engine, log, max_rows).inspect_err(|error| {
             self.forget();
             if let ReadError::SelectFailed(reason) = error {
                 self.failure = Some(*reason);
             }
-        })?;
-        let (source, query) = self.bound.insert(bound);
+        })
+    }
+
+    fn step(&mut self, engine: &mut Views, log: &Log, max_rows: usize) -> Result<bool, ReadError> {
+        let (mut source, query) = self.bound.take().map_or_else(|| self.bind(engine), Ok)?;
+        let is_current = match &mut source {
+            RowSource::View(view) => engine.check(*view).map(|()| true)?,
+            RowSource::Select(select) => {
+                let is_current = select.step(engine, log, max_rows)?;
+                let result = select.result();
+                self.rows.follow_in(&mut select.views, result, &query);
+                is_current
+            }
+        };
+        self.bound = Some((source, query));
+        Ok(is_current)
+    }
+
+    fn refresh<'a>(
+        &'a mut self,
+        engine: &'a mut Views,
+        log: &Log,
+    ) -> Result<CurrentList<'a>, ReadError> {
+        while !self.advance(engine, log, usize::MAX)? {}
+        let unknown = ReadError::UnknownSubscription { number: self.number };
+        let (source, query) = self.bound.as_mut().ok_or(unknown)?;
         let (views, view) = source.views(engine);
         views.with_source(view, |source, dictionary| self.rows.refresh(query, source, dictionary));
         Ok(CurrentList { views, view, query, selection: &self.selection, rows: &mut self.rows })
@@ -325,10 +352,11 @@ impl OpenList {
     fn poll(
         &mut self,
         engine: &mut Views,
+        log: &Log,
         position: Position,
     ) -> Result<Option<ListUpdate>, ReadError> {
         let before = self.told.take();
-        let CurrentList { views, view, query, selection, rows } = self.refresh(engine)?;
+        let CurrentList { views, view, query, selection, rows } = self.refresh(engine, log)?;
         let summary = ListSummary {
             columns: views.all[view].columns(),
             matching: rows.matching,

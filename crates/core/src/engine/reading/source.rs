@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::select::PrivateSelect;
 use crate::engine::{Fold, Views};
 use crate::reading::{Compiled, FoundRows};
-use crate::{AsOf, Found, LeftOut, ReadError, Selection};
+use crate::{AsOf, Found, LeftOut, Log, ReadError, Selection};
 
 #[derive(Debug, Clone)]
 pub(super) enum RowSource {
@@ -18,25 +18,22 @@ pub(super) enum RowSource {
 impl RowSource {
     pub(super) fn of(selection: &Selection, engine: &Views) -> Result<Self, ReadError> {
         Ok(match &selection.select {
-            Some(sql) => Self::Select(PrivateSelect::new(sql, selection.budget, engine)?.into()),
+            Some(sql) => Self::Select(PrivateSelect::new(sql, selection, engine)?.into()),
             None => Self::View(engine.number(selection.view())?),
         })
     }
 
-    /// Returns true if it reads a view of the engine.
-    pub(super) fn reads(&self, view: usize) -> bool {
-        match self {
-            Self::View(own) => *own == view,
-            Self::Select(select) => select.reads(view),
+    /// Returns the source of a selection with the rows at the playhead.
+    pub(super) fn filled(
+        selection: &Selection,
+        engine: &Views,
+        log: &Log,
+    ) -> Result<Self, ReadError> {
+        let mut source = Self::of(selection, engine)?;
+        if let Self::Select(select) = &mut source {
+            while !select.step(engine, log, usize::MAX)? {}
         }
-    }
-
-    /// Makes its rows those at the playhead.
-    pub(super) fn update(&mut self, engine: &Views) -> Result<(), ReadError> {
-        match self {
-            Self::View(view) => engine.check(*view),
-            Self::Select(select) => select.update(engine),
-        }
+        Ok(source)
     }
 
     /// Returns the views that have its rows, and its index among them.

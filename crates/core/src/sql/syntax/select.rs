@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::lexer::TokenKind;
 use super::parser::Parser;
 use super::scope::Nested;
-use super::source::{alias, values, view};
+use super::source::{alias, changed_view, values, view};
 use super::terms::{order_terms, partition_and_order, terms};
 use crate::Value;
 use crate::sql::error::{SqlError, SqlProblem};
@@ -320,7 +320,8 @@ fn source(parser: &mut Parser<'_>) -> Result<FromItem, SqlError> {
     } else {
         let elements = parser.elements(offset)?;
         let view = if elements.is_some() { "json_each".into() } else { view(parser)? };
-        let qualifier = alias(parser)?.unwrap_or_else(|| view.clone());
+        let qualifier =
+            alias(parser)?.unwrap_or_else(|| changed_view(&view).unwrap_or(&view).into());
         let reads = match elements.or_else(|| parser.nested.named(&view)) {
             Some(inner) => Reads::Inner(inner),
             None => Reads::View(view),

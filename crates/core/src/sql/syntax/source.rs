@@ -27,10 +27,20 @@ pub(super) fn values(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
     }
 }
 
-/// Parses the name of a view.
+/// Returns the view whose changes a name in `FROM` stands for.
+pub(crate) fn changed_view(name: &str) -> Option<&str> {
+    name.strip_prefix("changes(")?.strip_suffix(')')
+}
+
+/// Parses the name of a view, or `changes(view)`.
 pub(super) fn view(parser: &mut Parser<'_>) -> Result<String, SqlError> {
     let (offset, is_lateral) = (parser.offset(), parser.is_word("LATERAL"));
     let view = parser.identifier("the name of a view")?;
+    if view.eq_ignore_ascii_case("changes") && parser.take_symbol("(") {
+        let changed = parser.identifier("the name of a view")?;
+        parser.expect_symbol(")", "`)`")?;
+        return Ok(alloc::format!("changes({changed})"));
+    }
     let construct = match parser.peek() {
         TokenKind::Symbol("(") if is_lateral => return Err(parser.unexpected("the end")),
         TokenKind::Symbol("(") => {

@@ -1,262 +1,286 @@
 //! The content of numbers, lines, columns and bars.
 
-use alloc::rc::Rc;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::Value;
+use everview_core::{Found, Row, Timestamp, Value, sql_name};
 
 use super::{Pass, Times};
-use crate::board::levels::{Level, Miss, view};
-use crate::board::{Divisor, Figure, Measure, Point, Reach, Series, TileContent};
+use crate::board::calendar::{Grain, Span};
+use crate::board::error::TileError;
+use crate::board::plan::TilePlan;
+use crate::board::times::time_of;
+use crate::board::{Figure, Kind, Period, Point, Reach, Series, TileContent, TileSpec};
 use crate::inquiry::rows::text;
-
-/// The most points of a chart over the whole log, and of the small curve of a number.
-const CHART_POINTS: i64 = 160;
-const CURVE_POINTS: i64 = 40;
 
 /// The most lines, columns and bars of a tile.
 const LINES: usize = 4;
-const COLUMNS: usize = 14;
+const COLUMNS: i64 = 14;
 const BARS: usize = 12;
 
-/// A level at a position, and the one since which growth is counted.
-#[derive(Clone)]
-struct Growth {
-    level: Rc<Level>,
-    since: Option<(i64, Rc<Level>)>,
-    positions: (u64, u64),
-}
+/// The most periods of lines over the whole log.
+const PERIODS: i64 = 400;
 
-impl Growth {
-    fn new((to, level): (u64, Rc<Level>), since: Option<(i64, (u64, Rc<Level>))>) -> Self {
-        let from = since.as_ref().map_or(0, |(_, (position, _))| *position);
-        Self { level, since: since.map(|(time, (_, level))| (time, level)), positions: (from, to) }
-    }
+/// The most rows that are read for the points of a chart.
+const MAX_POINTS: usize = 20_000;
 
-    fn value(&self, measure: &Measure, group: Option<&Value>) -> Option<f64> {
-        let before = self.since.as_ref().map(|(_, level)| level.of(group));
-        self.level.of(group).with(before.unwrap_or_default(), false).value(measure)
-    }
+/// The values of one group, by the starts of their periods.
+type Values = BTreeMap<i64, Option<f64>>;
 
-    fn figure(&self, measure: &Measure, group: Option<&Value>) -> Figure {
-        Figure {
-            group: group.map(text),
-            value: self.value(measure, group),
-            since_ms: self.since.as_ref().map(|(time, _)| *time),
-            positions: self.positions,
-        }
-    }
-
-    /// Returns the groups, or only all rows together if the measure has none.
-    fn groups(&self, measure: &Measure) -> Vec<Option<&Value>> {
-        if measure.by.is_none() {
-            return [None].into();
-        }
-        let earlier = self.since.iter().flat_map(|(_, level)| level.0.keys());
-        let gone = earlier.filter(|group| !self.level.0.contains_key(group));
-        self.level.0.keys().chain(gone).map(Some).collect()
+/// Returns the number in the last column of a row. The sum of no rows is 0.
+fn value_of(plan: &TilePlan, row: &[Value]) -> Result<Option<f64>, TileError> {
+    match row.last().unwrap_or(&Value::Null) {
+        Value::Null => Ok(plan.is_sum().then_some(0.0)),
+        number @ (Value::Int(_) | Value::Decimal(_)) => Ok(number.to_string().parse().ok()),
+        other => Err(TileError::NotNumber(text(other))),
     }
 }
 
-/// The time from which the points of a curve count growth.
-#[derive(Clone, Copy)]
-enum Since {
-    Beginning,
-    Time(i64),
-    /// So many milliseconds before each point.
-    Window(i64),
+/// Returns the `SELECT` of the groups, the largest first.
+fn ranking_sql(plan: &TilePlan) -> String {
+    plan.select(None) + if plan.group.is_some() { "\nORDER BY 2 DESC" } else { "" }
 }
 
-impl Since {
-    const fn time(self, point: i64) -> Option<i64> {
-        match self {
-            Self::Beginning => None,
-            Self::Time(time) => Some(time),
-            Self::Window(window) => Some(point - window),
-        }
-    }
-}
-
-/// Returns the times from `from` up to `to`, a step apart.
-fn steps(from: i64, to: i64, step: i64) -> Vec<i64> {
-    (0..=(to - from).div_euclid(step)).map(|count| from + count * step).collect()
-}
-
-/// Returns up to `most` times over the whole log, as far as the playhead. They stay the same while
-/// the log grows, until it is twice as long.
-fn over_log(times: Times, most: i64) -> Vec<i64> {
-    let mut step = times.period.step_ms();
-    while most < (times.last - times.first) / step {
-        step *= 2;
-    }
-    steps(times.first - times.first.rem_euclid(step) + step, times.now, step)
-}
-
-/// Returns the time from which a figure counts growth; none for a total.
-fn counted_from(reach: Reach, times: Option<Times>) -> Option<i64> {
-    times.filter(|_| reach != Reach::Total).map(|times| times.start(times.now))
-}
-
-fn points(curve: &[(i64, Growth)], measure: &Measure, group: Option<&Value>) -> Vec<Point> {
-    curve.iter().filter_map(|(time, growth)| Some((*time, growth.value(measure, group)?))).collect()
+fn points(values: &Values) -> Vec<Point> {
+    values.iter().filter_map(|(start, value)| Some((*start, (*value)?))).collect()
 }
 
 impl Pass<'_> {
-    /// Returns the growth up to a position, or the total if the log has forgotten the time.
-    fn growth(&mut self, measure: &Measure, since: Option<i64>, to: u64) -> Result<Growth, Miss> {
-        let level = self.level(measure, to)?;
-        let from = since.and_then(|time| Some((time, self.before(time)?.min(to))));
-        let since = from.map(|(time, from)| Ok((time, (from, self.level(measure, from)?))));
-        Ok(Growth::new((to, level), since.transpose()?))
-    }
-
-    /// Returns the growth before a time if it is known, and otherwise notes it as wanted.
-    fn sampled(&mut self, measure: &Measure, since: Option<i64>, time: i64) -> Option<Growth> {
-        let level = self.sample(measure, time);
-        let since = match since {
-            Some(since) => Some((since, self.sample(measure, since)?)),
-            None => None,
-        };
-        Some(Growth::new(level?, since))
-    }
-
-    /// Returns the growth before some times, and then `last`. Returns nothing while a part is
-    /// wanted, since a straight line would stand for it.
-    fn curve(
-        &mut self,
-        measure: &Measure,
-        (times, since): (Vec<i64>, Since),
-        last: (i64, &Growth),
-    ) -> Vec<(i64, Growth)> {
-        let (mut curve, mut is_whole) = (Vec::new(), true);
-        for time in times {
-            match self.sampled(measure, since.time(time), time) {
-                Some(growth) => curve.push((time, growth)),
-                None => is_whole &= self.before(since.time(time).unwrap_or(time)).is_none(),
-            }
+    /// Returns the times that the figures of a tile cover, or its chart. That is none for a total.
+    pub(super) fn span(&self, tile: &TileSpec) -> Result<Option<Span>, TileError> {
+        if !tile.needs_time() {
+            return Ok(None);
         }
-        curve.push((last.0, last.1.clone()));
-        if is_whole { curve } else { Vec::new() }
+        let Times { now, last, range } = self.times()?;
+        let ending = |count, time| self.calendar.ending(Grain::Period(self.period), count, time);
+        // A period that has just begun would leave the chart almost empty.
+        let is_young = (range.from..range.from + self.period.length_ms() / 4).contains(&now);
+        Ok(Some(match (tile.kind, tile.reach) {
+            (Kind::Columns, _) => ending(COLUMNS, range.from),
+            (Kind::Lines, Reach::Period) if is_young => ending(2, range.from),
+            (Kind::Lines, Reach::Total | Reach::EachPeriod) => ending(PERIODS, last),
+            _ => range,
+        }))
     }
 
-    pub(super) fn number(
-        &mut self,
-        measure: &Measure,
-        reach: Reach,
-        times: Option<Times>,
-    ) -> Result<TileContent, Miss> {
-        let start = counted_from(reach, times);
-        let now = self.growth(measure, start, self.playhead)?;
-        let mut line = Series { figure: now.figure(measure, None), points: Vec::new() };
-        let Some(times) = times else {
-            return Ok(TileContent::Number { line, earlier: None, before: Vec::new() });
-        };
-        let (start, then) = (line.figure.since_ms, times.earlier());
-        let earlier_start = start.map(|_| times.start(then));
-        let position = self.before(then + 1).filter(|_| times.first <= then);
-        let earlier = position.map(|position| self.growth(measure, earlier_start, position));
-        let earlier = earlier.transpose()?.filter(|it| it.since.is_some() == start.is_some());
-        let step = 2 * times.period.step_ms();
-        let within = |start: i64, end: i64| (steps(start, end, step), Since::Time(start));
-        let grid = start.map(|start| within(start, times.now));
-        let grid = grid.unwrap_or_else(|| (over_log(times, CURVE_POINTS), Since::Beginning));
-        line.points = points(&self.curve(measure, grid, (times.now, &now)), measure, None);
-        let mut before = Vec::new();
-        if let (Some(start), Some(from), Some(earlier)) = (start, earlier_start, &earlier) {
-            self.prepare(measure, times, 1);
-            before =
-                points(&self.curve(measure, within(from, then), (then, earlier)), measure, None);
-            for (time, _) in &mut before {
-                *time += start - from;
-            }
-        }
-        let earlier = earlier.and_then(|earlier| earlier.value(measure, None));
-        Ok(TileContent::Number { line, earlier, before })
-    }
-
-    pub(super) fn lines(
-        &mut self,
-        measure: &Measure,
-        reach: Reach,
-        times: Times,
-    ) -> Result<TileContent, Miss> {
-        let window = match reach {
-            Reach::Total => None,
-            Reach::Period => Some(times.period.window_ms()),
-            Reach::EachPeriod => Some(times.period.length_ms()),
-        };
-        let now = self.growth(measure, window.map(|window| times.now - window), self.playhead)?;
-        let window_ms = window.filter(|_| now.since.is_some());
-        let (ends, grid) = if reach == Reach::Period {
-            self.prepare(measure, times, now.level.0.len());
-            let (start, end, step) = (times.start(times.now), times.end(), times.period.step_ms());
-            // A period that has just begun would leave the chart almost empty.
-            let is_young = times.first < start && times.now - start < (end - start) / 4;
-            let back = if is_young { (end - start) * 2 / 3 / step * step } else { 0 };
-            ((start - back, end - back), steps(start - back, times.now, step))
-        } else {
-            ((times.first, times.last), over_log(times, CHART_POINTS))
-        };
-        let since = window_ms.map_or(Since::Beginning, Since::Window);
-        let curve = self.curve(measure, (grid, since), (times.now, &now));
-        // By their totals, so that a line keeps its look while others cross it.
-        let mut groups = now.groups(measure);
-        groups.sort_by_key(|group| core::cmp::Reverse(now.level.of(*group).sum));
-        let rest = groups.len().saturating_sub(LINES) as u64;
-        let line = |group: Option<&Value>| Series {
-            figure: now.figure(measure, group),
-            points: points(&curve, measure, group),
-        };
-        let lines = groups.into_iter().take(LINES).map(line).collect();
-        Ok(TileContent::Lines { times: ends, window_ms, lines, rest })
-    }
-
-    pub(super) fn columns(
-        &mut self,
-        measure: &Measure,
-        reach: Reach,
-        times: Times,
-    ) -> Result<TileContent, Miss> {
-        let since = |start: i64| (reach != Reach::Total).then_some(start);
-        let mut start = times.start(times.now);
-        let now = self.growth(measure, since(start), self.playhead)?;
-        let (mut columns, mut is_whole) = (Vec::from([(start, now.figure(measure, None))]), true);
-        while columns.len() < COLUMNS && times.first < start {
-            let end = start;
-            start = times.start(end - 1);
-            if self.before(start).is_none() {
-                break;
-            }
-            let growth = self.sampled(measure, since(start), end);
-            is_whole &= growth.is_some();
-            columns.push((start, growth.map(|it| it.figure(measure, None)).unwrap_or_default()));
-        }
-        columns.reverse();
-        if is_whole { Ok(TileContent::Columns(columns)) } else { Err(Miss::Later) }
-    }
-
-    pub(super) fn bars(
-        &mut self,
-        measure: &Measure,
-        reach: Reach,
-        times: Option<Times>,
-    ) -> Result<TileContent, Miss> {
-        let now = match self.growth(measure, counted_from(reach, times), self.playhead) {
-            Err(Miss::Many) => {
-                let view = view(self.engine, &measure.view)?;
-                self.allowance.spend(view.len() as u64)?;
-                Growth::new((self.playhead, Rc::new(Level::scan(view, measure)?)), None)
-            }
-            other => other?,
-        };
-        let value = |group| (now.value(measure, group).unwrap_or(f64::NEG_INFINITY), group);
-        let mut groups: Vec<_> = now.groups(measure).into_iter().map(value).collect();
-        groups.sort_by(|one, other| other.0.total_cmp(&one.0));
-        let has_shares = measure.per == Divisor::One && groups.iter().all(|group| 0.0 <= group.0);
-        Ok(TileContent::Bars {
-            bars: groups.iter().take(BARS).map(|(_, group)| now.figure(measure, *group)).collect(),
-            rest: groups.len().saturating_sub(BARS) as u64,
-            whole: now.value(measure, None).filter(|_| has_shares),
+    /// Returns the plan for the rows that a tile counts in a span.
+    pub(super) fn plan_in(
+        &self,
+        tile: &TileSpec,
+        span: Option<Span>,
+    ) -> Result<TilePlan, TileError> {
+        let plan = self.plan(tile)?;
+        let Some(span) = span else { return Ok(plan) };
+        plan.period(&self.calendar, Grain::Period(self.period))?;
+        Ok(match tile.reach {
+            Reach::Total if !plan.is_sum() => return Err(TileError::NoRunningTotal),
+            Reach::Total => plan.before(span.to),
+            _ if span == self.times()?.range => plan.bounded(">=", ":from").bounded("<", ":to"),
+            _ => plan.within(span),
         })
     }
+
+    /// Returns the largest groups with their numbers, or a row with the number of all rows.
+    pub(super) fn ranking(&mut self, plan: &TilePlan) -> Result<Found, TileError> {
+        self.select(&ranking_sql(plan), BARS)
+    }
+
+    pub(in crate::board) fn value(&mut self, plan: &TilePlan) -> Result<Option<f64>, TileError> {
+        value_of(plan, self.ranking(&plan.ungrouped())?.rows.first().map_or(&[], |row| row))
+    }
+
+    fn figure(&self, tile: &TileSpec, span: Option<Span>, value: Option<f64>) -> Figure {
+        let playhead = self.engine.position().get();
+        let before = |time: i64| {
+            let found = self.engine.log().at_time(Timestamp::from_millis(time - 1));
+            found.map_or(0, |at| at.position.get().min(playhead))
+        };
+        let since_ms = span.filter(|_| tile.reach != Reach::Total).map(|span| span.from);
+        let positions = (since_ms.map_or(0, before), span.map_or(playhead, |span| before(span.to)));
+        Figure { group: None, value, since_ms, positions }
+    }
+
+    /// Returns the `SELECT` with a row for each period and group.
+    fn periods_sql(
+        &self,
+        plan: &TilePlan,
+        grain: Grain,
+        reach: Reach,
+    ) -> Result<String, TileError> {
+        let each = plan.select(Some(&plan.period(&self.calendar, grain)?));
+        if reach != Reach::Total {
+            return Ok(each);
+        }
+        let group = plan.group.as_ref().map(|group| sql_name(&group.name));
+        Ok(format!(
+            "SELECT period_start,{}\n  SUM({value}) OVER ({}ORDER BY period_start) AS {value}\nFROM ({each})",
+            group.as_ref().map(|group| format!(" {group},")).unwrap_or_default(),
+            group.as_ref().map(|group| format!("PARTITION BY {group} ")).unwrap_or_default(),
+            value = sql_name(&plan.value_name),
+        ))
+    }
+
+    /// Returns the values of each group. Without groups, the only one is NULL.
+    fn periods(
+        &mut self,
+        plan: &TilePlan,
+        sql: &str,
+    ) -> Result<BTreeMap<Value, Values>, TileError> {
+        let found = self.select(sql, MAX_POINTS)?;
+        if Some(MAX_POINTS) < found.matching {
+            return Err(TileError::Points(MAX_POINTS));
+        }
+        let mut groups = BTreeMap::<Value, Values>::new();
+        for row in &found.rows {
+            let group = if plan.group.is_some() { row[1].clone() } else { Value::Null };
+            let start = time_of(&row[0]).ok_or_else(|| TileError::NotTimes(text(&row[0])))?;
+            groups.entry(group).or_default().insert(start, value_of(plan, row)?);
+        }
+        Ok(groups)
+    }
+
+    pub(super) fn number(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
+        let span = self.span(tile)?;
+        let plan = self.plan_in(tile, span)?;
+        self.shown_sql = plan.select(None);
+        let value = self.value(&plan);
+        let Some(range) = span else {
+            let line = Series { figure: self.figure(tile, span, value?), points: Vec::new() };
+            return Ok(TileContent::Number { line, earlier: None, before: Vec::new() });
+        };
+        let plan = self.plan(tile)?;
+        let grain = Grain::within(self.period);
+        let now = self.times()?.now.min(range.to);
+        let mut previous = self.calendar.around(Grain::Period(self.period), range.from - 1);
+        let both = plan.within(Span { from: previous.from, to: range.to });
+        if now < range.to {
+            // Each new bound starts the SELECT anew, so it moves on by whole minutes or seconds.
+            let step = grain.length_ms().min(Period::Minute.length_ms());
+            let then = self.calendar.earlier(self.period, now);
+            previous.to = (then - then.rem_euclid(step) + step).clamp(previous.from, previous.to);
+        }
+        // The number stands also without its comparison and its curves.
+        let earlier = self.value(&plan.within(previous)).ok().flatten();
+        let sql = self.periods_sql(&both, grain, tile.reach);
+        let values =
+            sql.and_then(|sql| self.periods(&both, &sql)).unwrap_or_default().remove(&Value::Null);
+        let curve = |span, last| Some(self.curve(&plan, values.as_ref()?, span, last));
+        let value = value?;
+        let points = curve(Span { from: range.from, to: now }, value).unwrap_or_default();
+        let mut before = curve(previous, earlier).unwrap_or_default();
+        for (time, _) in &mut before {
+            *time = (*time + range.from - previous.from).min(now);
+        }
+        before.retain(|(time, _)| points.last().is_some_and(|(last, _)| time <= last));
+        Ok(TileContent::Number {
+            line: Series { figure: self.figure(tile, span, value), points },
+            earlier,
+            before,
+        })
+    }
+
+    /// Returns the small curve of a number. That of a sum rises to `last`.
+    fn curve(&self, plan: &TilePlan, values: &Values, span: Span, last: Option<f64>) -> Vec<Point> {
+        let starts = self.calendar.starts(Grain::within(self.period), span);
+        let value = |start| values.get(&start).copied().flatten();
+        if !plan.is_sum() {
+            return starts.filter_map(|start| Some((start, value(start)?))).collect();
+        }
+        let sums = starts.scan(0.0, |sum, start| {
+            Some((start, core::mem::replace(sum, *sum + value(start).unwrap_or(0.0))))
+        });
+        sums.chain(last.map(|last| (span.to, last))).collect()
+    }
+
+    pub(super) fn lines(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
+        let mut span = self.span(tile)?.ok_or(TileError::Undated)?;
+        let mut plan = self.plan_in(tile, Some(span))?;
+        let grain = self.grain(tile);
+        self.shown_sql = self.periods_sql(&plan, grain, tile.reach)?;
+        let Found { mut rows, matching, .. } = self.ranking(&plan)?;
+        rows.truncate(LINES);
+        // By their names, so that a line keeps its colour while others overtake it.
+        rows.sort();
+        let group_of = |row: &Row| row[..row.len() - 1].first().cloned();
+        if Some(BARS) < matching {
+            plan = plan.of_groups(&rows.iter().filter_map(group_of).collect::<Vec<_>>());
+        }
+        let mut groups = self.periods(&plan, &self.periods_sql(&plan, grain, tile.reach)?)?;
+        let now = self.times()?.now;
+        let starts = || groups.values().flat_map(Values::keys).copied();
+        if tile.reach != Reach::Period {
+            span.from = starts().min().unwrap_or(self.calendar.start(grain, now)).max(span.from);
+        }
+        let drawn = Span { from: span.from, to: (starts().fold(now, i64::max) + 1).min(span.to) };
+        let starts: Vec<i64> = self.calendar.starts(grain, drawn).collect();
+        let whole = self.figure(tile, Some(span), None);
+        let line = |row: &Row| {
+            let group = group_of(row);
+            let values = groups.remove(group.as_ref().unwrap_or(&Value::Null)).unwrap_or_default();
+            let figure =
+                Figure { group: group.as_ref().map(text), value: value_of(&plan, row)?, ..whole };
+            Ok(Series { figure, points: points(&filled(values, &starts, &plan, tile.reach)) })
+        };
+        Ok(TileContent::Lines {
+            times: (span.from, span.to),
+            window_ms: (tile.reach != Reach::Total).then_some(grain.length_ms()),
+            lines: rows.iter().map(line).collect::<Result<_, TileError>>()?,
+            rest: (matching.unwrap_or(0) - rows.len()) as u64,
+        })
+    }
+
+    /// Returns the time that each point, column or figure of a tile covers.
+    pub(in crate::board) fn grain(&self, tile: &TileSpec) -> Grain {
+        let is_within = tile.kind == Kind::Lines && tile.reach == Reach::Period;
+        if is_within { Grain::within(self.period) } else { Grain::Period(self.period) }
+    }
+
+    pub(super) fn columns(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
+        let mut span = self.span(tile)?.ok_or(TileError::Undated)?;
+        let plan = self.plan_in(tile, Some(span))?;
+        let grain = self.grain(tile);
+        let sql = self.periods_sql(&plan, grain, tile.reach)?;
+        self.shown_sql.clone_from(&sql);
+        let values = self.periods(&plan, &sql)?.remove(&Value::Null).unwrap_or_default();
+        span.from = values.keys().next().map_or(span.from, |first| span.from.max(*first));
+        let starts: Vec<i64> = self.calendar.starts(grain, span).collect();
+        let columns =
+            filled(values, &starts, &plan, tile.reach).into_iter().map(|(start, value)| {
+                (start, self.figure(tile, Some(self.calendar.around(grain, start)), value))
+            });
+        Ok(TileContent::Columns(columns.collect()))
+    }
+
+    pub(super) fn bars(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
+        let span = self.span(tile)?;
+        let plan = self.plan_in(tile, span)?;
+        self.shown_sql = ranking_sql(&plan);
+        let Found { rows, matching, .. } = self.ranking(&plan)?;
+        let all = self.figure(tile, span, None);
+        let bar = |row: &Row| {
+            let group = plan.group.is_some().then(|| text(&row[0]));
+            Ok(Figure { group, value: value_of(&plan, row)?, ..all })
+        };
+        let bars: Vec<Figure> = rows.iter().map(bar).collect::<Result<_, TileError>>()?;
+        let rest = (matching.unwrap_or(0) - rows.len()) as u64;
+        let shown: f64 = bars.iter().filter_map(|bar| bar.value).sum();
+        let whole = match rest {
+            _ if !plan.is_sum() || bars.iter().any(|bar| bar.value < Some(0.0)) => None,
+            0 => Some(shown),
+            _ => self.value(&plan)?.filter(|whole| shown <= *whole),
+        };
+        Ok(TileContent::Bars { bars, rest, whole })
+    }
+}
+
+/// Returns the values from the first start on, also for the periods without rows.
+fn filled(mut values: Values, starts: &[i64], plan: &TilePlan, reach: Reach) -> Values {
+    for start in starts {
+        let running = values.range(..start).next_back().filter(|_| reach == Reach::Total);
+        let missing = running.map_or(plan.is_sum().then_some(0.0), |(_, value)| *value);
+        values.entry(*start).or_insert(missing);
+    }
+    values.split_off(starts.first().unwrap_or(&i64::MAX))
 }

@@ -1,0 +1,216 @@
+//! Tiles with all choices, on small logs whose numbers can be seen.
+
+use everview_core::{Engine, Epoch, NewEvent, Timestamp};
+use serde_json::{Value, json};
+
+use crate::board::{TileContent, TileReader};
+use crate::definitions;
+
+const VIEWS: &str = r#"
+[views.sales]
+key = "id"
+on.Sold.set = { till = "subject", sold_at = "time", day = "date(time)", cents = "data.cents" }
+[views.tills]
+key = "subject"
+on.Sold = { add = { cents = "data.cents" }, max = { best = "data.cents" } }
+[views.by_till]
+sql = """SELECT upper(s.till) AS till, ROUND(AVG(cents), 1) AS average, SUM(cents) AS cents
+FROM sales s WHERE cents > 0 -- no refunds
+GROUP BY 1"""
+[views.best]
+sql = "SELECT till, AVG(cents) AS average FROM sales GROUP BY 1 LIMIT 5"
+"#;
+
+fn time(text: &str) -> i64 {
+    format!("2026-{text}:00Z").parse::<Timestamp>().unwrap().millis()
+}
+
+/// Berlin's 25 October has 25 hours, from 22:00 to 23:00 in UTC.
+fn engine(more_views: &str) -> Engine {
+    let mut engine = Engine::default();
+    engine.define(&definitions::parse(&format!("{VIEWS}{more_views}")).unwrap()).unwrap();
+    let sales = [
+        ("a", "10-25T22:30", 1),
+        ("a", "10-24T22:30", 2),
+        ("a", "10-25T01:30", 30),
+        ("b", "10-25T00:30", 400),
+        ("b", "10-24T08:00", 5_000),
+        ("b", "10-24T21:00", -7),
+    ];
+    for (till, at, cents) in sales {
+        let event = NewEvent {
+            id: at.into(),
+            source: "/shop".into(),
+            event_type: "Sold".into(),
+            subject: till.into(),
+            time: Some(Timestamp::from_millis(time(at))),
+            data: json!({ "cents": cents }).to_string(),
+        };
+        engine.append(Epoch::new(1), &event).unwrap();
+    }
+    engine
+}
+
+fn berlin() -> Value {
+    json!({ "period": "day", "zone": "Europe/Berlin", "clock_ms": time("10-25T12:00") })
+}
+
+fn ask(question: Value) -> Value {
+    let question = serde_json::from_value(question).unwrap();
+    json!(TileReader::default().answer(&mut engine(""), &question, &mut || false))
+}
+
+/// Returns the figures of a tile in words.
+fn shown(tile: &Value, range: &Value) -> String {
+    let answer = ask(json!({ "read": { "tiles": [tile], "range": range } }));
+    let content = serde_json::from_value(answer["reading"]["tiles"][0]["content"].clone());
+    let numbers: Vec<f64> = match content.unwrap() {
+        TileContent::Number { line, earlier, .. } => {
+            line.figure.value.into_iter().chain(earlier).collect()
+        }
+        TileContent::Columns(columns) => columns.iter().filter_map(|it| it.1.value).collect(),
+        TileContent::Bars { bars, .. } => bars.iter().filter_map(|it| it.value).collect(),
+        TileContent::Lines { lines, .. } => lines[0].points.iter().map(|it| it.1).collect(),
+        TileContent::Table(table) => return table.rows[0].cells.join(" "),
+        other => return format!("{other:?}"),
+    };
+    numbers.iter().map(f64::to_string).collect::<Vec<_>>().join(" ")
+}
+
+fn tile(view: &str, column: &str, mut choices: Value) -> Value {
+    choices["measure"]["view"] = view.into();
+    choices["measure"]["column"] = column.into();
+    choices
+}
+
+#[test]
+fn a_day_is_that_of_the_zone_by_rows_and_by_events_in_any_order() {
+    for view in ["sales", "tills"] {
+        let of = |kind, reach| tile(view, "cents", json!({ "kind": kind, "reach": reach }));
+        assert_eq!(shown(&of("number", "period"), &berlin()), "433 5000");
+        assert_eq!(shown(&of("columns", "period"), &berlin()), "4993 433");
+        assert_eq!(shown(&of("columns", "total"), &berlin()), "4993 5426");
+        assert_eq!(
+            shown(&of("lines", "period"), &berlin()),
+            format!("2 0 400 30 {}1", "0 ".repeat(20))
+        );
+        let behind = json!({ "period": "day", "ahead_minutes": -60 });
+        assert_eq!(shown(&of("columns", "period"), &behind), "5395 31");
+    }
+}
+
+#[test]
+fn the_range_says_which_period_and_a_query_gets_its_bounds() {
+    let mut range = berlin();
+    range["within_ms"] = time("10-24T12:00").into();
+    let sql = "SELECT SUM(cents) FROM sales WHERE sold_at >= :from AND sold_at < :to";
+    assert_eq!(shown(&json!({ "kind": "query", "sql": sql }), &range), "4993");
+    assert_eq!(shown(&tile("sales", "cents", json!({ "reach": "period" })), &range), "4993 0");
+}
+
+#[test]
+fn averages_and_extremes_are_computed_anew_and_never_added_up() {
+    for (tile, expected) in [
+        (tile("by_till", "average", json!({})), "1086.6"),
+        (tile("by_till", "average", json!({ "filter": "till = 'A' OR till = 'C'" })), "11"),
+        (tile("by_till", "cents", json!({ "reach": "period", "kind": "columns" })), "5000 433"),
+        (tile("by_till", "cents", json!({ "reach": "period", "time": "events" })), "433 5000"),
+        (tile("tills", "best", json!({})), "5000"),
+        (tile("sales", "cents", json!({ "is_median": true })), "16"),
+        (
+            tile("sales", "cents", json!({ "reach": "period", "time": { "column": "day" } })),
+            "431 4995",
+        ),
+        (
+            tile(
+                "best",
+                "average",
+                json!({ "kind": "bars", "measure": { "by": "till" }, "filter": "till < 'b'" }),
+            ),
+            "11",
+        ),
+    ] {
+        assert_eq!(shown(&tile, &berlin()), expected, "{tile}");
+    }
+}
+
+#[test]
+fn what_cannot_be_computed_is_said() {
+    for (tile, told) in [
+        (tile("best", "average", json!({})), "whose sum means nothing"),
+        (tile("tills", "cents", json!({ "reach": "period", "is_median": true })), "have no time"),
+        (
+            tile(
+                "sales",
+                "cents",
+                json!({ "reach": "period", "is_median": true, "time": "events" }),
+            ),
+            "Only sums",
+        ),
+        (tile("sales", "cents", json!({ "kind": "lines", "is_median": true })), "running total"),
+        (
+            tile(
+                "sales",
+                "cents",
+                json!({ "kind": "lines", "reach": "period", "time": { "column": "day" } }),
+            ),
+            "only dates",
+        ),
+        (
+            tile("sales", "cents", json!({ "reach": "period", "time": { "column": "till" } })),
+            "Expected times",
+        ),
+        (tile("by_till", "average", json!({ "filter": "cents > 5" })), "whole groups"),
+    ] {
+        let shown = shown(&tile, &berlin());
+        assert!(shown.contains(told), "{tile}: {shown}");
+    }
+}
+
+#[test]
+fn why_lists_the_rows_or_the_events_of_the_period() {
+    let why = |view| {
+        let tile = tile(view, "cents", json!({ "kind": "columns", "reach": "period" }));
+        let figure = json!({ "column": time("10-23T22:00") });
+        ask(json!({ "why": { "tile": tile, "range": berlin(), "figure": figure } }))["why"]["why"]
+            .take()
+    };
+    let all = |list: &Value, field| {
+        list.as_array().unwrap().iter().map(|it| it[field].clone()).collect::<Value>()
+    };
+    assert_eq!(all(&why("sales")["contributions"], "amount"), json!(["5000", "-7"]));
+    assert_eq!(all(&why("tills")["causes"], "after"), json!(["4993", "5000"]));
+}
+
+#[test]
+fn an_alert_has_a_row_for_each_period_beyond_its_limit_from_the_present_one_on() {
+    const TODAY: &str = "2026-10-24T22:00:00.000Z 2026-10-25T23:00:00.000Z";
+    const TOMORROW: &str = "2026-10-25T23:00:00.000Z 2026-10-26T23:00:00.000Z";
+    for (view, by) in [("sales", "till"), ("tills", "subject")] {
+        let rows = |kind: &str, is_above: bool| {
+            let tile = tile(
+                view,
+                "cents",
+                json!({ "kind": kind, "reach": "period", "measure": { "by": by } }),
+            );
+            let threshold =
+                json!({ "is_above": is_above, "limit": "100", "url": "http://localhost/told" });
+            let answer = ask(
+                json!({ "alert": { "tile": tile, "range": berlin(), "threshold": threshold } }),
+            );
+            let toml = answer["alert"]["toml"].as_str().unwrap_or_else(|| panic!("{answer}"));
+            assert_eq!(toml.contains(r#"at = "period_end""#), !is_above);
+            let engine = engine(toml);
+            let rows = engine.view(answer["alert"]["name"].as_str().unwrap()).unwrap().rows();
+            rows.map(|row| row.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "))
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(rows("number", true), [format!("{TODAY} 433")]);
+        assert_eq!(rows("bars", true), [format!("{TODAY} b 400")]);
+        assert_eq!(rows("number", false), [format!("{TOMORROW} 0")]);
+        assert_eq!(
+            rows("bars", false),
+            [format!("{TODAY} a 33"), format!("{TOMORROW} a 0"), format!("{TOMORROW} b 0")]
+        );
+    }
+}
