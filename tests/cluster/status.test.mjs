@@ -115,3 +115,28 @@ test("PostgreSQL: more followers than fit a notice are counted, and only operato
   open.push(...(await Promise.all(names.slice(0, 70).map((name) => follow(a, name)))));
   await once(a, "/status", ({ nodes }) => nodes[1].followers === 80 && String(nodes[1].moved) === "A,70");
 });
+
+test("a restarted node knows the dead members and the outage, until an operator removes a member", async (context) => {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  await cluster.start(new JetStream({ servers: 1 }), { count: 3, options: PASSIVE });
+  const leader = await cluster.leader();
+  const [last, other] = cluster.nodes.filter((node) => node !== leader);
+  await leader.kill();
+  await once(last, "/cluster", ({ incidents }) => incidents.some(({ failover }) => failover.from === leader.name));
+  await Promise.all([last.kill(), other.kill()]);
+
+  await last.start();
+
+  assert.equal((await last.ask("/status")).nodes.length, 3);
+  await once(last, "/status", (status) => states(status) === "running down down");
+  await once(last, "/status/history", ({ down }) => down.some(({ cause }) => cause.startsWith(`${leader.name} fell`)));
+  const remove = ({ name }) => last.ask(`/cluster/remove?node=${name}`, { method: "POST" });
+  assert.equal((await remove(last)).code, "member-runs");
+  assert.equal((await remove(leader)).nodes.length, 2);
+  await last.kill();
+  await last.start();
+  await once(last, "/status", (status) => states(status) === "running down");
+  await leader.start();
+  await once(last, "/status", ({ nodes }) => nodes.length === 3);
+});

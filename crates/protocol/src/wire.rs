@@ -6,6 +6,7 @@
 //! resumes by itself. A follower that sends [`ACCEPT_PIECES`] gets many events in one message while it
 //! is behind.
 
+mod application;
 mod cluster;
 mod decode;
 mod link;
@@ -24,6 +25,9 @@ use everview_cluster::{History, Lineage, Role};
 use everview_core::json::quote;
 use everview_core::{Digest, Epoch, Position};
 
+pub use application::{
+    CommandOutcome, CommandsReport, RecentCommand, UserRows, UserView, ViewAsRequest,
+};
 pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole, RegionReport};
 pub use decode::{Decoder, FrameError};
 pub(crate) use decode::{bits, cursor};

@@ -94,6 +94,11 @@ impl Access {
         self.policy.get().changes_since(&earlier)
     }
 
+    /// Returns the identity of the API key with a name.
+    pub(crate) fn key_named(&self, name: &str) -> Option<Identity> {
+        self.policy.get().key_named(name)
+    }
+
     /// Returns the digest of the file.
     pub(crate) fn digest(&self) -> String {
         self.policy.get().digest.clone()

@@ -32,7 +32,7 @@ pub(crate) use bulletin::Bulletin;
 pub(crate) use entry::Change;
 pub(crate) use erasures::ErasureTicket;
 pub(crate) use incident::Recorder;
-pub(crate) use members::{Heard, Members};
+pub(crate) use members::{Heard, Members, Roster};
 pub(crate) use replica::{Copied, Replica};
 
 /// Which nodes take writes.

@@ -1,5 +1,6 @@
 //! The HTTP interface of a node: its routes and what every request passes through.
 
+mod application;
 mod boards;
 mod bodies;
 mod changes;
@@ -63,6 +64,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(views::read))
         .routes(routes!(changes::changes))
         .routes(routes!(boards::read, boards::save))
+        .routes(routes!(boards::tiles))
         .routes(routes!(boards::answer))
         .routes(routes!(inquiry::inquire))
         .routes(routes!(definitions::definitions, definitions::define))
@@ -74,7 +76,10 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(reactions::retry))
         .routes(routes!(reactions::discard))
         .routes(routes!(reactions::secret))
+        .routes(routes!(application::commands))
+        .routes(routes!(application::view_as))
         .routes(routes!(state::cluster))
+        .routes(routes!(state::remove_member))
         .routes(routes!(state::lead))
         .routes(routes!(status::status))
         .routes(routes!(status::followers))
@@ -96,12 +101,14 @@ pub(crate) fn routes(
 ) -> Router {
     let (routes, document) = interface().split_for_parts();
     let scheme = if guard.is_encrypted { "https" } else { "http" };
+    let forwarder = Arc::new(forwarder);
     routes
         .route("/login", post(guard::login).delete(guard::logout))
         .fallback(page::read)
         .layer(Extension(guard.clone()))
         .layer(Extension(openapi::finish(document)))
-        .layer(from_fn_with_state((Arc::new(forwarder), Arc::clone(&node)), forward::forward))
+        .layer(Extension(Arc::clone(&forwarder)))
+        .layer(from_fn_with_state((forwarder, Arc::clone(&node)), forward::forward))
         .layer(from_fn(conditions::check))
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(bodies::Memory::new(), bodies::receive))

@@ -30,7 +30,7 @@ use crate::reactions::Reactions;
 use crate::reads::SharedLists;
 use crate::status::Status;
 use crate::views::{Archive, LogStreams, MemoryBudget, Views};
-use crate::writer::{NodeLog, Writer, WriterSetup};
+use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{
@@ -55,6 +55,8 @@ pub(crate) struct Node {
     pub(crate) writer: Writer,
     pub(crate) views: Views,
     pub(crate) lists: SharedLists,
+    /// Locked while a board is computed, so that only one takes memory.
+    pub(crate) computing_tiles: tokio::sync::Mutex<()>,
     pub(crate) readers: Readers,
     pub(crate) metrics: Metrics,
     pub(crate) reactions: Reactions,
@@ -128,8 +130,10 @@ impl Node {
             Ok(engine)
         })?;
         let metrics = Metrics::default();
-        let publish = publisher(Arc::clone(&feed), views.clone());
+        let recent = Arc::default();
+        let publish = publisher(Arc::clone(&feed), views.clone(), Arc::clone(&recent));
         let writing = WriterSetup {
+            recent,
             metrics: metrics.clone(),
             region,
             views: views.clone(),
@@ -145,6 +149,7 @@ impl Node {
             feed,
             writer,
             views,
+            computing_tiles: tokio::sync::Mutex::default(),
             lists: SharedLists::default(),
             readers,
             metrics,
@@ -266,7 +271,7 @@ impl Node {
 }
 
 /// Returns the function that passes each change of the log to the views and the followers.
-fn publisher(feed: Arc<Feed>, views: Views) -> Publish {
+fn publisher(feed: Arc<Feed>, views: Views, recent: Arc<RecentCommands>) -> Publish {
     Box::new(move |change| match change {
         LogChange::Appended(commit) => feed.publish(&commit, || views.fold(&commit)),
         LogChange::Term(histories) => {
@@ -274,6 +279,8 @@ fn publisher(feed: Arc<Feed>, views: Views) -> Publish {
             feed.begin(histories);
         }
         LogChange::Rewritten { histories, head, erased } => {
+            recent.erase();
+            views.slices.forget_logins();
             views.rewrite(histories.of_log.clone(), head, erased);
             feed.rewrite(histories, head);
         }

@@ -8,6 +8,7 @@ pub(crate) mod closing;
 mod comparison;
 mod index;
 mod lists;
+mod preview;
 mod relations;
 mod sampling;
 
@@ -23,6 +24,8 @@ use closing::name_of;
 pub(crate) use closing::values_of;
 use index::Index;
 pub(crate) use index::{GainedRight, Held, Missing, SliceChange};
+use preview::Logins;
+pub(crate) use preview::preview;
 pub(crate) use relations::Relations;
 use sampling::Samples;
 pub(crate) use sampling::sample_slices;
@@ -72,6 +75,7 @@ pub(crate) struct Slices {
 struct State {
     index: Option<Index>,
     samples: Samples,
+    logins: Logins,
     /// The number of the latest follower. Those of an earlier index never return.
     followers: usize,
     /// The position that the writer has last waited for in vain.

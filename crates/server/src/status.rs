@@ -6,6 +6,7 @@
 mod followers;
 mod gauges;
 mod hour;
+mod membership;
 mod observer;
 mod report;
 mod saved;
@@ -32,6 +33,8 @@ pub(crate) struct Status {
     stall: Mutex<Option<String>>,
     refused: Mutex<report::Refused>,
     saved: tokio::sync::Mutex<saved::Saved>,
+    /// True once the members were read from the log.
+    has_roster: tokio::sync::watch::Sender<bool>,
     /// Locked by the observer. A program may listen at several addresses, and each starts one.
     seat: tokio::sync::Mutex<()>,
 }

@@ -11,6 +11,7 @@ mod group;
 mod memo;
 mod own;
 mod precondition;
+mod recent;
 mod region_clock;
 mod rights;
 mod rows;
@@ -43,6 +44,7 @@ use erasure::{Erase, Erased};
 use group::Group;
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
+pub(crate) use recent::RecentCommands;
 use region_clock::RegionClock;
 pub(crate) use rows::NeededRow;
 use rows::WriterViews;
@@ -310,6 +312,7 @@ pub(crate) struct WriterSetup {
     pub(crate) definitions: String,
     /// The module that they come from, if they come from its file.
     pub(crate) module: Option<Arc<AppModule>>,
+    pub(crate) recent: Arc<RecentCommands>,
 }
 
 /// Sends requests to the thread that writes.
@@ -320,6 +323,7 @@ pub(crate) struct Writer {
     cluster: Option<Arc<Cluster>>,
     views: Views,
     answers: Arc<AnswerTimes>,
+    pub(crate) recent: Arc<RecentCommands>,
     pub(crate) rules: watch::Receiver<RulesStatus>,
 }
 
@@ -346,7 +350,7 @@ impl Writer {
 
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
         mut log: L,
-        WriterSetup { metrics, region, views, definitions, module }: WriterSetup,
+        WriterSetup { metrics, region, views, definitions, module, recent }: WriterSetup,
         cluster: Option<Arc<Cluster>>,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         run: fn(WriterThread<L>, &Receiver<Request>),
@@ -358,7 +362,7 @@ impl Writer {
         let ((status, rules), is_shared) =
             (watch::channel(RulesStatus::default()), cluster.is_some());
         let answers = Arc::clone(&metrics.answers);
-        let writer = Self { jobs, trouble, cluster, views: views.clone(), answers, rules };
+        let writer = Self { jobs, trouble, cluster, views: views.clone(), answers, recent, rules };
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
@@ -419,7 +423,11 @@ impl Writer {
     /// Decides the command of a client like [`Writer::dispatch`].
     pub(crate) async fn decide(&self, dispatch: Dispatch) -> Result<Outcome, WriteError> {
         let dispatch = Arc::new(dispatch);
+        let erasures = self.recent.erasures();
         let decided = self.decide_when_ready(&dispatch).await;
+        if let Some(entry) = recent::entry(&dispatch.envelope, &decided) {
+            self.recent.add(entry, erasures);
+        }
         if development::is_on() {
             rules::log_outcome(&dispatch.envelope, &decided, &self.rules.borrow());
         }

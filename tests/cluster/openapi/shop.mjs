@@ -105,6 +105,16 @@ export const EXAMPLES = {
   "GET /definitions/versions/{version}": { version: [1, 2] },
   "PUT /definitions": { body: [definitions] },
   "POST /boards": { body: [{ version: 1, boards }] },
+  "POST /application/view-as": { body: [{ user: "ada", stream: "order-1" }] },
+  "POST /boards/tiles": {
+    body: [
+      { outline: { is_live: true } },
+      { read: { tiles, range: { zone: "Europe/Berlin" } } },
+      { why: { tile: { measure }, figure: { group: null } } },
+      { alert: { tile: { measure }, threshold: { is_above: true, limit: "5", url: "" } } },
+      { read: { tiles, range: { zone: "nowhere" } } },
+    ],
+  },
   "POST /boards/answer": {
     body: [
       { outline: { is_live: true } },

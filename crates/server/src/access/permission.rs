@@ -127,7 +127,9 @@ impl Need {
                 | "/definitions/versions"
                 | "/definitions/versions/{version}",
             )
-            | ("POST", "/boards/answer" | "/definitions/dry-run") => (Read, Target::Everything),
+            | ("POST", "/boards/answer" | "/boards/tiles" | "/definitions/dry-run") => {
+                (Read, Target::Everything)
+            }
             ("POST", "/events") => (Write, Target::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
                 Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),
@@ -136,10 +138,16 @@ impl Need {
             ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
             ("POST", "/erasures") => (Erase, Target::Everything),
             ("PUT", "/definitions" | "/app")
-            | ("GET", "/metrics" | "/reactions" | "/reactions/secret")
-            | ("POST", "/boards" | "/cluster/leader" | "/reactions/retry" | "/reactions/discard") => {
-                (Operate, Target::Everything)
-            }
+            | ("GET", "/metrics" | "/reactions" | "/reactions/secret" | "/application/commands")
+            | (
+                "POST",
+                "/application/view-as"
+                | "/boards"
+                | "/cluster/leader"
+                | "/cluster/remove"
+                | "/reactions/retry"
+                | "/reactions/discard",
+            ) => (Operate, Target::Everything),
             _ => return None,
         };
         Some(Self::Permission(permission, target))

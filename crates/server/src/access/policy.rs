@@ -227,16 +227,22 @@ impl Policy {
         if credential.starts_with(PREFIX) {
             // Only digests are compared, and nobody can choose a key by its digest. So the time
             // that this takes says nothing.
-            let digest = digest(credential);
-            let (name, grant) = self.keys.get(&digest).ok_or(Refusal::UnknownKey)?.clone();
-            let has_token_groups = self.tokens.as_ref().is_some_and(TokenRules::has_groups);
-            let proof = Proof::Key(digest);
-            return Ok(Identity { name, grant, claims: None, has_token_groups, proof });
+            return self.key(digest(credential)).ok_or(Refusal::UnknownKey);
         }
         match &self.tokens {
             Some(tokens) => tokens.identify(credential),
             None => Err(Refusal::UnknownKey),
         }
+    }
+
+    pub(super) fn key_named(&self, name: &str) -> Option<Identity> {
+        self.key(self.keys.iter().find(|(_, (known, _))| known == name)?.0.clone())
+    }
+
+    fn key(&self, digest: String) -> Option<Identity> {
+        let (name, grant) = self.keys.get(&digest)?.clone();
+        let has_token_groups = self.tokens.as_ref().is_some_and(TokenRules::has_groups);
+        Some(Identity { name, grant, claims: None, has_token_groups, proof: Proof::Key(digest) })
     }
 
     pub(super) fn knows(&self, identity: &Identity) -> bool {

@@ -2,6 +2,8 @@
 //!
 //! It reads no clock, and nothing in it decides what gets into the log.
 
+mod roster;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,6 +17,7 @@ use super::Bulletin;
 use super::Mode;
 use super::erasures::{ClusterErasures, ErasureNotice};
 use crate::log::LogError;
+pub(crate) use roster::Roster;
 
 /// The longest that a node leaves the next entry to one that was refused before.
 const TURN: Duration = Duration::from_millis(100);
@@ -22,7 +25,7 @@ const TURN: Duration = Duration::from_millis(100);
 /// The time without an answer of the store after which a node sends its followers elsewhere.
 const OUT_OF_TOUCH: Duration = Duration::from_secs(2);
 
-/// The time after which a silent node is no longer listed.
+/// The time after which the last heartbeat of a node is forgotten, with its URL.
 const FORGOTTEN: Duration = Duration::from_hours(1);
 
 /// The time that the other nodes get to connect again after the store was away.
@@ -100,6 +103,9 @@ pub(crate) struct Members {
     pub(super) listening: Instant,
     /// It has this node's own name while another node has a better right to that.
     others: BTreeMap<String, (MemberReport, Instant)>,
+    /// The other nodes that the log lists, and the time since which they have been silent at least.
+    listed: BTreeMap<String, (MemberReport, Instant)>,
+    created: Instant,
     waiting: BTreeMap<String, (u64, Instant)>,
     /// Since when the store has answered this node without a gap.
     connected: Instant,
@@ -137,6 +143,8 @@ impl Members {
             claimed: None,
             listening: now,
             others: BTreeMap::new(),
+            listed: BTreeMap::new(),
+            created: now,
             waiting: BTreeMap::new(),
             connected: now,
             bulletins: BTreeMap::new(),
@@ -189,7 +197,9 @@ impl Members {
         let touched = self.touched.filter(|_| self.store_silence(now).is_none());
         let heard = |(report, at): &(MemberReport, Instant)| {
             let state = match touched {
-                Some(touched) if self.connected <= *at => {
+                Some(touched)
+                    if self.connected <= *at && self.others.contains_key(&report.node) =>
+                {
                     let is_silent = timing(|of| of.suspicion_ms) < touched - *at;
                     if is_silent { Liveness::Down } else { Liveness::Running }
                 }
@@ -201,7 +211,7 @@ impl Members {
             let bulletin = self.bulletins.get(&report.node).cloned();
             Heard { report, at: *at, state, bulletin }
         };
-        self.others.values().filter(|(_, at)| now - *at < FORGOTTEN).map(heard).collect()
+        self.known(now).map(heard).collect()
     }
 
     /// Returns the role of another node. Its last heartbeat may be older than the term.
@@ -347,9 +357,10 @@ impl Members {
     pub(crate) fn report(&self, now: Instant) -> ClusterReport {
         let mut own = self.own.clone();
         (own.role, own.is_down) = (self.role(), !self.is_in_touch(now));
-        let others = self.others.values().cloned().map(|(mut node, heard)| {
+        let others = self.known(now).cloned().map(|(mut node, heard)| {
             node.silent_ms = millis(now - heard);
-            node.is_down = timing(|of| of.suspicion_ms) < now - heard;
+            node.is_down =
+                timing(|of| of.suspicion_ms) < now - heard || !self.others.contains_key(&node.node);
             node
         });
         let mut report = self.facts.clone();

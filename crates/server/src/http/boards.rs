@@ -1,4 +1,4 @@
-//! The addresses of the dashboard's boards.
+//! The routes of the dashboard's boards.
 //!
 //! Each save is a numbered memo with all boards. The log takes each number once, so of two saves
 //! from one version only the first counts, on whichever node it is made.
@@ -11,7 +11,9 @@ use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use bytes::Bytes;
 use everview_core::{Engine, Position};
-use everview_protocol::board::{BoardAnswer, BoardReader, Effort, Question, SavedBoards, check};
+use everview_protocol::board::{
+    BoardAnswer, BoardSpec, Question, SavedSpecs, TileAnswer, TileQuestion, TileReader,
+};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -32,17 +34,19 @@ const MOST_BYTES: usize = 128 << 10;
 /// The most saves within a minute.
 const SAVES_A_MINUTE: u64 = 60;
 
-/// The rows that one answer may read, and the time that its curves may take. The views wait meanwhile.
-const ROWS: u64 = 100_000;
-const CURVES_TIME: Duration = Duration::from_millis(150);
+/// The time for which the views work on an answer before they do other work.
+const TURN: Duration = Duration::from_millis(20);
+
+/// The time after which an answer is sent as it is.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the text of a version, if it was saved.
 async fn text_of(writer: &Writer, version: u64) -> Result<Option<String>, Problem> {
     Ok(writer.memos(vec![BOARDS.name(version)]).await?.pop().flatten())
 }
 
-async fn saved(writer: &Writer, version: u64) -> Result<SavedBoards, Problem> {
-    let Some(text) = text_of(writer, version).await? else { return Ok(SavedBoards::default()) };
+async fn saved(writer: &Writer, version: u64) -> Result<SavedSpecs, Problem> {
+    let Some(text) = text_of(writer, version).await? else { return Ok(SavedSpecs::default()) };
     serde_json::from_str(&text).map_err(|error| {
         let detail = format!("the memo `{}` cannot be read: {error}", BOARDS.name(version));
         LogError::Corrupt { detail }.into()
@@ -63,9 +67,9 @@ fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     get,
     path = "/boards",
     operation_id = "read_boards",
-    responses((status = 200, description = "The boards; none, and version 0, before the first save", body = SavedBoards))
+    responses((status = 200, description = "The boards; none, and version 0, before the first save", body = SavedSpecs))
 )]
-pub(super) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedBoards>, Problem> {
+pub(super) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedSpecs>, Problem> {
     let version = node.writer.last_memo(BOARDS).await?.map_or(0, |(version, _)| version);
     Ok(Json(saved(&node.writer, version).await?))
 }
@@ -75,14 +79,14 @@ pub(super) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedBoar
     post,
     path = "/boards",
     request_body(
-        content = SavedBoards,
+        content = SavedSpecs,
         content_type = "application/json",
         example = json!({ "version": 0, "boards": [{ "name": "Shop", "tiles": [
             { "kind": "bars", "measure": { "view": "orders", "by": "region" }, "size": "wide" },
         ] }] }),
     ),
     responses(
-        (status = 200, description = "The boards with their new version", body = SavedBoards),
+        (status = 200, description = "The boards with their new version", body = SavedSpecs),
         (status = 409, description = "`version` is not the last one; nothing was saved"),
         (status = 507, description = "The disk is full"),
     )
@@ -91,11 +95,15 @@ pub(super) async fn save(
     State(node): State<Arc<Node>>,
     Caller(by): Caller,
     body: Bytes,
-) -> Result<Json<SavedBoards>, Problem> {
-    let SavedBoards { version, boards, .. } = parse(&body)?;
-    check(&boards).map_err(|error| Problem::bad_request("boards-invalid", error.to_string()))?;
+) -> Result<Json<SavedSpecs>, Problem> {
+    let mut next: SavedSpecs = parse(&body)?;
+    BoardSpec::check(&next.boards)
+        .map_err(|error| Problem::bad_request("boards-invalid", error.to_string()))?;
     let now = clock::now().millis();
-    let next = SavedBoards { version: version.saturating_add(1), by, time_ms: Some(now), boards };
+    let version = next.version;
+    next.version = version.saturating_add(1);
+    next.by = by;
+    next.time_ms = Some(now);
     let earlier = saved(&node.writer, next.version.saturating_sub(SAVES_A_MINUTE)).await?;
     if earlier.time_ms.is_some_and(|time| time.abs_diff(now) < 60_000) {
         let detail = format!("expected at most {SAVES_A_MINUTE} saves a minute; try again later");
@@ -112,7 +120,7 @@ pub(super) async fn save(
     Err(Problem::new(StatusCode::CONFLICT, "boards-changed", detail))
 }
 
-/// The query of the address that computes tiles.
+/// The query of the routes that compute tiles.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -121,7 +129,31 @@ pub(super) struct AnswerQuery {
     at: Option<u64>,
 }
 
-/// Computes what tiles show, for a dashboard that lacks the log. Its form changes with the dashboard.
+/// Computes what tiles show, for a dashboard that lacks the log.
+#[utoipa::path(
+    post,
+    path = "/boards/tiles",
+    params(AnswerQuery),
+    request_body(
+        content = TileQuestion,
+        content_type = "application/json",
+        example = json!({ "read": { "tiles": [{ "measure": { "view": "orders" }, "filter": "items > 1" }] } }),
+    ),
+    responses((status = 200, description = "The answer", body = TileAnswer))
+)]
+pub(super) async fn tiles(
+    State(node): State<Arc<Node>>,
+    Query(AnswerQuery { at }): Query<AnswerQuery>,
+    body: Bytes,
+) -> Result<Json<TileAnswer>, Problem> {
+    let question: TileQuestion = parse(&body)?;
+    let tiles = if let TileQuestion::Read { tiles, .. } = &question { tiles.len() } else { 1 };
+    let mut reader = reader_for(&node, tiles);
+    let turn = move |engine: &mut Engine| reader.answer(engine, &question, &mut end_of_turn());
+    in_turns(&node, at, turn, TileAnswer::is_complete).await
+}
+
+/// The earlier form of `/boards/tiles`, without filters, medians and time zones. At the head, now is the node's clock.
 #[utoipa::path(
     post,
     path = "/boards/answer",
@@ -139,16 +171,41 @@ pub(super) async fn answer(
     body: Bytes,
 ) -> Result<Json<BoardAnswer>, Problem> {
     let question: Question = parse(&body)?;
-    let at = at.map(|at| PointInTime::Position(Position::new(at)));
-    Ok(Json(reads::run(&node.views, at, move |engine| compute(engine, &question)).await?))
+    let tiles = if let Question::Read(query) = &question { query.tiles.len() } else { 1 };
+    let mut reader = reader_for(&node, tiles);
+    let clock_ms = at.is_none().then(|| clock::now().millis());
+    let turn = move |engine: &mut Engine| {
+        reader.answer_earlier_form(engine, &question, clock_ms, &mut end_of_turn())
+    };
+    in_turns(&node, at, turn, BoardAnswer::is_complete).await
 }
 
-fn compute(engine: &mut Engine, question: &Question) -> BoardAnswer {
-    let (mut reader, begun) = (BoardReader::default(), Instant::now());
-    let answer = reader.answer(engine, question, Effort::Rows(ROWS));
-    if !matches!(question, Question::Read(query) if query.is_thorough) {
-        return answer;
+/// Returns a reader whose tiles share an eighth of the node's memory.
+fn reader_for(node: &Node, tiles: usize) -> TileReader {
+    TileReader::with_budget((node.memory.bytes / 8).min(256 << 20) / tiles.max(1) as u64)
+}
+
+fn end_of_turn() -> impl FnMut() -> bool {
+    let begun = Instant::now();
+    move || TURN < begun.elapsed()
+}
+
+/// Repeats a turn until its answer is complete. Each turn brings all tiles to one position.
+async fn in_turns<A: Send + 'static>(
+    node: &Node,
+    at: Option<u64>,
+    mut turn: impl FnMut(&mut Engine) -> A + Send + 'static,
+    is_complete: fn(&A) -> bool,
+) -> Result<Json<A>, Problem> {
+    let begun = Instant::now();
+    let _alone = node.computing_tiles.lock().await;
+    loop {
+        let at = at.map(|at| PointInTime::Position(Position::new(at)));
+        let (answer, next) =
+            reads::run(&node.views, at, move |engine| (turn(engine), turn)).await?;
+        if is_complete(&answer) || TIMEOUT < begun.elapsed() {
+            return Ok(Json(answer));
+        }
+        turn = next;
     }
-    reader.work(engine, &mut || CURVES_TIME < begun.elapsed());
-    reader.answer(engine, question, Effort::Rows(ROWS))
 }

@@ -153,6 +153,14 @@ impl Forwarder {
 
     /// Sends a request to a node. Each has a new connection, since the failure of an old one would
     /// leave open whether the request has arrived.
+    /// Repeats a request without a body at another node, and returns the body of a successful response.
+    pub(super) async fn repeat(&self, node: &str, about: &Parts) -> Option<Bytes> {
+        let sent =
+            tokio::time::timeout(CONNECT_TIMEOUT, self.send(node, about, Bytes::new())).await;
+        let response = sent.ok()?.ok().filter(|response| response.status().is_success())?;
+        to_bytes(response.into_body(), MAX_ANSWER_BYTES).await.ok()
+    }
+
     async fn send(&self, node: &str, about: &Parts, body: Bytes) -> Result<Response, Failure> {
         let unfit = |error: &dyn Error| Failure::Unfit(error.to_string());
         let path = about.uri.path_and_query().map_or("/", |path| path.as_str());
@@ -170,7 +178,7 @@ impl Forwarder {
         let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).build();
         let mut request = client
             .map_err(|error| unfit(&error))?
-            .post(url)
+            .request(about.method.clone(), url)
             .header(header::CONNECTION, "close")
             .header(FORWARDED, "1");
         for (name, value) in &about.headers {

@@ -18,7 +18,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
 use super::problem::DiscreetBody;
-use super::{Problem, event_stream, slice};
+use super::{Problem, application, event_stream, slice};
 use crate::access::{Access, Expiry, Identity, Need, Refusal, Taken};
 use crate::node::{Node, RefusedRequest};
 use crate::slices::{Reach, Slice};
@@ -47,6 +47,10 @@ pub(crate) struct Guard {
     /// True if connections use TLS.
     pub(crate) is_encrypted: bool,
 }
+
+/// The reason why a request did not reach its handler.
+#[derive(Debug, Clone)]
+struct GuardRefusal(String);
 
 /// The name of the key or token of a request, if the node asks for one.
 #[derive(Debug, Clone, Default)]
@@ -125,7 +129,7 @@ impl<S: Sync> FromRequestParts<S> for Within {
 impl Within {
     /// Returns the slice, if there is one.
     pub(super) fn slice(self, node: &Node) -> Result<Option<Slice>, Problem> {
-        self.0.map(|reach| slice::of(node, reach)).transpose()
+        self.0.map(|reach| slice::of(node, reach).inspect(Slice::note_login)).transpose()
     }
 }
 
@@ -170,6 +174,7 @@ pub(super) async fn check(
     request.extensions_mut().insert(NoOperator(!identity.as_ref().is_ok_and(Identity::operates)));
     // Caches may keep the files of the dashboard.
     let introduction = identity.as_ref().ok().filter(|_| route.is_some()).map(introduce);
+    let url = request.uri().clone();
     let mut response = check_with((access, identity), route.as_ref(), request, next).await;
     response.headers_mut().extend(introduction.unwrap_or_default());
     if is_limited && let Some(DiscreetBody(body)) = response.extensions_mut().remove() {
@@ -178,6 +183,12 @@ pub(super) async fn check(
     }
     let status @ (401 | 403 | 429) = response.status().as_u16() else { return response };
     let route = route.as_ref().map_or("/", MatchedPath::as_str);
+    // Strangers must not push the commands of users out of the list.
+    if let (Some(user), Some(GuardRefusal(reason))) = (&by, response.extensions_mut().remove())
+        && route == "/commands/{type}"
+    {
+        application::note_refused(&node, &url, user, reason);
+    }
     let route = format!("{} {route}", method.unwrap_or("OTHER"));
     node.audit.count(RefusedRequest { by, route, status });
     if has_body {
@@ -222,7 +233,8 @@ async fn check_with(
     };
     let taken = access.take(&identity, permission).await;
     if let Some(taken) = taken.filter(|taken| !taken.is_allowed) {
-        return with_rate(too_many(taken), taken);
+        let reason = GuardRefusal("the sender has passed their rate limit".into());
+        return (Extension(reason), with_rate(too_many(taken), taken)).into_response();
     }
     request.extensions_mut().insert(Sender(Some(Arc::clone(&identity))));
     let response = while_allowed(next.run(request).await, access, identity);
@@ -287,6 +299,7 @@ fn refuse(refusal: &Refusal) -> Response {
     };
     let mut response =
         Problem::new(status, code, refusal.to_string()).for_limited(None).into_response();
+    response.extensions_mut().insert(GuardRefusal(refusal.to_string()));
     if status == StatusCode::UNAUTHORIZED {
         let scheme = HeaderValue::from_static("Bearer");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, scheme);

@@ -92,6 +92,7 @@ async fn answer(
     })?;
     let slice =
         of(&node, reach.unwrap_or(Reach { streams: vec!["*".into()], ..Reach::default() }))?;
+    slice.note_login();
     // The history is read first. If a term follows, the answer ends with that history.
     let (history, _, shared) = events::place_of(&node, &resume, Followed::Slice).await?;
     wait_for_rights(&node).await?;

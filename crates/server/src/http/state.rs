@@ -124,6 +124,46 @@ pub(super) async fn lead(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// The query of the route that removes a member.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct MemberQuery {
+    /// The name of the node.
+    #[param(example = "C")]
+    node: String,
+}
+
+/// Removes a node that is gone for good from the members. It joins again if it starts again.
+#[utoipa::path(
+    post,
+    path = "/cluster/remove",
+    params(MemberQuery),
+    responses(
+        (status = 200, description = "The cluster, in which no member has this name", body = ClusterReport),
+        (status = 409, description = "The node runs"),
+    )
+)]
+pub(super) async fn remove_member(
+    State(node): State<Arc<Node>>,
+    Query(MemberQuery { node: name }): Query<MemberQuery>,
+    Caller(by): Caller,
+) -> Result<Json<ClusterReport>, Problem> {
+    let member = node.report().nodes.into_iter().find(|member| member.node == name);
+    if name == node.pulse().node || member.as_ref().is_some_and(|member| !member.is_down) {
+        let detail = format!("expected a node that is down, found `{name}` running: stop it first");
+        return Err(Problem::new(StatusCode::CONFLICT, "member-runs", detail));
+    }
+    let remove = async move {
+        if let Some(cluster) = node.cluster.as_ref().filter(|_| member.is_some()) {
+            node.remove_member(cluster, &name).await?;
+            node.audit.record(&Action::MemberRemoved { by, node: name }).await;
+        }
+        Ok(Json(node.report()))
+    };
+    super::to_its_end(remove).await?
+}
+
 /// Returns metrics for Prometheus.
 #[utoipa::path(
     get,

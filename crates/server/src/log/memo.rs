@@ -25,6 +25,9 @@ pub(crate) const BOARDS: NumberedMemos = NumberedMemos("boards");
 /// The records of the measured uptime.
 pub(crate) const UPTIME: NumberedMemos = NumberedMemos("uptime");
 
+/// The lists of a cluster's members.
+pub(crate) const MEMBERS: NumberedMemos = NumberedMemos("members");
+
 /// The journal of reactions.
 pub(crate) const JOURNAL: NumberedMemos = NumberedMemos("reactions");
 

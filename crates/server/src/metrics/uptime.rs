@@ -29,6 +29,18 @@ impl Uptime {
         add(&mut self.down, Period { from_ms, to_ms, cause });
     }
 
+    /// Adds a time that was down, unless a part of it is known as that already.
+    pub(crate) fn add_missed(&mut self, from_ms: u64, to_ms: u64, cause: String) {
+        if self.down.iter().all(|down| down.to_ms <= from_ms || to_ms <= down.from_ms) {
+            self.add_down(from_ms, to_ms, cause);
+        }
+    }
+
+    /// Returns true if writes are accepted again after an outage that ended after a time.
+    pub(crate) fn has_recovered_since(&self, time_ms: u64) -> bool {
+        self.down.last().is_some_and(|down| time_ms < down.to_ms && down.to_ms < self.end())
+    }
+
     /// Adds the observations of another node, or of an earlier run, as far as they are past.
     pub(crate) fn merge(&mut self, other: &Self, now_ms: u64) {
         for (own, periods) in [(&mut self.up, &other.up), (&mut self.down, &other.down)] {

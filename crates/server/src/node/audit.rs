@@ -38,6 +38,14 @@ pub(crate) enum Action {
         by: Option<String>,
         to: String,
     },
+    MemberRemoved {
+        by: Option<String>,
+        node: String,
+    },
+    ViewedAs {
+        by: Option<String>,
+        user: String,
+    },
     DefinitionsReplaced {
         by: Option<String>,
         definitions: String,

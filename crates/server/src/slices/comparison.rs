@@ -20,17 +20,21 @@ const VIEW_BYTES: u64 = 16 << 20;
 #[derive(Default)]
 pub(super) struct PageRows(Vec<(String, Vec<(Key, Row)>)>);
 
+/// Returns the engine that a page has after some events, unless its views need code in Rust.
+pub(super) fn page_engine(mut definitions: Definitions, records: &[Record]) -> Option<Engine> {
+    definitions.views.retain(|(name, _)| !is_about_rights(name));
+    definitions.indexes.clear();
+    let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
+    engine.set_view_budget(VIEW_BYTES);
+    engine.define(&definitions).ok()?;
+    let mut merger = Merger::new(engine.limits());
+    fold(&mut engine, &mut merger, records);
+    Some(engine)
+}
+
 impl PageRows {
-    pub(super) fn fold(mut definitions: Definitions, records: &[Record]) -> Self {
-        definitions.views.retain(|(name, _)| !is_about_rights(name));
-        definitions.indexes.clear();
-        let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
-        engine.set_view_budget(VIEW_BYTES);
-        if engine.define(&definitions).is_err() {
-            return Self::default();
-        }
-        let mut merger = Merger::new(engine.limits());
-        fold(&mut engine, &mut merger, records);
+    pub(super) fn fold(definitions: Definitions, records: &[Record]) -> Self {
+        let Some(engine) = page_engine(definitions, records) else { return Self::default() };
         let views = engine.views().filter(|view| is_comparable(&engine, view.name()));
         Self(views.map(|view| (view.name().into(), view.keyed(0, MAX_ROWS).collect())).collect())
     }

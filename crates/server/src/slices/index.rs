@@ -8,6 +8,7 @@ mod catalogue;
 mod closed;
 mod erasure;
 mod readers;
+mod reasons;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem::take;

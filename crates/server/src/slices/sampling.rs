@@ -12,14 +12,14 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::closing::has_rights;
 use super::comparison::PageRows;
 use super::{Following, Held, Reach, Slice, SliceChange};
-use crate::log::Readers;
+use crate::log::{Readers, Record};
 use crate::views::Views;
 
 /// The number of users whose slices are compared.
 const MAX_USERS: usize = 16;
 
 /// The events, and the bytes of their JSON, of the largest slice that is compared.
-const MAX_EVENTS: u64 = 20_000;
+pub(super) const MAX_EVENTS: u64 = 20_000;
 const MAX_BYTES: usize = 8 << 20;
 
 /// The pause before each round.
@@ -116,6 +116,20 @@ impl Sample {
     }
 }
 
+/// Returns the events of a whole slice in the order of the log, unless they are too large or cannot be read.
+pub(super) async fn records_of(whole: &SliceChange, readers: &Readers) -> Option<Vec<Record>> {
+    let streams: Vec<_> = whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
+    let positions =
+        readers.positions(streams.clone(), (Position::START, whole.position)).await.ok()?;
+    let mut wanted = Vec::new();
+    for (stream, positions) in streams.iter().zip(positions) {
+        wanted.extend(positions.into_iter().map(|position| (position, Arc::clone(stream))));
+    }
+    wanted.sort_unstable();
+    let count = wanted.len();
+    readers.at(wanted, MAX_BYTES).await.ok().filter(|records| records.len() == count)
+}
+
 /// Returns the notices for a slice, by view. Returns none if the slice or the log has changed meanwhile.
 async fn compare(
     views: &Views,
@@ -125,19 +139,9 @@ async fn compare(
     let sampled = slice.clone();
     let sample = views.run_on_latest(move |engine| Sample::take(engine, &sampled));
     let Some(sample) = sample.await.ok()? else { return Some(BTreeMap::new()) };
-    let streams: Vec<_> = sample.whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
-    let range = (Position::START, sample.whole.position);
-    let positions = readers.positions(streams.clone(), range).await.ok()?;
-    let mut wanted = Vec::new();
-    for (stream, positions) in streams.iter().zip(positions) {
-        wanted.extend(positions.into_iter().map(|position| (position, Arc::clone(stream))));
-    }
-    wanted.sort_unstable();
-    let count = wanted.len();
-    let records = readers.at(wanted, MAX_BYTES).await.ok()?;
-    if records.len() < count {
+    let Some(records) = records_of(&sample.whole, readers).await else {
         return Some(BTreeMap::new());
-    }
+    };
     let definitions = sample.definitions.clone();
     let rows =
         tokio::task::spawn_blocking(move || PageRows::fold(definitions, &records)).await.ok()?;

@@ -88,7 +88,7 @@ fn register_cluster(node: &Node, registry: &mut Registry) {
     let files = node.folder.as_deref().map_or(0, cluster::count_lost_files);
     for (name, help, value) in [
         ("store_up", "0 while the shared log does not answer", node.is_in_touch().into()),
-        ("nodes", "Nodes that this one has heard in the last hour, and itself", nodes.len()),
+        ("nodes", "Members of the cluster, with this node", nodes.len()),
         ("nodes_down", "Other nodes that have fallen silent", down),
         ("lost_files", "Backups with events that the shared log has lost", files),
     ] {

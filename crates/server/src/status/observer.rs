@@ -15,7 +15,7 @@ const TICK: Duration = Duration::from_millis(100);
 
 /// The longest time between two proofs that counts as up, and between two looks that counts as
 /// observed. Heartbeats come four times as often.
-const GAP: Duration = Duration::from_secs(1);
+pub(super) const GAP: Duration = Duration::from_secs(1);
 
 const BULLETIN_PAUSE: Duration = Duration::from_secs(1);
 
@@ -118,6 +118,7 @@ impl Node {
             told: now,
         };
         tokio::spawn(Arc::clone(&self).keep_uptime());
+        tokio::spawn(Arc::clone(&self).keep_roster());
         loop {
             observer.look(Instant::now(), now_ms());
             tokio::time::sleep(TICK).await;

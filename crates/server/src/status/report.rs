@@ -7,10 +7,12 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 use everview_protocol::wire::{
-    FollowerStatus, FollowersReport, HistoryReport, Liveness, NodeStatus, StatusReport, StoreStatus,
+    FollowerStatus, FollowersReport, HistoryReport, IncidentReport, Liveness, NodeStatus,
+    StatusReport, StoreStatus,
 };
 
 use super::followers::trace;
+use super::observer::GAP;
 use super::{lag, lock, millis, now_ms};
 use crate::cluster::{Bulletin, Heard};
 use crate::node::{Node, NodeTrouble};
@@ -170,6 +172,7 @@ impl Node {
 
     /// Returns the health of the nodes. A limited key learns nothing of the events of others.
     pub(crate) async fn status_report(&self, is_limited: bool) -> StatusReport {
+        self.wait_for_roster().await;
         let mut report = StatusReport::default();
         if !is_limited {
             let Refused { events, first } = self.refused().await;
@@ -236,7 +239,14 @@ impl Node {
     pub(crate) fn history_report(&self) -> HistoryReport {
         let mut report = HistoryReport::default();
         (report.now_ms, report.hour) = (now_ms(), lock(&self.status.hour).samples());
+        let incidents = self.cluster.as_ref().map(|it| it.members().facts.incidents.clone());
         let mut uptime = lock(&self.status.uptime);
+        // The log has an incident also if the nodes that saw it were killed before they saved their uptime.
+        for IncidentReport { failover, cause, .. } in incidents.unwrap_or_default() {
+            if let Some(ms) = failover.total_ms.filter(|ms| millis(GAP) < *ms) {
+                uptime.add_missed(failover.at_ms, failover.at_ms.saturating_add(ms), cause);
+            }
+        }
         uptime.forget_old(report.now_ms);
         (report.up, report.down) = (uptime.up.clone(), uptime.outages());
         report

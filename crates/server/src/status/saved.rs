@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{lock, now_ms};
 use crate::log::memo::UPTIME;
@@ -13,6 +13,9 @@ use crate::writer::WriteError;
 
 /// The first pause between two records, and the longest. Memos are never removed, so they are rare.
 const PAUSES: [Duration; 2] = [Duration::from_secs(30), Duration::from_mins(5)];
+
+/// The pause between two looks for an outage that has ended.
+const LOOK_PAUSE: Duration = Duration::from_secs(1);
 
 /// How long a node that stops waits for its last record.
 const STOP_TIME: Duration = Duration::from_secs(1);
@@ -76,15 +79,22 @@ impl Saved {
 }
 
 impl Node {
-    /// Reads the uptime of earlier runs, and then saves the new one from time to time.
+    /// Reads the uptime of earlier runs, and then saves the new one from time to time and after each outage.
     pub(super) async fn keep_uptime(self: Arc<Self>) {
         // After a failure, the next turn does the same.
         let _ = self.status.saved.lock().await.read(&self).await;
         let mut pause = PAUSES[0];
+        let mut due = Instant::now() + pause;
         loop {
-            sleep(pause).await;
-            pause = PAUSES[1].min(2 * pause);
-            let _ = self.status.saved.lock().await.write(&self).await;
+            sleep(LOOK_PAUSE).await;
+            let mut saved = self.status.saved.lock().await;
+            if due <= Instant::now() {
+                pause = PAUSES[1].min(2 * pause);
+                due = Instant::now() + pause;
+            } else if !lock(&self.status.uptime).has_recovered_since(saved.until_ms) {
+                continue;
+            }
+            let _ = saved.write(&self).await;
         }
     }
 

@@ -12,7 +12,7 @@ const OWN_BYTES: u64 = 128 << 20;
 /// The memory of a node.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MemoryBudget {
-    pub(super) bytes: u64,
+    pub(crate) bytes: u64,
     /// The bytes of an engine's window.
     pub(super) window: u64,
 }

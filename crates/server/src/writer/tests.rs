@@ -101,6 +101,7 @@ fn start(folder: &Path) -> TestWriter {
     let archive = Archive::new(whole, None, None, MemoryBudget::new(None));
     let (views, _) = Views::start::<LogError>(archive, || Ok(Engine::default())).unwrap();
     let setup = WriterSetup {
+        recent: Arc::default(),
         metrics: Metrics::default(),
         region: None,
         views,

@@ -49,6 +49,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     // Without names, Node.js runs every `*.test.mjs`.
     let quick = [
         "network.test.mjs",
+        "application.test.mjs",
         "commands.test.mjs",
         "damage.test.mjs",
         "erasure.test.mjs",

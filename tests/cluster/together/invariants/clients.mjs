@@ -23,6 +23,18 @@ export async function eachClientEqualsItsSlice({ devices, ledger: { version } },
   }
 }
 
+/** The groups in a token are known only to the nodes that have seen it, and the others say so. */
+export async function viewAsEqualsTheSlice({ bank, devices, ledger: { version } }, { model }) {
+  for (const { user } of devices) {
+    for (const node of bank.nodes) {
+      const { views, caveats } = await bank.demand("/application/view-as", { node, body: { user: user.name } });
+      if (caveats.length > 0) continue;
+      const { total } = views.find(({ view }) => view === "accounts");
+      assert.equal(total, model.slice(user, version).accounts({ version }).length, user.name);
+    }
+  }
+}
+
 /** This fails if a list has missed a change, keeps a prediction, or has a row of a group that its user has left. */
 export async function eachLiveListEqualsTheModel({ devices, ledger: { version } }, { model, patience }) {
   const richest = (rows) => [rows.toSorted((one, other) => other.cents - one.cents).slice(0, 3), rows.length];

@@ -40,6 +40,20 @@ export async function boardsAreAsSaved({ bank, ledger }) {
   }
 }
 
+/** A node that has forgotten events has to say so, in place of the running total. */
+export async function tilesEqualTheModel({ bank, ledger: { version } }, { model }) {
+  const tile = { measure: { view: "accounts", column: "cents" }, filter: "cents > 0 AND subject NOT LIKE '$erased%'" };
+  const read = { tiles: [tile, { ...tile, kind: "columns" }], range: { period: "year", clock_ms: Date.UTC(3000) } };
+  const sum = model.accounts({ version }).reduce((sum, { cents }) => sum + Math.max(cents, 0), 0);
+  for (const node of bank.nodes) {
+    const { reading } = await bank.demand("/boards/tiles", { node, body: { read } });
+    const [{ number }, { columns, problem }] = reading.tiles.map(({ content }) => content);
+    assert.equal(number.line.figure.value, sum);
+    if (problem) assert.match(problem, /needs all events/);
+    else assert.equal(columns.at(-1)[1].value, sum);
+  }
+}
+
 export async function erasedStreamsStayErased(world) {
   const streams = [...world.ledger.erased.keys()];
   if (streams.length > 0) await assertErased(world, streams, world.bank.nodes);

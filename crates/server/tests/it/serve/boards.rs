@@ -1,5 +1,7 @@
 //! The dashboard's boards, and the example's history that they show.
 
+mod oracle;
+
 use std::time::{Duration, Instant};
 
 use everview_core::orders::VIEWS;

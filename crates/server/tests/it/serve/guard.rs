@@ -102,9 +102,13 @@ fn every_address_needs_a_key_with_the_right_role() {
                 || method == "PUT"
                 || method == "POST" && path == "/boards"
                 || path.starts_with("/reactions")
-                || matches!(&**path, "/metrics" | "/cluster/leader");
+                || matches!(&**path, "/metrics" | "/cluster/leader" | "/cluster/remove")
+                || path.starts_with("/application/");
             let reads = method == "GET"
-                || matches!(&**path, "/slice" | "/boards/answer" | "/definitions/dry-run");
+                || matches!(
+                    &**path,
+                    "/slice" | "/boards/answer" | "/boards/tiles" | "/definitions/dry-run"
+                );
             let expected = [!reads || operates, operates, erases, false];
             let refused = [&viewer, &writer, &operator, &admin].map(|key| status(key) == 403);
             assert_eq!(refused, expected, "{method} {path}");

@@ -1,0 +1,76 @@
+//! The members that the log lists, also those that this node has never heard.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use everview_protocol::wire::{Liveness, MemberReport, MemberRole};
+use serde::{Deserialize, Serialize};
+
+use super::{FORGOTTEN, Members, millis};
+
+/// The members of a cluster by name. It has no URLs: a client must not take its key to one that is long given up.
+pub(crate) type Roster = BTreeMap<String, ListedMember>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ListedMember {
+    /// A leader is listed as a standby.
+    role: MemberRole,
+    /// The time of its last heartbeat, once it has been down for a while.
+    silent_since_ms: Option<u64>,
+}
+
+/// The silence from which the log records it. Restarts and pauses would only fill the log.
+const LASTING: Duration = Duration::from_secs(10);
+
+impl Members {
+    /// Takes in the list of the log. `now_ms` is `now` by the wall clock.
+    pub(crate) fn set_roster(&mut self, roster: &Roster, now: Instant, now_ms: u64) {
+        let before = std::mem::take(&mut self.listed);
+        for removed in before.keys().filter(|name| !roster.contains_key(*name)) {
+            self.forget(removed, now);
+        }
+        for (name, member) in roster.iter().filter(|(name, _)| **name != self.own.node) {
+            let age =
+                member.silent_since_ms.map(|ms| Duration::from_millis(now_ms.saturating_sub(ms)));
+            let heard = age.and_then(|age| now.checked_sub(age)).unwrap_or(self.created);
+            let mut report = MemberReport::default();
+            report.node.clone_from(name);
+            report.role = member.role;
+            self.listed.insert(name.clone(), (report, heard));
+        }
+    }
+
+    /// Forgets a node, unless it runs.
+    pub(crate) fn forget(&mut self, name: &str, now: Instant) {
+        if self.role_of(name, now).is_none() {
+            self.others.remove(name);
+        }
+    }
+
+    /// Adds the nodes that run to a list, and notes since when others are down.
+    pub(crate) fn update_roster(&self, roster: &mut Roster, now: Instant, now_ms: u64) {
+        let running = |role| {
+            let role = if role == MemberRole::Leader { MemberRole::Standby } else { role };
+            ListedMember { role, silent_since_ms: None }
+        };
+        roster.insert(self.own.node.clone(), running(self.role()));
+        for node in self.heard_nodes(now) {
+            if node.state == Liveness::Running {
+                roster.insert(node.report.node, running(node.report.role));
+            } else if let Some(member) = roster.get_mut(&node.report.node)
+                && node.state == Liveness::Down
+                && LASTING < now - node.at
+            {
+                member.silent_since_ms.get_or_insert(now_ms.saturating_sub(millis(now - node.at)));
+            }
+        }
+    }
+
+    /// Returns the other nodes by name, each as it was last heard or else as it is listed.
+    pub(super) fn known(&self, now: Instant) -> impl Iterator<Item = &(MemberReport, Instant)> {
+        let heard = self.others.iter().filter(|(_, (_, at))| now - *at < FORGOTTEN);
+        let mut all: BTreeMap<_, _> = self.listed.iter().collect();
+        all.extend(heard);
+        all.into_values()
+    }
+}

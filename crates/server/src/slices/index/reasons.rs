@@ -1,0 +1,108 @@
+//! Says in sentences why a slice has a stream or not.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use everview_core::Position;
+
+use super::{Index, Stream};
+use crate::log::is_reserved;
+use crate::slices::{Reach, matches};
+
+/// The most groups that a sentence names.
+const NAMED: usize = 10;
+
+fn listed<'a>(groups: impl ExactSizeIterator<Item = &'a Arc<str>>) -> String {
+    let more = groups.len().saturating_sub(NAMED);
+    let named = groups.take(NAMED).map(|group| &**group).collect::<Vec<_>>().join(", ");
+    if more == 0 { named } else { format!("{named} and {more} more") }
+}
+
+impl Index {
+    /// Returns the number of streams with events in a slice.
+    pub(in crate::slices) fn count_streams(&self, reach: &Reach) -> u64 {
+        let groups = self.groups_of(reach);
+        let streams = self.streams_of(reach, &groups, Position::START);
+        streams.filter(|it| 0 < self.streams[*it].version).collect::<BTreeSet<_>>().len() as u64
+    }
+
+    pub(in crate::slices) fn reasons(&self, reach: &Reach, name: &str) -> Vec<String> {
+        if is_reserved(name) {
+            return vec!["The node's own streams are in no slice.".into()];
+        }
+        let mut reasons = Vec::new();
+        let stream = self.stream(name);
+        if stream.is_none_or(|stream| stream.version == 0) {
+            reasons.push(format!("{name} has no events: it is misspelt, not begun or erased."));
+        }
+        if !reach.streams.is_empty() || reach.user.is_none() {
+            let verb = if matches(&reach.streams, name) { "is" } else { "is not" };
+            reasons.push(format!(
+                "It {verb} among the streams of their key or token: [{}].",
+                reach.streams.join(", ")
+            ));
+        }
+        if let (Some(stream), Some(user)) = (stream, &reach.user) {
+            reasons.push(self.by_own_group(stream, user, reach));
+            reasons.extend(self.by_readers(stream, reach));
+        }
+        if !self.may_write(reach, name)
+            && !self.is_reader(reach, name)
+            && !self.closed.notices.is_empty()
+        {
+            let verb =
+                if self.may_open(reach, name) { "Their right is" } else { "Some rights are" };
+            reasons.push(format!(
+                "{verb} closed until a view is repaired: {}.",
+                self.closed.notices[0]
+            ));
+        }
+        reasons
+    }
+
+    fn by_own_group(
+        &self,
+        Stream { name, rows, .. }: &Stream,
+        user: &str,
+        reach: &Reach,
+    ) -> String {
+        let is_member =
+            |group| self.members.get(user).into_iter().flatten().any(|(it, _)| it == group);
+        match &rows[..] {
+            [] if !self.has_groups => {
+                "The definitions have no slices.streams, so no stream has a group.".into()
+            }
+            [] => format!("{name} is in no group: slices.streams has no row for it."),
+            [(group, _)] if reach.groups.iter().any(|own| **own == **group) => {
+                format!("{name} is in the group {group}, which the last token of {user} named.")
+            }
+            [(group, _)] if is_member(group) => {
+                format!("{name} is in the group {group}, and {user} is a member of it.")
+            }
+            [(group, _)] => {
+                format!(
+                    "{name} is in the group {group}, and {user} is not: slices.members has no such row."
+                )
+            }
+            several => {
+                let groups = listed(several.iter().map(|(group, _)| group));
+                format!(
+                    "slices.streams gives {name} several groups, so it counts for none: {groups}."
+                )
+            }
+        }
+    }
+
+    fn by_readers(&self, stream: &Stream, reach: &Reach) -> Option<String> {
+        let groups = self.groups_of(reach);
+        Some(match stream.readers.iter().find(|group| groups.contains(&***group)) {
+            _ if stream.is_for_everyone() => "slices.everyone lets all users read it.".into(),
+            Some(group) => format!("slices.readers lets their group {group} read it."),
+            None if stream.readers.is_empty() => return None,
+            None => format!(
+                "They are in none of the groups that slices.readers gives it: {}.",
+                listed(stream.readers.iter())
+            ),
+        })
+    }
+}

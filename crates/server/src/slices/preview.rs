@@ -1,0 +1,104 @@
+//! Shows an operator what a user sees.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use everview_core::{Engine, Position, View};
+use everview_protocol::inquiry::rows::text;
+use everview_protocol::wire::{UserRows, UserView};
+
+use super::comparison::page_engine;
+use super::sampling::{MAX_EVENTS, records_of};
+use super::{Held, Reach, Slice, Slices};
+use crate::log::Readers;
+use crate::views::{Stopped, Views};
+
+/// The most rows of each view, and characters of each cell.
+const MAX_ROWS: usize = 50;
+const MAX_CHARACTERS: usize = 200;
+
+/// The number of users whose last login is known at least. It may be twice as many.
+const LOGINS: usize = 2_000;
+
+/// The last login of the latest users. Only that tells the groups and patterns in a token.
+#[derive(Debug, Default)]
+pub(super) struct Logins {
+    newer: HashMap<String, Arc<Reach>>,
+    older: HashMap<String, Arc<Reach>>,
+}
+
+impl Slice {
+    /// Records that its user has made a request with these rights.
+    pub(crate) fn note_login(&self) {
+        let Some(user) = &self.reach.user else { return };
+        let logins = &mut self.slices.state().logins;
+        if LOGINS <= logins.newer.len() {
+            logins.older = std::mem::take(&mut logins.newer);
+        }
+        logins.newer.insert(user.clone(), Arc::clone(&self.reach));
+    }
+}
+
+impl Slices {
+    pub(crate) fn last_login(&self, user: &str) -> Option<Reach> {
+        let Logins { newer, older } = &self.state().logins;
+        newer.get(user).or(older.get(user)).map(|reach| (**reach).clone())
+    }
+
+    /// Forgets the names of users, since one of them may have been erased.
+    pub(crate) fn forget_logins(&self) {
+        self.state().logins = Logins::default();
+    }
+}
+
+/// Returns the groups and rows of a slice, and why it has a stream or not.
+pub(crate) async fn preview(
+    views: &Views,
+    readers: &Readers,
+    slice: Slice,
+    stream: Option<String>,
+) -> Result<UserView, Stopped> {
+    // On the thread of the views, the rights stay as they are meanwhile.
+    let look = move |engine: &mut Engine| {
+        let mut view = UserView::default();
+        view.groups = slice.groups().into_iter().collect();
+        view.sees_stream = stream.as_ref().map(|stream| slice.has(stream));
+        let mut is_small = false;
+        if let Some(index) = &slice.slices.state().index {
+            view.reasons = stream.map(|it| index.reasons(&slice.reach, &it)).unwrap_or_default();
+            view.streams = Some(index.count_streams(&slice.reach));
+            is_small = !index.exceeds(&slice.reach, MAX_EVENTS);
+        }
+        if engine.has_code() {
+            view.caveats.push("Views and upcasters that are written in Rust are left out.".into());
+        }
+        let followed = is_small.then(|| slice.add_follower(&Held::UpTo(Position::START))).flatten();
+        (view, followed.map(|(_, whole)| whole), engine.definitions().clone())
+    };
+    let (mut view, whole, definitions) = views.run_on_latest(look).await?;
+    let records = if let Some(whole) = whole { records_of(&whole, readers).await } else { None };
+    let fold = move || {
+        let engine = page_engine(definitions, &records?)?;
+        engine.views().map(|view| view.failure().is_none().then(|| first_rows(view))).collect()
+    };
+    match tokio::task::spawn_blocking(fold).await.map_err(|_| Stopped)? {
+        Some(rows) => view.views = rows,
+        None => view.caveats.push(
+            "Their rows cannot be computed here: the slice is too large, or cannot be read.".into(),
+        ),
+    }
+    Ok(view)
+}
+
+fn first_rows(view: View<'_>) -> UserRows {
+    let mut rows = UserRows::default();
+    rows.view = view.name().into();
+    rows.columns = view.columns().into();
+    rows.total = view.len() as u64;
+    for row in view.page(0, MAX_ROWS) {
+        rows.rows.push(
+            row.iter().map(|cell| text(cell).chars().take(MAX_CHARACTERS).collect()).collect(),
+        );
+    }
+    rows
+}
