@@ -12,6 +12,7 @@ import { expect, type Page } from "@playwright/test";
 
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
 import { press, source, test, timeBar, visit } from "./dashboard.js";
+import { slowLine } from "./slow-line.js";
 
 process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
 
@@ -53,12 +54,13 @@ async function openShop(page: Page, orders = 120, seconds = 3600): Promise<void>
 test("a file opens on a board that follows the time bar and answers Why", async ({ page }) => {
   await openShop(page);
   const revenue = tile(page, "Revenue");
-  await expect(revenue).toContainText(/€1,200\.00\+25\.0 % from €960\.00/);
-  await expect(tile(page, "Revenue per day, by region")).toContainText("north €80.00");
+  await expect(revenue).toContainText(/in total€1,200\.00$/);
+  await expect(tile(page, "Revenue by day and region")).toContainText("north €400.00");
+  await expect(page.locator(".board")).not.toContainText(/not yet|so far/);
 
   await revenue.getByRole("button", { name: "€1,200" }).click();
-  const why = page.getByRole("dialog", { name: "Why" });
-  await expect(why).toContainText(/o-119\+€10\.00.*earlier events\+€1,160\.00/);
+  const why = page.getByRole("complementary", { name: "Why" });
+  await expect(why).toContainText(/3 rows made it.*SELECT SUM\(revenue_cents\).*north €400\.00/s);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
   await page.keyboard.press("Escape");
   await expect(revenue.getByRole("button", { name: "€1,200" })).toBeFocused();
@@ -70,6 +72,21 @@ test("a file opens on a board that follows the time bar and answers Why", async 
   await press(page, "Home");
   await expect(revenue).toContainText("€0.00");
   await expect(tile(page, "All orders by region")).toContainText("No rows at this moment.");
+});
+
+test("the range says which period, and the time bar as of when", { tag: "@quick" }, async ({ page }) => {
+  await openShop(page);
+  await page.getByRole("button", { name: "Menu of Revenue", exact: true }).click();
+  await menu(page).getByLabel("Show").selectOption("The chosen day");
+  await menu(page).getByLabel("Only where").fill("region <> 'west'");
+  await page.getByRole("button", { name: "Previous period" }).click();
+  const revenue = tile(page, "Revenue");
+  await expect(revenue).toContainText("Thu 5 Mar 2026, where region <> 'west', by “placed at”€160.00");
+
+  await page.goto(`${page.url()}&at=${(3 * 24 + 6) * 5}`);
+
+  await expect(page.locator(".board-past")).toContainText("Thu 5 Mar 2026, 05:00");
+  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 from €40\.00 a day earlier/);
 });
 
 test("tiles are moved and removed by keys and by the pointer", async ({ page }) => {
@@ -102,7 +119,7 @@ test("a query says where it is wrong, and its numbers lead to their rows", async
   await menu(page).getByLabel("SELECT over the views").fill("SELECT SUM(total_cents) FROM orders");
   await page.keyboard.press("Control+Enter");
   await tile(page, "Query").getByRole("button", { name: "€1,200.00" }).click();
-  await page.getByRole("dialog", { name: "Why" }).getByRole("button", { name: /^o-/ }).first().click();
+  await page.getByRole("complementary", { name: "Why" }).getByRole("link", { name: /^o-/ }).first().click();
   await expect(page).toHaveURL(/#\/views\/orders\?.*cell=total_cents&tab=why/);
 });
 
@@ -157,6 +174,36 @@ test.describe("on a server", () => {
     await expect(tile(first, "Second")).toContainText("There is no view `sales` any more");
   });
 
+  test("the node's numbers do not wait for the worker", async ({ page, context }) => {
+    await start();
+    await define(views);
+    await server.post(sold("1", 1250));
+    await context.route(/worker.*\.js$/, () => {});
+
+    await page.goto(server.url);
+
+    await expect(page.locator(".tile-value").first()).toHaveText("€12.50");
+    await expect(page.locator("#log-facts")).toHaveText("Loading the time bar…");
+  });
+
+  test("the first number comes within 6 s at 1.6 Mbit/s @alone", async ({ browser }) => {
+    test.skip(!process.env.EVERVIEW_FULL, "it needs a release build");
+    await start("--example", "0.5", "--example-days", "1");
+    const line = await slowLine(server.url);
+    const page = await browser.newPage({ serviceWorkers: "allow" });
+    const begun = performance.now();
+
+    await page.goto(line.url, { waitUntil: "commit" });
+    await page.waitForFunction(() => Number(document.querySelector("progress")?.value) > 0.2);
+    await page.waitForFunction(() => document.querySelector(".tile-value"));
+
+    const seconds = (performance.now() - begun) / 1000;
+    console.log(`the first number after ${seconds.toFixed(1)} s and ${line.bytes()} bytes`);
+    await page.close();
+    line.close();
+    expect(seconds).toBeLessThan(6);
+  });
+
   test("a viewer sees the board and cannot change it", async ({ page }) => {
     const folder = mkdtempSync(join(tmpdir(), "everview-"));
     const key = (role: string) => {
@@ -194,7 +241,7 @@ test.describe("on a server", () => {
     await page.locator("#tile-menu-0").click();
     await menu(page).getByText("Tell me when…").click();
     await menu(page).getByLabel("Limit").fill("€20");
-    await menu(page).getByLabel("Post to").fill(`http://${host}/told`);
+    await menu(page).getByLabel("Webhook").fill(`http://${host}/told`);
     await menu(page).getByRole("button", { name: "Set alert" }).click();
     await expect(menu(page).getByRole("status")).toContainText("Published as the reaction");
     await server.post(sold("2", 700), sold("3", 100));
@@ -211,7 +258,7 @@ test("nine tiles keep 60 frames a second while the time bar is dragged over a mi
   test.setTimeout(300_000);
   await page.setViewportSize({ width: 1440, height: 1100 });
   await openShop(page, 200_000, 4);
-  await expect(page.locator("#health")).toContainText("1,000,000 events", { timeout: 200_000 });
+  await expect(page.locator("#log-facts")).toContainText("1,000,000 events", { timeout: 200_000 });
   await expect(tile(page, "Revenue")).toContainText("€2,000,000.00");
   while ((await titles(page).count()) < 9) {
     const count = await titles(page).count();
@@ -219,7 +266,7 @@ test("nine tiles keep 60 frames a second while the time bar is dragged over a mi
     await menu(page)
       .getByRole("button", { name: count % 2 ? "Lines" : "Bars" })
       .click();
-    await page.keyboard.press("Escape");
+    await menu(page).getByRole("button", { name: "Save on the board" }).click();
     await expect(titles(page)).toHaveCount(count + 1);
   }
   await expect(page.locator('.tile[aria-busy="true"]')).toHaveCount(0, { timeout: 120_000 });

@@ -1,13 +1,7 @@
 import { expect, type Page } from "@playwright/test";
-import { go, goToView, press, test, timeBar, visit, where } from "./dashboard.js";
+import { go, goToView, part, press, test, timeBar, visit, where } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
-
-/** Opens a tab of the cluster page. */
-async function part(page: Page, name: string): Promise<void> {
-  await page.getByRole("group", { name: "Parts of the cluster" }).getByRole("link", { name }).click();
-  await expect(page.locator(".section[aria-current]")).toHaveText(name);
-}
 
 /** Returns the name, role and epoch of each node in the table. */
 async function nodes(page: Page): Promise<{ name: string; role: string; epoch: number }[]> {
@@ -25,16 +19,16 @@ test("a killed leader is followed by another one at a higher epoch, and the dige
 }) => {
   await go(page, "Cluster");
   await expect(page.locator("#digest-check")).toContainText("All views are correct");
-  await part(page, "Nodes");
+  await part(page, "As a table");
   const before = (await nodes(page)).find((node) => node.role.includes("leads"));
   if (!before) throw new Error("a leader");
-  await part(page, "Map");
+  await part(page, "Nodes");
   await page.getByRole("button", { name: `Kill ${before.name}` }).click();
   await part(page, "Failovers");
   const story = page.locator("#incident-story");
   await expect(story).toHaveText(new RegExp(`^${before.name} was killed\\. [A-C] led after \\d\\.\\d s\\. Nothing was lost\\.$`), { timeout: 20_000 });
   await expect(page.locator(".incident-signs")).toContainText(/0 writes lost.*All views are correct/);
-  await part(page, "Nodes");
+  await part(page, "As a table");
   const now = await nodes(page);
   const leader = now.find((node) => node.role.includes("leads"));
   expect(leader?.name).not.toBe(before.name);
@@ -43,7 +37,7 @@ test("a killed leader is followed by another one at a higher epoch, and the dige
   expect(now).toHaveLength(3);
   const there = await timeBar(page).getAttribute("aria-valuenow");
   await expect(timeBar(page)).not.toHaveAttribute("aria-valuenow", there ?? "");
-  await part(page, "Map");
+  await part(page, "Nodes");
   await expect(page.locator("#digest-check")).toContainText("All views are correct");
 
   await page.getByRole("button", { name: `Bring back ${before.name}` }).click();
@@ -198,7 +192,7 @@ test("servers share the work, and one is killed, drained and weighed by hand", a
   await expect(row("S3")).toContainText("serves");
   await page.getByLabel("Weight of S3").fill("4");
   await expect(row("S3").locator("td").nth(3)).toContainText("4");
-  await part(page, "Map");
+  await part(page, "Nodes");
   await page.getByRole("button", { name: "Kill S3" }).click();
   await part(page, "Balancer");
   await expect(row("S3")).toContainText("down");
@@ -221,7 +215,7 @@ test("the past of the cluster is as it was, down to moments at which nobody led"
   await page.locator(".stop", { hasText: "During" }).getByRole("button", { name: "Go there" }).click();
   await expect(page.locator("#past-words")).toContainText("The past: the cluster as it was when this page had #");
   await expect(page.locator(".lane-area .moment")).toHaveText("You are here");
-  await part(page, "Map");
+  await part(page, "Nodes");
   await expect(answer).toContainText("Nobody leads");
   await expect(page.locator(".map-off")).toHaveCount(1);
   await expect(page.getByRole("button", { name: `Bring back ${before}` })).toBeDisabled();

@@ -141,3 +141,16 @@ export async function logIn(page: Page, url: string, key: string): Promise<void>
   await page.keyboard.press("Enter");
   await expect(where(page)).toHaveText(/Live/);
 }
+
+/** Opens a tab of the simulated cluster, or a part that is folded away below one. */
+export async function part(page: Page, name: string): Promise<void> {
+  const tab = { "As a table": "Nodes", "Who believes what": "Nodes", Balancer: "Nodes", Conflicts: "Failovers" }[name];
+  const tabs = page.getByRole("group", { name: "Parts of the cluster" });
+  if (!(await tabs.count())) await go(page, "Cluster");
+  await tabs.getByRole("link", { name: tab ?? name }).click();
+  await expect(page.locator(".section[aria-current]")).toHaveText(tab ?? name);
+  await expect(page.locator(".fold[aria-expanded=true]")).toHaveCount(0);
+  if (!tab) return;
+  await page.locator(".fold", { hasText: name }).click();
+  await expect(page.locator(".fold[aria-expanded=true]")).toHaveText(name);
+}

@@ -35,7 +35,7 @@ test("the day with the largest revenue is found without typing", { tag: "@quick"
   expect(keys).toBe(0);
 });
 
-test("a tile of one's own is on a saved board after five choices", { tag: "@quick" }, async ({ page }) => {
+test("a tile of one's own is on a saved board after five choices and a confirmation", { tag: "@quick" }, async ({ page }) => {
   await page.getByRole("button", { name: "Try one" }).click();
   await expect(page.locator(".board-saved")).toHaveText("Proposed from the views");
   const before = (await counted(page)).clicks;
@@ -45,10 +45,12 @@ test("a tile of one's own is on a saved board after five choices", { tag: "@quic
   const menu = page.getByRole("dialog", { name: "Menu of the tile" });
   await menu.getByRole("button", { name: "Bars" }).click();
   for (const [name, label] of Object.entries(lists)) await menu.getByLabel(name).selectOption({ label });
+  await expect(page.locator(".board-saved")).toHaveText("Proposed from the views");
+  await menu.getByRole("button", { name: "Save on the board" }).click();
 
   await expect(page.locator(".board-saved")).toHaveText("Saved with the file");
   const { clicks, keys } = await counted(page);
-  expect(clicks - before + Object.keys(lists).length).toBeLessThanOrEqual(5);
+  expect(clicks - before + Object.keys(lists).length).toBeLessThanOrEqual(6);
   expect(keys).toBe(0);
   await page.reload();
   await expect(page.locator(".tile").last()).toContainText(/Average total by status.*shipped€\d+\.\d\d/);

@@ -117,14 +117,14 @@ test("a store that is down is not blamed on a node, and counts against the uptim
     await expect(page.locator("#health")).toHaveText(
       /^The shared log has not answered (.) for \d+ s\. Writes wait there, and \1 still answers reads\./,
     );
-    await expect(page.locator("#connection-said")).toContainText("answers, but its shared log does not");
+    await expect(page.locator("#connection-said")).toBeEmpty();
     await expect(page.locator("#nodes")).not.toContainText("is down");
     await expectAccessible(page);
     await cluster.mend();
     await page.reload();
     await page.getByRole("group", { name: "Parts of the cluster" }).getByRole("link", { name: "Uptime" }).click();
     await expect(page.locator("#outages")).toContainText("The log did not answer");
-    await expect(page.locator("#uptime")).toContainText(/below 99\.99 %.*the rest unknown/);
+    await expect(page.locator("#uptime")).toContainText(/too early to judge.*the rest unknown/);
     await expectAccessible(page);
   } finally {
     await cluster.end();
@@ -150,21 +150,20 @@ test("a single node shows nothing simulated, retries a reaction, and is missed w
     await expect.poll(async () => (await node.ask("/status")).reactions.length).toBe(1);
     await node.append("o-1", "1", {});
 
-    await page.goto(`${node.url}/#/cluster/study`);
-    await expect(page.locator("main h1")).toHaveText("Designs are compared in the simulation.");
-    for (const place of ["cluster/conflicts", "chaos", "cluster/beliefs"]) {
+    for (const place of ["cluster/study", "cluster/conflicts", "chaos", "cluster/beliefs"]) {
       await page.goto(`${node.url}/#/${place}`);
       await expect(page.getByRole("main")).toContainText(/no second region|causes no faults|The server runs/);
       await expect(page.getByRole("main")).not.toContainText(/simulat|scenario|takes writes/i);
     }
     await expect(page.getByRole("link", { name: /^(Faults|Conflicts)$/ })).toHaveCount(0);
     await expect(page).toHaveTitle("1 call of a reaction failed · Everview");
-    await expect(page.locator("#reactions")).toContainText(/500.*It waits for an operator/);
     await expectAccessible(page);
+    await page.goto(`${node.url}/#/cluster/reactions`);
     status = 200;
     await page.getByRole("button", { name: "Retry notify" }).click();
     await expect(page).toHaveTitle("The server runs · Everview");
 
+    await go(page, "Cluster");
     await node.kill();
     await expect(page.locator("#health")).toHaveText(
       /^This page cannot reach 127\.0\.0\.1:\d+\. Health has been unknown for/,

@@ -18,7 +18,7 @@ test("the page opens with a simulated shop that is running", async ({ page }) =>
 test("a file of orders opens with the views of orders", async ({ page }) => {
   await open(page, "orders.ndjson");
   await goToView(page, "revenue_by_region");
-  await expect(page.locator(".grid-row")).toHaveText([/^north1900$/]);
+  await expect(page.locator(".grid-row")).toHaveText([/^north1€9.00$/]);
   await goToView(page, "orders");
   const keys = async () => (await cells(page)).map((row) => row[0]);
   await expect.poll(keys).toEqual(["order-1", "order-2", "order-3"]);
@@ -96,8 +96,15 @@ test("a file with ambiguous dates asks for their order", async ({ page }) => {
   await expect(page.locator(".grid-row").last()).toContainText("2026-03-02");
 });
 
-test("events that are newest first are reported and can be sorted", async ({ page }) => {
+test("events that are newest first are sorted, or else reported", async ({ page }) => {
   const lines = fixture("orders.ndjson").toString().trim().split("\n").reverse();
+  await pick(page, "sorted.ndjson", Buffer.from(lines.join("\n")));
+  await page.getByRole("button", { name: "1 notice" }).click();
+  await expect(page.getByRole("dialog", { name: "Notices" })).toContainText("were sorted by time");
+  await page.keyboard.press("Escape");
+  await source(page).click();
+  await page.getByRole("checkbox", { name: "Sort by time" }).uncheck();
+  await page.keyboard.press("Escape");
   await pick(page, "newest.ndjson", Buffer.from(lines.join("\n")));
   await expect(source(page)).toHaveText("newest.ndjson");
   await page.getByRole("button", { name: "The times run backwards" }).click();
@@ -106,7 +113,18 @@ test("events that are newest first are reported and can be sorted", async ({ pag
   await dialog.getByRole("button", { name: "Sort by time" }).click();
   await expect(dialog).toBeHidden();
   await goToView(page, "revenue_by_region");
-  await expect(page.locator(".grid-row")).toHaveText([/^north1900$/]);
+  await expect(page.locator(".grid-row")).toHaveText([/^north1€9.00$/]);
+});
+
+test("a file that is opened from the builder gets views of its own", async ({ page }) => {
+  await open(page, "orders.ndjson");
+  await go(page, "New view");
+  await expect(page.getByRole("button", { name: /^Keep as/ })).toBeVisible();
+  await pick(page, "many.ndjson", manyEvents(30));
+  await expect(source(page)).toHaveText("many.ndjson");
+  await go(page, "Views");
+  await expect(page.getByRole("main")).toContainText("events_by_type");
+  await expect(page.getByRole("main")).not.toContainText("revenue_by_region");
 });
 
 test("the question about a table can be cancelled", async ({ page }) => {

@@ -68,9 +68,9 @@ test("a file shows nothing simulated, and keeps its address when a link fails", 
   await expect(frame(page)).toBeVisible();
   await open(page, "orders.ndjson");
   for (const [place, words] of [
-    ["cluster/conflicts", "A file has no cluster."],
-    ["cluster/study", "Designs are compared in the simulation."],
-    ["chaos", "A file has no nodes that could fail."],
+    ["cluster/conflicts", "Main board"],
+    ["cluster/study", "Main board"],
+    ["chaos", "Main board"],
     ["commands", "A file takes no commands"],
     ["views?src=file:gone.ndjson", "gone.ndjson could not be opened"],
   ] as const) {

@@ -1,13 +1,6 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
-import { go, press, source, test, timeBar, visit, where } from "./dashboard.js";
-
-/** Opens a tab of the cluster page. */
-async function part(page: Page, name: string): Promise<void> {
-  await go(page, "Cluster");
-  await page.getByRole("group", { name: "Parts of the cluster" }).getByRole("link", { name }).click();
-  await expect(page.locator(".section[aria-current]")).toHaveText(name);
-}
+import { go, part, press, source, test, timeBar, visit, where } from "./dashboard.js";
 
 async function expectAccessible(page: Page): Promise<void> {
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
@@ -22,7 +15,7 @@ test("regions that are cut off both write, have conflicts, and agree afterwards"
   await page.getByRole("button", { name: "Cut A off from the others for 10 s" }).click();
   await expect(page.locator("#steps tbody tr", { hasText: "partition A for 10 s" })).toContainText("until");
 
-  await part(page, "Map");
+  await part(page, "Nodes");
   const links = page.locator("#links tbody tr");
   await expect(links.first().locator("td").nth(1)).toContainText("cut");
   await expect(links.nth(1).locator("td").nth(2)).toContainText("open");
@@ -52,7 +45,7 @@ test("regions that are cut off both write, have conflicts, and agree afterwards"
   await expect(account.first()).toHaveText("north");
   await expectAccessible(page);
 
-  await part(page, "Map");
+  await part(page, "Nodes");
   await expect(page.locator("#links")).not.toContainText("cut");
   await expect(page.locator("#digest-check")).toContainText("All views are correct");
   const digests = page.locator(".zone [title^='Digest']");
@@ -96,7 +89,7 @@ test("after a region is lost, the page reads another one", async ({ page }) => {
   await expect(page.locator(".cluster-summary")).toHaveText(/3 regions, all accept/);
   await expect(page.locator("#digest-check")).toContainText("All views are correct");
 
-  await part(page, "Nodes");
+  await part(page, "As a table");
   await expect(page.locator("#regions tbody tr")).toHaveCount(3);
   await part(page, "Who believes what");
   await expect(page.locator("#knowledge tbody tr").first()).toContainText("up to date");

@@ -45,10 +45,10 @@ test("a cell is explained with the keyboard alone", async ({ page }) => {
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("ArrowDown");
   for (let column = 0; column < 6; column += 1) await page.keyboard.press("ArrowRight");
-  await expect(page.locator("td[aria-selected=true]")).toHaveText("1,200");
+  await expect(page.locator("td[aria-selected=true]")).toHaveText("€12.00");
   await page.keyboard.press("w");
   await expect(page.locator("#drawer")).toBeFocused();
-  await expect(page.locator("#why-value")).toHaveText("1,200");
+  await expect(page.locator("#why-value")).toHaveText("€12.00");
   await page.getByLabel("Cell", { exact: true }).selectOption("region");
   await expect(page.locator("#why-value")).toHaveText("south");
   await expect(page).toHaveURL(/sel=row:order-2&cell=region&tab=why/);
@@ -79,13 +79,13 @@ test("three quick presses go three changes back", async ({ page }) => {
 test("a sum lists its source rows, with links to their events", async ({ page }) => {
   await goToView(page, "revenue_by_region");
   await cell(page, "north", 2).click();
-  await expect(page.locator("#why-value")).toHaveText("900");
-  await expect(page.locator("#why-contributions li")).toHaveText([/^orders order-1 900$/]);
-  await page.locator("#why-contributions").getByRole("link", { name: "orders order-1" }).click();
+  await expect(page.locator("#why-value")).toHaveText("€9.00");
+  await expect(page.locator("#why-contributions li")).toHaveText([/^order-1 €9.00$/]);
+  await page.locator("#why-contributions").getByRole("link", { name: "order-1" }).click();
   await expect(page.getByRole("heading", { level: 1 })).toHaveText("Views / Orders");
   await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders / order-1");
-  await expect(page.locator("#why-value")).toHaveText("900");
-  await expect(page.locator("td[aria-selected=true]")).toHaveText("900");
+  await expect(page.locator("#why-value")).toHaveText("€9.00");
+  await expect(page.locator("td[aria-selected=true]")).toHaveText("€9.00");
 });
 
 test("a long list says that only some of its rows are traced, and leaves room for them", async ({ page }) => {

@@ -29,8 +29,9 @@ use crate::component::notice::Notice;
 use crate::component::opener::Opener;
 use crate::component::progress::Progress;
 use crate::dom::{focus, on_window};
-use crate::model::address::{Page, Section};
-use crate::page::board::BoardPage;
+use crate::model::address::Page;
+use crate::page::application::ApplicationPage;
+use crate::page::board::{BoardPage, FigureDrawer};
 use crate::page::build::BuildPage;
 use crate::page::chaos::{ChaosPage, Lab};
 use crate::page::cluster::ClusterPage;
@@ -47,7 +48,7 @@ use crate::zone::Zone;
 use connection::ConnectionBar;
 use futures::WhatIfBar;
 use login::LoginMenu;
-use origin::{NothingOpen, PresentNote, SimulationFrame, not_simulated};
+use origin::{NothingOpen, PresentNote, SimulationFrame};
 use row::RowDrawer;
 use share::{CapsuleBar, SharePanel};
 use time::{PositionSearch, Time};
@@ -75,7 +76,7 @@ pub(crate) fn App() -> impl IntoView {
         <div
             class="app"
             class:app-what-if=move || store.fork().is_some()
-            class:app-empty=move || store.session.with(Option::is_none) && !store.is_simulation()
+            class:app-empty=move || store.source().is_none() && !store.is_simulation()
             class:app-simulated=move || store.is_simulation()
         >
             <button type="button" class="skip" on:click=|_| focus("main")>"Skip to the page"</button>
@@ -106,6 +107,7 @@ pub(crate) fn App() -> impl IntoView {
         <Opener
             is_open=is_opener_open
             on_file=move |file| store.open_file(&file)
+            on_sort=move |is_sorted| store.sort_files(is_sorted)
             on_url=move |url: String| store.open_url(&url)
             on_connect=move |url: String| store.connect(&url)
             on_simulate=move |seed| store.simulate(seed)
@@ -128,9 +130,16 @@ pub(crate) fn App() -> impl IntoView {
 fn CurrentPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let page = Memo::new(move |_| store.address.with(|address| address.page.clone()));
-    let is_open = Memo::new(move |_| store.session.with(Option::is_some));
+    // The node answers for a board, and the simulation's first page says what Everview is, while the engine starts.
+    // It does not read `page`: Leptos would not redraw for a memo that only the check of another one has updated.
+    let is_open = Memo::new(move |_| match store.address.with(|address| address.page.clone()) {
+        Page::Overview => store.source().is_some() || store.is_simulation(),
+        Page::Board(_) => store.source().is_some(),
+        _ => store.session.with(Option::is_some),
+    });
     let is_simulation = Memo::new(move |_| store.is_simulation());
     let is_server = Memo::new(move |_| store.is_server());
+    let source = Memo::new(move |_| store.source());
     // Otherwise the Tab key would have to pass the whole header again after each link.
     Effect::new(move |before: Option<Discriminant<Page>>| {
         let now = page.with(std::mem::discriminant);
@@ -141,20 +150,23 @@ fn CurrentPage() -> impl IntoView {
         now
     });
     part(move || {
-        // The simulation's first page says what Everview is while the engine starts.
-        let is_welcome = || page.with(|page| *page == Page::Overview) && is_simulation.get();
-        if !is_open.get() && !is_welcome() {
+        // The builder and a board keep what they have learned about their source.
+        if !is_simulation.get() {
+            source.track();
+        }
+        if !is_open.get() {
             return view! { <NothingOpen /> }.into_any();
         }
-        let is_simulated_only = match page.get() {
-            Page::Cluster(Section::Study) => !is_simulation.get(),
-            Page::Cluster(_) | Page::Chaos => !is_simulation.get() && !is_server.get(),
-            _ => false,
+        // A link to a page that this source lacks leads to its first one.
+        let shown = match page.get() {
+            Page::Cluster(_) | Page::Chaos if !is_simulation.get() && !is_server.get() => {
+                Page::Overview
+            }
+            Page::Application if !is_server.get() => Page::Overview,
+            page => page,
         };
-        if is_simulated_only {
-            return not_simulated(&page.get(), store).into_any();
-        }
-        match page.get() {
+        match shown {
+            Page::Application => view! { <ApplicationPage /> }.into_any(),
             Page::Overview => view! { <OverviewPage /> }.into_any(),
             Page::Board(name) => view! { <BoardPage name /> }.into_any(),
             Page::Streams => view! { <StreamsPage /> }.into_any(),
@@ -176,7 +188,7 @@ fn Beside() -> impl IntoView {
     let store = expect_context::<Store>();
     let has_event = Memo::new(move |_| store.address.with(|address| address.event.is_some()));
     view! {
-        <When is_true=has_event otherwise=|| view! { <RowDrawer /> }>
+        <When is_true=has_event otherwise=|| view! { <RowDrawer /> <FigureDrawer /> }>
             <EventDrawer />
         </When>
     }

@@ -1,28 +1,36 @@
 //! The page's end of the connection to the worker.
 //!
-//! Messages cross as bytes: both ends are of one build, and reading objects takes far more code.
+//! Messages cross as bytes: both ends are of one build, and reading objects takes far more code. Questions
+//! about tiles cross as the objects that a node takes too.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
+use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Reply, Request, Told, Update};
 use gloo::events::EventListener;
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType};
 
-use crate::dom::worker_script;
+use crate::dom::{keep_page, worker_script};
 
 type Waiting = BTreeMap<u32, Box<dyn FnOnce(Reply)>>;
+
+pub(crate) type TakeAnswer = Box<dyn FnOnce(TileAnswer)>;
 
 /// A worker, and the requests that it has not answered yet.
 pub(crate) struct Backend {
     worker: Worker,
     asked: Cell<u32>,
+    /// True if files are not sorted by time.
+    pub(crate) keeps_order: Cell<bool>,
     waiting: RefCell<Waiting>,
+    /// The worker answers questions about tiles in their order.
+    waiting_tiles: RefCell<VecDeque<TakeAnswer>>,
     /// The messages that wait until the worker listens; `None` once it does.
-    unsent: RefCell<Option<Vec<Array>>>,
+    unsent: RefCell<Option<Vec<JsValue>>>,
     listeners: RefCell<Vec<EventListener>>,
 }
 
@@ -39,7 +47,9 @@ impl Backend {
         let backend = Rc::new(Self {
             worker,
             asked: Cell::new(0),
+            keeps_order: Cell::new(false),
             waiting: RefCell::default(),
+            waiting_tiles: RefCell::default(),
             unsent: RefCell::new(Some(Vec::new())),
             listeners: RefCell::default(),
         });
@@ -59,11 +69,18 @@ impl Backend {
         self.waiting.borrow_mut().insert(id, Box::new(answer));
         if let Ok(bytes) = postcard::to_allocvec(&Asked { id, request }) {
             let message = Uint8Array::from(&*bytes);
-            self.post(file.map_or_else(|| Array::of1(&message), |file| Array::of2(&message, file)));
+            self.post(
+                Array::of3(&message, &file.cloned().into(), &self.keeps_order.get().into()).into(),
+            );
         }
     }
 
-    fn post(&self, message: Array) {
+    pub(crate) fn ask_tiles(&self, question: &TileQuestion, answer: TakeAnswer) {
+        self.waiting_tiles.borrow_mut().push_back(answer);
+        self.post(serde_wasm_bindgen::to_value(question).unwrap_or_default());
+    }
+
+    fn post(&self, message: JsValue) {
         match &mut *self.unsent.borrow_mut() {
             Some(unsent) => unsent.push(message),
             // This fails only for data that cannot be copied, which messages never contain.
@@ -82,6 +99,8 @@ impl Backend {
             Told::Update(Update::Ready) => {
                 let unsent = self.unsent.borrow_mut().take();
                 unsent.into_iter().flatten().for_each(|message| self.post(message));
+                // Any sooner, and the files that are on their way would be downloaded a second time.
+                keep_page();
             }
             Told::Update(update) => react(update),
         }
@@ -91,12 +110,15 @@ impl Backend {
 fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
     let (hearer, reaction) = (Rc::downgrade(backend), Rc::clone(&react));
     let message = EventListener::new(&backend.worker, "message", move |event| {
-        let bytes =
-            event.unchecked_ref::<MessageEvent>().data().unchecked_into::<Uint8Array>().to_vec();
-        let (Some(backend), Ok(told)) = (hearer.upgrade(), postcard::from_bytes(&bytes)) else {
-            return;
-        };
-        backend.hear(told, &*reaction);
+        let data = event.unchecked_ref::<MessageEvent>().data();
+        let Some(backend) = hearer.upgrade() else { return };
+        if let Some(bytes) = data.dyn_ref::<Uint8Array>() {
+            return postcard::from_bytes(&bytes.to_vec())
+                .map_or((), |it| backend.hear(it, &*reaction));
+        }
+        let Some(answer) = backend.waiting_tiles.borrow_mut().pop_front() else { return };
+        let found = serde_wasm_bindgen::from_value(data);
+        answer(found.unwrap_or_else(|error| TileAnswer::Problem(error.to_string())));
     });
     let error = EventListener::new(&backend.worker, "error", move |event| {
         let message = event.dyn_ref::<ErrorEvent>().map(ErrorEvent::message).unwrap_or_default();

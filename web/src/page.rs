@@ -1,5 +1,6 @@
 //! The pages. Each reads the store, chooses what to show, and places components.
 
+pub(crate) mod application;
 pub(crate) mod board;
 pub(crate) mod build;
 pub(crate) mod chaos;

@@ -37,12 +37,12 @@ use crate::model::seek::SeekQueue;
 use crate::model::tour::Door;
 use crate::wish::Wish;
 
-pub(crate) use boards::Saving;
+pub(crate) use boards::{AskedFigure, Saving};
 pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
 pub(crate) use definitions::DraftText;
 pub(crate) use find::{Finding, Outcome, Reach};
 pub(crate) use markers::{Stop, Watched, words};
-pub(crate) use node::{Login, NodeError, post};
+pub(crate) use node::{Login, NodeError, json, post};
 pub(crate) use publishing::InUse;
 
 /// The seed of the cluster that is simulated if the address names no source.
@@ -292,11 +292,30 @@ impl Store {
         self.session.with(|session| session.as_ref().is_none_or(|session| session.source.goes_on()))
     }
 
+    /// Returns the open source. While the worker starts, that is the page's own server if it answers for the board.
+    pub(crate) fn source(self) -> Option<Source> {
+        let open = self.session.with(|open| open.as_ref().map(|open| open.source.clone()));
+        let reads_all =
+            |it: &Login| matches!(it, Login::NotNeeded | Login::As { has_slice: false, .. });
+        open.or_else(|| {
+            self.node().filter(|_| self.login.with(reads_all)).map(|url| Source::Server { url })
+        })
+    }
+
     /// Returns true if a server is the source.
     pub(crate) fn is_server(self) -> bool {
-        self.session.with(|open| {
-            open.as_ref().is_some_and(|open| matches!(open.source, Source::Server { .. }))
-        })
+        matches!(self.source(), Some(Source::Server { .. }))
+    }
+
+    /// Returns true if the node answers, since the tab lacks the log.
+    pub(crate) fn is_remote(self) -> bool {
+        self.session.with(|open| open.as_ref().is_none_or(|open| open.is_remote))
+    }
+
+    /// Returns true if the playhead is at the end of a file.
+    pub(crate) fn is_finished(self) -> bool {
+        self.session
+            .with(|it| it.as_ref().is_some_and(|it| !it.source.goes_on() && it.position == it.head))
     }
 
     /// Returns true if only a slice of the server's log is followed.

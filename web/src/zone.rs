@@ -35,6 +35,12 @@ impl Zone {
         if self.is_local.is_on().get() { "local" } else { "UTC" }
     }
 
+    /// Returns its name in the IANA database, unless it is UTC.
+    pub(crate) fn iana_name(self) -> Option<String> {
+        let format = self.is_local.is_on().get().then(js_sys::Intl::DateTimeFormat::default)?;
+        js_sys::Reflect::get(&format.resolved_options(), &"timeZone".into()).ok()?.as_string()
+    }
+
     /// Returns a moment with its time zone.
     pub(crate) fn moment(self, milliseconds: i64) -> String {
         self.local(milliseconds).unwrap_or_else(|| format::moment(milliseconds, None))

@@ -4,8 +4,9 @@ use everview_protocol::session::{Absence, CaughtUp, Condition, ConnectionState};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::address::Page;
+use crate::model::address::{Address, Page, Section};
 use crate::model::format::{counted, duration, host, position};
+use crate::model::health::Contact;
 use crate::reactive::{When, part};
 use crate::store::{Login, Store};
 use crate::zone::Zone;
@@ -20,6 +21,14 @@ pub(super) fn ConnectionBar() -> impl IntoView {
     let shown = Memo::new(move |_| {
         store.connection().with(|connection| {
             let now = connection.as_ref()?;
+            let has_sentence = |it: &Address| {
+                matches!(it.page, Page::Overview | Page::Board(_) | Page::Cluster(Section::Map))
+            };
+            let is_said = store.is_log_silent()
+                || store.status.contact.with(|it| matches!(it, Contact::Lost { .. }));
+            if is_said && store.address.with(has_sentence) {
+                return None;
+            }
             // The node ends its followers then, but is not to blame.
             if store.is_log_silent() && now.condition != Condition::Live {
                 let words = format!(

@@ -89,31 +89,6 @@ pub(super) fn NothingOpen() -> impl IntoView {
     }
 }
 
-/// Stands in for a page that could show only simulated things beside a real source.
-pub(super) fn not_simulated(page: &Page, store: Store) -> impl IntoView + use<> {
-    let (answer, more) = match page {
-        Page::Cluster(Section::Study) => (
-            "Designs are compared in the simulation.",
-            "A comparison lives through years of made-up failures, and says nothing about these events.",
-        ),
-        Page::Chaos => (
-            "A file has no nodes that could fail.",
-            "Faults happen in a cluster, real or simulated.",
-        ),
-        _ => (
-            "A file has no cluster.",
-            "Nodes, failovers and uptime belong to a server, or to the simulation.",
-        ),
-    };
-    view! {
-        <div class="page ways-on">
-            <h1 class="answer"><b>{answer}</b></h1>
-            <p class="says">{more}</p>
-            <div class="row">{choose(store)}</div>
-        </div>
-    }
-}
-
 /// Says that a cluster is shown as it is now, where it cannot follow the playhead.
 #[component]
 pub(super) fn PresentNote() -> impl IntoView {

@@ -1,12 +1,13 @@
 //! The drawer of a row: why a cell has its value, and the history of the row.
 
+use everview_protocol::board::Unit;
 use everview_protocol::session::{HistoryPage, HistoryQuery, Reply, Request, WhyPage, WhyQuery};
 use leptos::prelude::*;
 
 use crate::component::history::RowHistory;
 use crate::component::icon::Icon;
-use crate::component::why::{Why, WhyCalls};
-use crate::model::address::{Page, Pane, Selected};
+use crate::component::why::Why;
+use crate::model::address::{Page, Pane};
 use crate::reactive::{When, part, react};
 use crate::store::Store;
 
@@ -105,27 +106,6 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
             }
         });
     });
-    let calls = WhyCalls {
-        choose: Callback::new(move |column: String| {
-            store.address.update(|address| {
-                if let Some(Selected { column: chosen, .. }) = &mut address.selected {
-                    *chosen = Some(column);
-                }
-            });
-        }),
-        seek: Callback::new(move |position| {
-            store.is_playing.set(false);
-            store.jump(position);
-        }),
-        open: Callback::new(move |position| {
-            store.address.update(|address| address.event = Some(position));
-        }),
-        link: Callback::new(move |(view, key, column): (String, String, Option<String>)| {
-            store
-                .address
-                .with(|address| address.on_cell(&view, &key, column.as_deref()).to_string())
-        }),
-    };
     // Other events leave the drawer alone, and with it the focus and an open list.
     let known = Memo::new(move |_| {
         known.get().map(|known| known.map(|why| WhyPage { position: 0, ..why }))
@@ -133,7 +113,7 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
     let by_size = RwSignal::new(false);
     part(move || {
         known.get().map(|known| match known {
-            Ok(why) => view! { <Why why by_size calls /> }.into_any(),
+            Ok(why) => view! { <Why unit=Unit::of_column(&why.column) why by_size /> }.into_any(),
             Err(reason) => nothing(&reason).into_any(),
         })
     })

@@ -14,8 +14,8 @@ pub(crate) fn draw(chart: &Chart) -> AnyView {
     let name = |(left, text): &(f64, String)| {
         view! { <span class="chart-name" style:--at=format!("{left}%")>{text.clone()}</span> }
     };
-    let series = |(index, path): (usize, &String)| {
-        view! { <path class=format!("chart-series series-{index}") d=path.clone() /> }
+    let series = |(index, [ended, open]): (usize, &[String; 2])| {
+        view! { <g class=format!("chart-series series-{index}")><path d=ended.clone() /><path d=open.clone() /></g> }
     };
     let line = chart.average.clone();
     view! {
@@ -25,7 +25,6 @@ pub(crate) fn draw(chart: &Chart) -> AnyView {
             })}
             {chart.values.iter().map(value).collect_view()}
             <svg viewBox="0 0 100 100" preserveAspectRatio="none">
-                <path class="chart-area" d=chart.area.clone() />
                 <path class="chart-bars" d=chart.bars.clone() />
                 <path class="chart-here" d=chart.here.clone() />
                 {line.clone().map(|line| view! { <path class="chart-line" d=line /> })}

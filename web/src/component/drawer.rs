@@ -1,6 +1,8 @@
 //! The drawer of an event, beside the page.
 
+use everview_core::USER_ATTRIBUTE;
 use everview_protocol::session::{EventDetail, WhatIf};
+use js_sys::{JSON, Reflect};
 use leptos::prelude::*;
 
 use crate::component::icon::Icon;
@@ -92,12 +94,14 @@ pub(crate) fn Drawer(
 fn facts(event: &EventDetail, zone: Zone, stream_link: String) -> impl IntoView + use<> {
     let fact = |name: &'static str, value: String| view! { <dt>{name}</dt><dd>{value}</dd> };
     let stream = event.row.stream.clone();
+    let user = JSON::parse(&event.json).and_then(|it| Reflect::get(&it, &USER_ATTRIBUTE.into()));
     view! {
         <dt>"stream"</dt>
         <dd>
             <a href=stream_link>{if stream.is_empty() { "(no name)".into() } else { stream }}</a>
             {format!(", event {} of it", grouped(event.version))}
         </dd>
+        {user.ok().and_then(|user| user.as_string()).map(|user| fact("caused by", user))}
         {event.time.clone().map(|time| fact("time", time))}
         {event.row.time_ms.and_then(|time| zone.local(time)).map(|time| fact("local time", time))}
         {event.row.gap_ms.map(|since| fact("since the event before", gap(since)))}

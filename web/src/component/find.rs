@@ -22,8 +22,8 @@ const PAGES: [(&str, &str, Page); 16] = [
     ("Views", "tables", Page::Views),
     ("New view", "build choose chart", Page::Build),
     ("Definitions", "edit views toml sql", Page::Definitions),
-    ("Map of the cluster", "nodes zones regions", Page::Cluster(Section::Map)),
-    ("Nodes", "machines", Page::Cluster(Section::Nodes)),
+    ("Nodes", "cluster map machines zones regions", Page::Cluster(Section::Map)),
+    ("Application", "rejected commands users reactions webhooks", Page::Application),
     ("Who believes what", "beliefs leader", Page::Cluster(Section::Beliefs)),
     ("Failovers", "incidents outage", Page::Cluster(Section::Failovers)),
     ("Conflicts", "active-active merge", Page::Cluster(Section::Conflicts)),
@@ -138,8 +138,8 @@ fn hits(store: Store, text: &str) -> Vec<Hit> {
     });
     let pages = PAGES.into_iter().filter(|(name, others, _)| fits(name) || fits(others));
     let pages = pages.filter(|(.., page)| match page {
-        Page::Chaos => store.has_faults(),
-        Page::Cluster(Section::Nodes | Section::Failovers | Section::Availability) => true,
+        page if !store.offers(page) => false,
+        Page::Cluster(Section::Map | Section::Failovers | Section::Availability) => true,
         Page::Cluster(Section::Conflicts) if store.is_server() => {
             store.with_status(|status| status.region.is_some()) == Some(true)
         }

@@ -112,12 +112,12 @@ fn Pages(address: Signal<Address>) -> impl IntoView {
     let current = Memo::new(move |_| address.with(|address| area(&address.page)));
     let store = expect_context::<crate::store::Store>();
     let link = move |(word, page): (&'static str, Page)| {
-        let is_faults = page == Page::Chaos;
+        let own = page.clone();
         let href = move || address.with(|address| address.on(page.clone()).to_string());
         view! {
             <a
                 class="pages-link"
-                hidden=Signal::derive(move || is_faults && !store.has_faults())
+                hidden=Signal::derive(move || !store.offers(&own))
                 href=Signal::derive(href)
                 aria-current=Signal::derive(move || (current.get() == word).then_some("page"))
                 on:click=move |_| is_open.set(false)
@@ -142,10 +142,11 @@ fn Pages(address: Signal<Address>) -> impl IntoView {
     }
 }
 
-const AREAS: [(&str, Page); 5] = [
+const AREAS: [(&str, Page); 6] = [
     ("Overview", Page::Overview),
     ("Events", Page::Streams),
     ("Views", Page::Views),
+    ("Application", Page::Application),
     ("Cluster", Page::Cluster(Section::Map)),
     ("Faults", Page::Chaos),
 ];
@@ -156,6 +157,7 @@ const fn area(page: &Page) -> &'static str {
         Page::Overview | Page::Board(_) => "Overview",
         Page::Streams | Page::Commands => "Events",
         Page::Views | Page::View(_) | Page::Definitions | Page::Build => "Views",
+        Page::Application => "Application",
         Page::Cluster(_) => "Cluster",
         Page::Chaos => "Faults",
         Page::Settings => "Settings",

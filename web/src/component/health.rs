@@ -74,7 +74,7 @@ fn linked(words: AnyView, subject: Option<Subject>, store: Store) -> AnyView {
     let link = store.address.with(|address| match subject {
         Subject::Nodes => address.on(Page::Cluster(Section::Map)),
         Subject::Followers => address.on(Page::Cluster(Section::Followers)),
-        Subject::Reactions => address.on(Page::Cluster(Section::Reactions)),
+        Subject::Reactions => address.on(Page::Application),
         Subject::Failovers => address.on(Page::Cluster(Section::Failovers)),
         Subject::Conflicts => address.on(Page::Cluster(Section::Conflicts)),
         Subject::Views => address.on(Page::Views),

@@ -13,6 +13,9 @@ pub(crate) fn Opener(
     /// Called with the file that the user chose.
     #[prop(into)]
     on_file: Callback<web_sys::File>,
+    /// Called with true if files are to be sorted by time.
+    #[prop(into)]
+    on_sort: Callback<bool>,
     /// Called with the address of a file.
     #[prop(into)]
     on_url: Callback<String>,
@@ -70,6 +73,7 @@ pub(crate) fn Opener(
                             on:change:target=move |event| picked(event.target())
                         />
                     </label>
+                    <label class="row"><input type="checkbox" checked on:change:target=move |event| on_sort.run(event.target().checked()) />"Sort by time"</label>
                 </section>
                 <form on:submit=open_url>
                     <h3>"An address"</h3>

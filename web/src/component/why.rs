@@ -1,17 +1,18 @@
-//! The explanation of a cell's value.
+//! The explanation of a value: that of a view's cell, or a figure of a tile.
 
 use everview_protocol::board::Unit;
 use everview_protocol::session::{CauseRow, ContributionRow, SourceRow, WhyPage};
 use leptos::prelude::*;
 
 use crate::dom::copy;
+use crate::model::address::Selected;
 use crate::model::axis::float;
 use crate::model::chart::curve;
 use crate::model::date::Date;
-use crate::model::figure::{difference, figure};
-use crate::model::format::{counted, grouped, position};
-use crate::model::unit::rounded;
+use crate::model::format::{counted, grouped, pasteable, position};
+use crate::model::unit::{cell, cell_change, rounded};
 use crate::reactive::part;
+use crate::store::Store;
 use crate::zone::Zone;
 
 /// The events that are listed at first.
@@ -20,19 +21,6 @@ const LISTED: usize = 100;
 /// A value with more bytes, such as a list, is no headline.
 const LONG_VALUE: usize = 60;
 
-/// The actions of the drawer.
-#[derive(Clone, Copy)]
-pub(crate) struct WhyCalls {
-    /// Shows another cell of the row, by its column.
-    pub(crate) choose: Callback<String>,
-    /// Moves the playhead to a position.
-    pub(crate) seek: Callback<u64>,
-    /// Shows the event at a position.
-    pub(crate) open: Callback<u64>,
-    /// Returns the address that explains a cell, by its view, its row's key and its column.
-    pub(crate) link: Callback<(String, String, Option<String>), String>,
-}
-
 /// A cell, the events that made it, and the rows from which it was computed.
 #[component]
 pub(crate) fn Why(
@@ -40,9 +28,20 @@ pub(crate) fn Why(
     why: WhyPage,
     /// True if the largest changes are listed first.
     by_size: RwSignal<bool>,
-    calls: WhyCalls,
+    unit: Unit,
+    /// The way in which the value is computed.
+    #[prop(optional)]
+    children: Option<Children>,
 ) -> impl IntoView {
     let zone = Zone::of_page();
+    let store = expect_context::<Store>();
+    let choose = move |column| {
+        store
+            .address
+            .update(|it| it.selected = it.selected.take().map(|row| Selected { column, ..row }));
+    };
+    let is_figure = why.columns.is_empty();
+    let has_events = !is_figure || !why.causes.is_empty();
     let chosen = why.column.clone();
     let option = |column: &String| {
         view! {
@@ -54,7 +53,7 @@ pub(crate) fn Why(
     let options = why.columns.iter().map(option).collect_view();
     let is_copied = RwSignal::new(false);
     let latest = why.causes.first().map(|cause| cause.position);
-    let contributions = (!why.contributions.is_empty()).then(|| contributions(&why, calls));
+    let contributions = (!why.contributions.is_empty()).then(|| contributions(&why, unit));
     let earlier = (why.causes.len().saturating_sub(LISTED)) as u64 + why.earlier;
     let earlier = (0 < earlier).then(|| {
         view! { <p class="hint">{format!("and {} earlier", counted(earlier, "event"))}</p> }
@@ -64,17 +63,27 @@ pub(crate) fn Why(
     } else {
         "The events behind these rows"
     };
-    let value = figure(&why.value, 0);
+    let value = cell(&why.value, unit);
     let is_long = LONG_VALUE < value.len();
     let why = StoredValue::new(why);
     // These have times, which follow the choice of the time zone.
-    let said = move || why.with_value(|why| summary(why, zone));
-    let curve = move || why.with_value(|why| drawn(why, zone));
-    let parts = move || why.with_value(|why| listed(&why.causes, by_size.get(), zone, calls));
+    let said = move || why.with_value(|why| summary(why, zone, unit));
+    let curve = move || why.with_value(|why| drawn(why, zone, unit));
+    let parts = move || why.with_value(|why| listed(why, by_size.get(), zone, unit));
     let text = move || {
         why.with_value(|why| {
-            let lines: Vec<_> = why.causes.iter().map(|cause| cause_text(cause, zone)).collect();
-            format!("{} = {}\n{}\n", why.column, why.value, lines.join("\n"))
+            let rows = why.contributions.iter().map(|part| {
+                part.rows
+                    .iter()
+                    .map(|row| &*row.key)
+                    .chain(part.amount.as_deref())
+                    .collect::<Vec<_>>()
+                    .join(" · ")
+            });
+            let events = why.causes.iter().map(|cause| cause_text(cause, zone));
+            let lines =
+                [format!("{} = {}", why.column, why.value)].into_iter().chain(rows).chain(events);
+            lines.map(|line| pasteable(&line) + "\n").collect::<String>()
         })
     };
     let order = move |word: &'static str, is_it: bool| {
@@ -91,7 +100,7 @@ pub(crate) fn Why(
     };
     view! {
         <div class="why-cell">
-            <select aria-label="Cell" on:change:target=move |event| calls.choose.run(event.target().value())>
+            <select aria-label="Cell" hidden=is_figure on:change:target=move |event| choose(Some(event.target().value()))>
                 {options}
             </select>
             <strong class="why-value" class:long=is_long tabindex=is_long.then_some("0") id="why-value">{value}</strong>
@@ -99,8 +108,9 @@ pub(crate) fn Why(
         </div>
         {part(curve)}
         <div class="drawer-body" tabindex="0" role="region" aria-label="Why the cell has this value">
+            {children.map(|children| children())}
             {contributions}
-            <div class="why-head">
+            <div class="why-head" hidden=!has_events>
                 <h3>{head}</h3>
                 <div class="tabs" role="group" aria-label="Order">{order("Latest", false)} {order("Largest", true)}</div>
             </div>
@@ -109,7 +119,7 @@ pub(crate) fn Why(
         </div>
         <div class="drawer-foot">
             {latest.map(|at| view! {
-                <button type="button" class="button" on:click=move |_| calls.open.run(at)>
+                <button type="button" class="button" on:click=move |_| store.address.update(|address| address.event = Some(at))>
                     "What if it had not happened?"
                 </button>
             })}
@@ -121,17 +131,19 @@ pub(crate) fn Why(
 }
 
 /// Says how many events made the value, and what the last one did.
-fn summary(why: &WhyPage, zone: Zone) -> impl IntoView + use<> {
+fn summary(why: &WhyPage, zone: Zone, unit: Unit) -> impl IntoView + use<> {
     let events = why.causes.len() as u64 + why.earlier;
     if 0 < why.since {
         let made =
             format!("{} wrote to it after event {}.", counted(events, "event"), grouped(why.since));
-        let rest = " The node has not looked at earlier ones: move the playhead back to see them.";
+        let rest = " Earlier ones were not looked at: move the playhead back to see them.";
         return view! { <b>{made}</b>{rest.to_owned()} }.into_any();
     }
-    if 0 < why.rest {
-        let listed = why.contributions.len() as u64;
-        let made = format!("{} made it.", counted(listed + why.rest, "row"));
+    let listed = why.contributions.len() as u64;
+    let made = format!("{} made it.", counted(listed + why.rest, "row"));
+    if why.columns.is_empty() && why.causes.is_empty() {
+        return view! { <b>{made}</b> }.into_any();
+    } else if 0 < why.rest {
         let rest = format!(" The events below are those of the {listed} that are listed.");
         return view! { <b>{made}</b>{rest} }.into_any();
     }
@@ -143,7 +155,7 @@ fn summary(why: &WhyPage, zone: Zone) -> impl IntoView + use<> {
         let date = zone.date(time);
         format!(" on {}, at {}", date.long(), date.minute())
     });
-    let did = match difference(&last.before, &last.after) {
+    let did = match cell_change(&last.before, &last.after, unit) {
         Some(by) => format!("changed it by {by}"),
         None => format!("made it {}", last.after),
     };
@@ -163,7 +175,7 @@ fn span(causes: &[CauseRow], zone: Zone) -> Option<[Date; 2]> {
 }
 
 /// Draws the value over time, if it is a number. If an event has no time, it is drawn over positions.
-fn drawn(why: &WhyPage, zone: Zone) -> Option<AnyView> {
+fn drawn(why: &WhyPage, zone: Zone, unit: Unit) -> Option<AnyView> {
     let (first, newest) = (why.causes.last()?, why.causes.first()?);
     let has_times = why.causes.iter().all(|cause| cause.time_ms.is_some());
     let start = first.time_ms.filter(|_| has_times);
@@ -179,7 +191,7 @@ fn drawn(why: &WhyPage, zone: Zone) -> Option<AnyView> {
     let (line, area) = curve(&points)?;
     let values = || points.iter().map(|point| point.1);
     let ends = [values().fold(0.0, f64::max), values().fold(0.0, f64::min)];
-    let [most, least] = ends.map(|value| rounded(value, Unit::Plain));
+    let [most, least] = ends.map(|value| rounded(value, unit));
     let [from, to] = match start.map(|start| [zone.date(start), zone.date(latest)]) {
         Some([from, to]) if from.with_year() == to.with_year() => {
             [format!("{}, {}", from.with_year(), from.clock), to.clock]
@@ -210,12 +222,8 @@ fn size(cause: &CauseRow) -> f64 {
     by.map_or(0.0, |(after, before)| (after - before).abs())
 }
 
-fn listed(
-    causes: &[CauseRow],
-    by_size: bool,
-    zone: Zone,
-    calls: WhyCalls,
-) -> impl IntoView + use<> {
+fn listed(why: &WhyPage, by_size: bool, zone: Zone, unit: Unit) -> impl IntoView + use<> {
+    let causes = &why.causes;
     let longest = causes.iter().map(size).fold(0.0, f64::max);
     let mut order: Vec<&CauseRow> = causes.iter().collect();
     if by_size {
@@ -224,7 +232,9 @@ fn listed(
     let latest = causes.first().map(|cause| cause.position);
     // A single day is named once, in the sentence above the list.
     let has_days = span(causes, zone).is_some_and(|[from, to]| from.with_year() != to.with_year());
-    let one = |cause: &CauseRow| cause_part(cause, longest, latest, (zone, has_days), calls);
+    let one = |cause: &CauseRow| {
+        cause_part(cause, longest, latest, has_days, unit_in(&cause.row, why, unit))
+    };
     let parts = order.into_iter().take(LISTED).map(one).collect_view();
     view! { <ol class="parts" class:parts-dated=has_days id="why-causes">{parts}</ol> }
 }
@@ -233,9 +243,11 @@ fn cause_part(
     cause: &CauseRow,
     longest: f64,
     latest: Option<u64>,
-    (zone, has_days): (Zone, bool),
-    calls: WhyCalls,
+    has_days: bool,
+    unit: Unit,
 ) -> impl IntoView + use<> {
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let at = cause.position;
     let time = match cause.time_ms.map(|time| zone.date(time)) {
         Some(date) if has_days => format!("{}, {}", date.with_year(), date.minute()),
@@ -246,23 +258,23 @@ fn cause_part(
     let share = (0.0 < longest).then(|| format!("{:.3}", size(cause) / longest));
     view! {
         <li class="part" class:part-last={latest == Some(at)} title=cause_text(cause, zone)>
-            <button type="button" class="link part-time" title="Go to this moment" on:click=move |_| calls.seek.run(at)>
+            <button type="button" class="link part-time" title="Go to this moment" on:click=move |_| { store.is_playing.set(false); store.jump(at); }>
                 {time}
             </button>
-            <button type="button" class="link part-what" title=format!("Show the event: {}", cause.event_type) on:click=move |_| calls.open.run(at)>
+            <button type="button" class="link part-what" title=format!("Show the event: {}", cause.event_type) on:click=move |_| store.address.update(|address| address.event = Some(at))>
                 {what.clone()}
             </button>
             <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
-            <span class="part-amount">{amount(cause)}</span>
+            <span class="part-amount">{amount(cause, unit)}</span>
         </li>
     }
 }
 
 /// Returns what an event did to the cell: `+1,183.99`, or its text before and after.
-fn amount(cause: &CauseRow) -> String {
+fn amount(cause: &CauseRow, unit: Unit) -> String {
     let changed = || format!("{} ▸ {}", cause.before, cause.after);
     match cause.row.column {
-        Some(_) => difference(&cause.before, &cause.after).unwrap_or_else(changed),
+        Some(_) => cell_change(&cause.before, &cause.after, unit).unwrap_or_else(changed),
         None => "new row".into(),
     }
 }
@@ -280,7 +292,7 @@ fn cause_text(cause: &CauseRow, zone: Zone) -> String {
 }
 
 /// Lists the rows from which a cell was computed, the largest first.
-fn contributions(why: &WhyPage, calls: WhyCalls) -> impl IntoView + use<> {
+fn contributions(why: &WhyPage, unit: Unit) -> impl IntoView + use<> {
     let number =
         |row: &ContributionRow| row.amount.as_ref().and_then(|text| text.parse::<f64>().ok());
     let longest = why.contributions.iter().filter_map(number).map(f64::abs).fold(0.0, f64::max);
@@ -289,10 +301,9 @@ fn contributions(why: &WhyPage, calls: WhyCalls) -> impl IntoView + use<> {
             number(row).filter(|_| 0.0 < longest).map(|by| format!("{:.3}", by.abs() / longest));
         view! {
             <li class="part">
-                <span></span>
-                <span class="part-what">{row.rows.iter().map(|one| source(one, calls)).collect_view()}</span>
+                <span class="part-what part-rows">{row.rows.iter().map(source).collect_view()}</span>
                 <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
-                <span class="part-amount">{row.amount.as_ref().map(|amount| figure(amount, 0))}</span>
+                <span class="part-amount">{row.amount.as_ref().map(|amount| cell(amount, row.rows.first().map_or(Unit::Plain, |row| unit_in(row, why, unit))))}</span>
             </li>
         }
     };
@@ -306,9 +317,23 @@ fn contributions(why: &WhyPage, calls: WhyCalls) -> impl IntoView + use<> {
     }
 }
 
+/// Returns the unit of what a row contributes to a value in `unit`. A query may have changed the scale.
+fn unit_in(row: &SourceRow, why: &WhyPage, unit: Unit) -> Unit {
+    match row.column.as_deref().unwrap_or_default() {
+        // The builder computes durations from these.
+        "began" | "ended" if row.view.ends_with("_streams") => Unit::Seconds,
+        column if column == why.column || Unit::of_column(column) == unit => unit,
+        _ => Unit::Plain,
+    }
+}
+
 /// Links a source row to its own explanation.
-fn source(row: &SourceRow, calls: WhyCalls) -> impl IntoView + use<> {
-    let cell = (row.view.clone(), row.key.clone(), row.column.clone());
-    let href = Signal::derive(move || calls.link.run(cell.clone()));
-    view! { <a href=href title=row.column.clone()>{format!("{} {}", row.view, row.key)}</a> " " }
+fn source(row: &SourceRow) -> impl IntoView + use<> {
+    let store = expect_context::<Store>();
+    let SourceRow { view, key, column } = row.clone();
+    let href = Signal::derive(move || {
+        store.address.with(|it| it.on_cell(&view, &key, column.as_deref()).to_string())
+    });
+    let name = if row.key.is_empty() { &row.view } else { &row.key };
+    view! { <a href=href title=format!("{} in {}", row.key, row.view)>{name.clone()}</a> " " }
 }

@@ -171,6 +171,8 @@ pub(crate) enum Page {
     Commands,
     /// The simulated cluster.
     Cluster(Section),
+    /// The commands, users and reactions of a server.
+    Application,
     /// Faults in the simulated cluster.
     Chaos,
     /// The kept sessions and the memory budget.
@@ -199,13 +201,11 @@ pub(crate) enum Section {
     Study,
     /// The clients of real nodes.
     Followers,
-    /// The real nodes, scrolled to their reactions.
-    Reactions,
 }
 
 impl Section {
     /// All parts, in order.
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::Map,
         Self::Nodes,
         Self::Beliefs,
@@ -215,7 +215,6 @@ impl Section {
         Self::Balancer,
         Self::Study,
         Self::Followers,
-        Self::Reactions,
     ];
 
     /// Returns its name in addresses.
@@ -230,7 +229,6 @@ impl Section {
             Self::Balancer => "balancer",
             Self::Study => "study",
             Self::Followers => "followers",
-            Self::Reactions => "reactions",
         }
     }
 }

@@ -1,7 +1,8 @@
 //! The words of tiles, and how changes of boards by two people come together.
 
 use everview_protocol::board::{
-    Board, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, Tile, Unit, ViewFacts,
+    BoardSpec, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, TileSpec, TileTime, Unit,
+    ViewFacts,
 };
 
 use super::date::Date;
@@ -30,14 +31,15 @@ pub(crate) const SIZES: [(Size, &str); 5] = [
 ];
 
 /// Returns the unit of a tile.
-pub(crate) fn unit_of(tile: &Tile) -> Unit {
+pub(crate) fn unit_of(tile: &TileSpec) -> Unit {
     tile.unit.or(tile.measure.column.as_deref().map(Unit::of_column)).unwrap_or_default()
 }
 
-/// Returns the name of a measure without its groups: `revenue per order`.
-pub(crate) fn measure_name(measure: &Measure) -> String {
-    let name = words(&measure.name());
-    match &measure.per {
+/// Returns the name of a tile's number: `revenue per order`.
+pub(crate) fn measure_name(tile: &TileSpec) -> String {
+    let name = words(&tile.measure.name());
+    match &tile.measure.per {
+        _ if tile.is_median => format!("median {name}"),
         Divisor::One => name,
         Divisor::Rows => format!("average {name}"),
         Divisor::Column(other) => {
@@ -47,42 +49,43 @@ pub(crate) fn measure_name(measure: &Measure) -> String {
     }
 }
 
-/// Returns the time over which a line shows growth: `hour`, `5 minutes`.
-pub(crate) fn window_name(window_ms: i64) -> String {
-    let mut exact = Period::ALL.into_iter().take(4);
-    match exact.find(|period| period.length_ms() == window_ms) {
-        Some(period) => period.name().to_owned(),
-        None if window_ms < 60_000 => format!("{} seconds", window_ms / 1_000),
-        None if window_ms < 3_600_000 => format!("{} minutes", window_ms / 60_000),
-        None => format!("{} days", window_ms / 86_400_000),
-    }
-}
-
-/// Returns the title of a tile: its own, or one that names what it shows.
-pub(crate) fn title(tile: &Tile, period: Period, window_ms: Option<i64>) -> String {
-    let name = measure_name(&tile.measure);
-    let by = |sign: &str| tile.measure.by.as_ref().map(|by| format!("{sign} by {}", words(by)));
-    let window = window_ms.filter(|_| tile.measure.per == Divisor::One).map(window_name);
-    capital(&match (tile.kind, window) {
+/// Returns the title of a tile: its own, or one that names what it shows. A point of its lines covers `window_ms`.
+pub(crate) fn title(tile: &TileSpec, period: Period, window_ms: Option<i64>) -> String {
+    let name = measure_name(tile);
+    let by =
+        |word: &str| tile.split_by().map(|by| format!(" {word} {}", words(by))).unwrap_or_default();
+    let window = Period::ALL.into_iter().find(|period| Some(period.length_ms()) == window_ms);
+    capital(&match tile.kind {
         _ if !tile.title.is_empty() => return tile.title.clone(),
-        (Kind::Number, _) => name,
-        (Kind::Lines, Some(window)) => {
-            format!("{name} per {window}{}", by(",").unwrap_or_default())
+        Kind::Lines | Kind::Columns if tile.reach == Reach::Total => {
+            format!("{name} so far{}", by("by"))
         }
-        (Kind::Lines | Kind::Bars, _) => name + &by("").unwrap_or_default(),
-        (Kind::Columns, _) => format!("{name} by {}", period.name()),
-        (Kind::Table, _) => words(&tile.measure.view),
-        (Kind::Query, _) => "query".to_owned(),
+        Kind::Lines if window_ms.is_some() => {
+            format!("{name} by {}{}", window.map_or("second", Period::name), by("and"))
+        }
+        Kind::Number | Kind::Lines | Kind::Bars => name + &by("by"),
+        Kind::Columns => format!("{name} by {}", period.name()),
+        Kind::Table => words(&tile.measure.view),
+        Kind::Query => "query".to_owned(),
     })
 }
 
-/// Returns the time since which a number has grown, from the date at which its period began.
-pub(crate) fn since(start: Option<&Date>, period: Period) -> String {
-    match (start, period) {
-        (None, _) => "in total".to_owned(),
-        (Some(start), Period::Minute | Period::Hour) => format!("since {}", start.minute()),
-        (Some(_), Period::Day) => "since midnight".to_owned(),
-        (Some(start), _) => format!("since {}", start.short()),
+/// Returns the name of the period that begins at a date.
+pub(crate) fn period_name(start: &Date, period: Period) -> String {
+    match period {
+        Period::Minute | Period::Hour => format!("{}, {}", start.short(), start.minute()),
+        Period::Day => start.long(),
+        Period::Week => format!("Week of {}", start.with_year()),
+        Period::Month => format!("{} {}", start.month_name(), start.year),
+        Period::Year => start.year.clone(),
+    }
+}
+
+/// Returns the name of the time by which a tile groups.
+pub(crate) fn time_name(time: &TileTime) -> String {
+    match time {
+        TileTime::Events => "time of the change".to_owned(),
+        TileTime::Column(name) => format!("“{}”", words(name)),
     }
 }
 
@@ -92,10 +95,12 @@ pub(crate) fn earlier(period: Period) -> String {
 }
 
 /// Returns the change of a number: in percent if it is a sum that was above zero.
-pub(crate) fn difference(tile: &Tile, now: f64, earlier: f64) -> String {
+pub(crate) fn difference(tile: &TileSpec, now: f64, earlier: f64) -> String {
     let (unit, by) = (unit_of(tile), now - earlier);
-    let is_relative =
-        tile.measure.per == Divisor::One && 0.0 < earlier && by.abs() < 10.0 * earlier;
+    let is_relative = tile.measure.per == Divisor::One
+        && !tile.is_median
+        && 0.0 < earlier
+        && by.abs() < 10.0 * earlier;
     match () {
         () if by == 0.0 => format!("±{}", amount(0.0, unit)),
         () if is_relative && !matches!(unit, Unit::Percent | Unit::Share) => {
@@ -127,25 +132,25 @@ pub(crate) fn measures(view: &ViewFacts) -> Vec<Measure> {
     all
 }
 
-/// Changes the kind of a tile, and its size if the old one does not suit.
-pub(crate) fn set_kind(tile: &mut Tile, kind: Kind) {
+/// Changes the kind of a tile, and its size if the old one does not suit. A query begins as the `SELECT` that the tile had.
+pub(crate) fn set_kind(tile: &mut TileSpec, kind: Kind, sql: &str) {
     tile.size = match (tile.size, kind) {
         (Size::Small, Kind::Lines | Kind::Query) => Size::Wide,
         (_, Kind::Number) => Size::Small,
         (Size::Small, _) => Size::Medium,
         (size, _) => size,
     };
-    if kind == Kind::Columns && tile.kind != kind {
+    if matches!(kind, Kind::Lines | Kind::Columns) && tile.kind != kind {
         tile.reach = Reach::Period;
     }
     if kind == Kind::Query && tile.sql.is_empty() {
-        tile.sql = format!("SELECT * FROM {}", tile.measure.view);
+        tile.sql = sql.into();
     }
     tile.kind = kind;
 }
 
 /// Returns a name that no board has.
-pub(crate) fn free_name(boards: &[Board]) -> String {
+pub(crate) fn free_name(boards: &[BoardSpec]) -> String {
     let mut names = (2..=boards.len() + 2).map(|number| format!("Board {number}"));
     names.find(|name| boards.iter().all(|board| board.name != *name)).unwrap_or_default()
 }
@@ -153,12 +158,12 @@ pub(crate) fn free_name(boards: &[Board]) -> String {
 /// Joins two changes of `base`. Returns the boards, and the names of those that both have changed
 /// in different ways. These are taken from `first`.
 pub(crate) fn merge(
-    base: &[Board],
-    first: &[Board],
-    second: &[Board],
-) -> (Vec<Board>, Vec<String>) {
+    base: &[BoardSpec],
+    first: &[BoardSpec],
+    second: &[BoardSpec],
+) -> (Vec<BoardSpec>, Vec<String>) {
     let (mut boards, mut disputed, mut seen) = (Vec::new(), Vec::new(), Vec::new());
-    for Board { name, .. } in first.iter().chain(second) {
+    for BoardSpec { name, .. } in first.iter().chain(second) {
         if seen.contains(&name) {
             continue;
         }
@@ -178,7 +183,7 @@ pub(crate) fn keywords(sql: &str) -> Vec<(String, bool)> {
     const KEYWORDS: &str = "SELECT FROM WHERE GROUP BY ORDER HAVING LIMIT JOIN LEFT ON AS AND OR NOT IN \
                             IS NULL DESC ASC DISTINCT CASE WHEN THEN ELSE END UNION ALL WITH COUNT \
                             SUM AVG MIN MAX";
-    let is_letter = |sign: char| sign.is_alphanumeric() || sign == '_';
+    let is_letter = |sign: char| sign.is_alphanumeric() || "_:".contains(sign);
     let (mut pieces, mut rest) = (Vec::<(String, bool)>::new(), sql);
     while let Some(first) = rest.chars().next() {
         let end = match first {

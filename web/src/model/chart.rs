@@ -9,7 +9,6 @@ use super::axis::float;
 use super::date::{DAY_MS, Date};
 use super::tick::dates;
 use super::unit::{cell, short, signs_for, words};
-use lines::End;
 
 pub(crate) mod lines;
 #[cfg(test)]
@@ -40,10 +39,8 @@ pub(crate) struct Chart {
     pub(crate) here: String,
     /// The average of the days around each bar.
     pub(crate) average: Option<String>,
-    /// Lines over time, the area below the first, and their ends.
-    pub(crate) lines: Vec<String>,
-    pub(crate) area: String,
-    pub(crate) ends: Vec<End>,
+    /// Lines over time: each over the periods that have ended, and on to the one that has not.
+    pub(crate) lines: Vec<[String; 2]>,
     /// Round values, with their heights from the top.
     pub(crate) values: Vec<(f64, String)>,
     /// Dates, with their places.
@@ -60,8 +57,6 @@ pub(crate) struct Lettering {
     pub(crate) unit: Unit,
     /// The least distance between two texts below the chart.
     pub(crate) apart: f64,
-    /// The height of a name at the end of a line.
-    pub(crate) line_height: f64,
     /// The milliseconds by which the time zone is ahead of UTC.
     pub(crate) ahead: i64,
 }
@@ -122,12 +117,7 @@ impl Chart {
     /// point out; without it, this is the one with the largest value.
     pub(crate) fn new(page: &ChartPage, end_ms: Option<i64>, key: Option<&str>) -> Self {
         let unit = Unit::of_column(&page.column);
-        Self::with_look(
-            page,
-            end_ms,
-            key,
-            Lettering { unit, apart: APART, line_height: 0.0, ahead: 0 },
-        )
+        Self::with_look(page, end_ms, key, Lettering { unit, apart: APART, ahead: 0 })
     }
 
     /// Does the same with another unit, or for another size.
@@ -177,7 +167,7 @@ impl Chart {
         }
         if let Some(last) = page.bars.last().filter(|_| places.is_time) {
             let end = places.left(last, 0) + places.width();
-            chart.not_yet = (end < 99.0).then_some(end);
+            chart.not_yet = (end_ms.is_some() && end < 99.0).then_some(end);
         }
         if places.is_time {
             #[expect(clippy::cast_possible_truncation, reason = "a few thousand places")]

@@ -96,3 +96,10 @@ pub(crate) fn host(url: &str) -> &str {
 pub(crate) fn percent(part: u64, whole: u64) -> u64 {
     part.min(whole).saturating_mul(100).checked_div(whole).unwrap_or(0)
 }
+
+/// Returns a line that a spreadsheet takes as one text, and not as a formula.
+pub(crate) fn pasteable(line: &str) -> String {
+    let is_formula =
+        line.trim_start_matches([' ', '"']).starts_with(everview_protocol::FORMULA_SIGNS);
+    format!("{}{}", if is_formula { "'" } else { "" }, line.replace(char::is_control, " "))
+}

@@ -89,14 +89,11 @@ impl Clause {
 
 impl Health {
     /// Returns the health of a file. `troubles` are the events that each view has refused.
-    pub(crate) fn of_file(events: u64, troubles: &[u64]) -> Self {
-        let views = format!(" in {}", counted(troubles.len() as u64, "view"));
-        let mut health =
-            Self::only(Clause::new(Level::Fine, "", &counted(events, "event"), &views));
+    pub(crate) fn of_file(troubles: &[u64]) -> Self {
+        let mut health = Self::default();
         let refusing: Vec<_> = troubles.iter().filter(|count| 0 < **count).collect();
         match refusing[..] {
-            [] if troubles.is_empty() => {}
-            [] => health.state.push(Clause::new(Level::Fine, "No view has ", "refused", " one")),
+            [] => {}
             [count] => health.problems.push(refused(*count, None, " by a view")),
             // One event may be among those of several views.
             _ => {

@@ -3,7 +3,7 @@
 use everview_core::Decimal;
 use everview_protocol::board::Unit;
 
-use super::figure::figure;
+use super::figure::{difference, figure};
 
 #[cfg(test)]
 mod tests;
@@ -96,6 +96,19 @@ pub(crate) fn change(by: f64, unit: Unit) -> String {
 pub(crate) fn cell(text: &str, unit: Unit) -> String {
     let value = text.parse().ok().filter(|value: &f64| unit != Unit::Plain && value.abs() < 1e15);
     value.map_or_else(|| figure(text, 0), |value| amount(value, unit))
+}
+
+/// Returns a number of a column: money as in charts, and others with so many places.
+pub(crate) fn in_column(text: &str, column: &str, places: usize) -> String {
+    let unit = Unit::of_column(column);
+    if unit.is_money() && unit != Unit::Money { cell(text, unit) } else { figure(text, places) }
+}
+
+/// Returns the change from one text of a cell to another, if both are numbers.
+pub(crate) fn cell_change(before: &str, after: &str, unit: Unit) -> Option<String> {
+    let plain = difference(before, after)?;
+    let by = plain.replace(',', "").replace('−', "-").parse().ok().filter(|_| unit != Unit::Plain);
+    Some(by.map_or(plain, |by| change(by, unit)))
 }
 
 /// Returns a value in a few signs, for an axis that reaches up to `most`: `€20k`.

@@ -67,8 +67,9 @@ impl Uptime {
         })
     }
 
-    /// Returns true if 99.99 % of the observed time was up.
-    pub(crate) const fn is_met(self) -> bool {
-        0 < self.observed_ms() && self.down_ms * OBJECTIVE <= self.observed_ms()
+    /// Returns true if 99.99 % of the observed time was up. Less than a day says nothing, unless it has used up the month.
+    pub(crate) fn is_met(self) -> Option<bool> {
+        let can_tell = DAY_MS <= self.observed_ms() || ALLOWED_MS < self.down_ms;
+        can_tell.then(|| self.down_ms * OBJECTIVE <= self.observed_ms())
     }
 }

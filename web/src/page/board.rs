@@ -8,7 +8,9 @@ mod reading;
 mod tile;
 mod why;
 
-use everview_protocol::board::{Board, BoardAnswer, MOST_TILES, Outline, Period, Question, Tile};
+use everview_protocol::board::{
+    BoardSpec, Outline, Period, TileAnswer, TileFigure, TileQuestion, TileSpec,
+};
 use leptos::prelude::*;
 use wasm_bindgen::JsCast as _;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
@@ -21,7 +23,7 @@ use crate::zone::Zone;
 use bar::{BoardBar, Remarks};
 use reading::Contents;
 use tile::TileSlot;
-use why::Explained;
+pub(crate) use why::FigureDrawer;
 
 /// The state of the page, which all its parts share.
 #[derive(Clone, Copy)]
@@ -32,26 +34,25 @@ struct Desk {
     name: StoredValue<String>,
     outline: RwSignal<Option<Outline>>,
     /// All boards. While none is saved, this is the proposed one.
-    boards: Memo<Vec<Board>>,
-    board: Memo<Option<Board>>,
+    boards: Memo<Vec<BoardSpec>>,
+    board: Memo<Option<BoardSpec>>,
     /// The period that a user who cannot save has chosen.
     period: RwSignal<Option<Period>>,
+    /// A time in the period that is shown; none for the present one.
+    within_ms: RwSignal<Option<i64>>,
     contents: RwSignal<Contents>,
-    /// The tile beside which something floats, and what that is.
-    floating: RwSignal<Option<(usize, Floating)>>,
-    /// The element that opened it, and gets the focus back.
+    /// A new tile after the others, which is not saved before the user confirms it.
+    draft: RwSignal<Option<TileSpec>>,
+    /// The tile whose menu is open.
+    menu: RwSignal<Option<usize>>,
+    /// The tile and the figure that the drawer explains.
+    asked: RwSignal<Option<(usize, TileFigure)>>,
+    /// The element that opened one of them, and gets the focus back.
     opener: StoredValue<Option<HtmlElement>, LocalStorage>,
     /// The boards before and after the last removal, and what was removed.
-    undo: RwSignal<Option<([Vec<Board>; 2], String)>>,
+    undo: RwSignal<Option<([Vec<BoardSpec>; 2], String)>>,
     /// The tile that is being dragged.
     dragged: RwSignal<Option<usize>>,
-}
-
-/// The thing that floats beside a tile.
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Floating {
-    Menu,
-    Why(Explained),
 }
 
 impl Desk {
@@ -59,16 +60,18 @@ impl Desk {
         let store = expect_context::<Store>();
         let (name, outline) = (StoredValue::new(name), RwSignal::new(None::<Outline>));
         let boards = Memo::new(move |_| match store.boards().all.get() {
-            Some(all) if all.is_empty() => {
-                outline.with(|outline| outline.iter().map(|it| it.proposed.clone()).collect())
-            }
+            Some(all) if all.is_empty() => outline
+                .with(|outline| outline.iter().map(|it| it.proposed.clone().into()).collect()),
             all => all.unwrap_or_default(),
         });
+        let draft = RwSignal::new(None);
         let board = Memo::new(move |_| {
             let name = name.get_value();
-            boards.with(|all: &Vec<Board>| {
+            let mut board = boards.with(|all: &Vec<BoardSpec>| {
                 all.iter().find(|it| name.is_empty() || it.name == name).cloned()
-            })
+            })?;
+            board.tiles.extend(draft.get());
+            Some(board)
         });
         Self {
             outside: StoredValue::new((store, Zone::of_page())),
@@ -78,7 +81,10 @@ impl Desk {
             board,
             period: RwSignal::new(None),
             contents: RwSignal::default(),
-            floating: RwSignal::new(None),
+            within_ms: RwSignal::new(None),
+            draft,
+            menu: RwSignal::new(None),
+            asked: RwSignal::new(None),
             opener: StoredValue::new_local(None),
             undo: RwSignal::new(None),
             dragged: RwSignal::new(None),
@@ -94,7 +100,7 @@ impl Desk {
     }
 
     /// Changes the board that is shown, and saves it.
-    fn change(self, change: &dyn Fn(&mut Board)) {
+    fn change(self, change: &dyn Fn(&mut BoardSpec)) {
         let (mut boards, name) = (self.boards.get_untracked(), self.name.get_value());
         if let Some(board) = boards.iter_mut().find(|board| name.is_empty() || board.name == name) {
             change(board);
@@ -103,38 +109,44 @@ impl Desk {
         }
     }
 
-    fn change_tile(self, index: usize, change: &dyn Fn(&mut Tile)) {
+    fn change_tile(self, index: usize, change: &dyn Fn(&mut TileSpec)) {
+        if untrack(|| self.is_draft(index)) {
+            return self.draft.update(|draft| draft.iter_mut().for_each(change));
+        }
         self.change(&|board| board.tiles.get_mut(index).into_iter().for_each(change));
+    }
+
+    fn is_draft(self, index: usize) -> bool {
+        self.draft.with(Option::is_some) && index + 1 == self.count()
     }
 
     fn count(self) -> usize {
         self.board.with(|board| board.as_ref().map_or(0, |board| board.tiles.len()))
     }
 
-    /// Inserts a tile, and opens its menu.
-    fn insert(self, index: usize, tile: &Tile) {
-        let has_room = untrack(|| self.count()) < MOST_TILES;
-        self.change(&|board| board.tiles.insert(index.min(board.tiles.len()), tile.clone()));
-        if has_room {
-            self.opener.set_value(None);
-            self.floating.set(Some((index, Floating::Menu)));
-        }
+    /// Shows a new tile with its menu.
+    fn begin_draft(self, tile: TileSpec) {
+        self.open_menu(None);
+        self.menu.set(Some(untrack(|| self.count())));
+        self.draft.set(Some(tile));
     }
 
     fn remove(self, index: usize, title: &str) {
         let before = self.boards.get_untracked();
-        self.floating.set(None);
+        self.open_menu(None);
         self.change(&|board| drop((index < board.tiles.len()).then(|| board.tiles.remove(index))));
         self.offer_undo(before, format!("“{title}” was removed."));
     }
 
-    fn offer_undo(self, before: Vec<Board>, removed: String) {
+    fn offer_undo(self, before: Vec<BoardSpec>, removed: String) {
         self.undo.set(Some(([before, self.boards.get_untracked()], removed)));
         crate::dom::focus_later("board-undo");
     }
 
     /// Moves a tile to another place. Its menu and the focus go with it.
     fn shift(self, from: usize, to: usize) {
+        self.draft.set(None);
+        self.asked.set(None);
         if from == to || untrack(|| self.count()) <= from.max(to) {
             return;
         }
@@ -143,42 +155,46 @@ impl Desk {
             board.tiles.insert(to, tile);
         });
         self.opener.set_value(None);
-        if self.floating.get_untracked() == Some((from, Floating::Menu)) {
-            self.floating.set(Some((to, Floating::Menu)));
+        if self.menu.get_untracked() == Some(from) {
+            self.menu.set(Some(to));
         } else {
             request_animation_frame(move || focus(&format!("tile-menu-{to}")));
         }
     }
 
-    /// Opens something beside a tile, or closes it if it is open.
-    fn toggle(self, index: usize, floating: Floating) {
-        let wanted = Some((index, floating));
-        if self.floating.get_untracked() == wanted {
-            return self.close();
-        }
+    /// Closes what is open, and opens the menu of a tile or none.
+    fn open_menu(self, index: Option<usize>) {
         self.opener.set_value(document().active_element().and_then(|it| it.dyn_into().ok()));
-        self.floating.set(wanted);
+        self.draft.set(None);
+        self.asked.set(None);
+        self.menu.set(index);
     }
 
     fn close(self) {
-        let Some((index, _)) = self.floating.get_untracked() else { return };
-        self.floating.set(None);
-        match self.opener.get_value().filter(|opener| opener.is_connected()) {
+        let Some(index) = self.menu.get_untracked().or(self.asked.get_untracked().map(|it| it.0))
+        else {
+            return;
+        };
+        let opener = self.opener.get_value().filter(|opener| opener.is_connected());
+        self.open_menu(None);
+        match opener {
             // This has no effect on an element that cannot have the focus.
             Some(opener) => drop(opener.focus()),
             None => focus(&format!("tile-menu-{index}")),
         }
     }
 
-    /// Closes what floats when the user presses something else, or Escape.
+    /// Closes a menu when the user presses something else, or Escape.
     fn close_elsewhere(self) {
         on_window("pointerdown", move |event| {
             let target = event.target().and_then(|target| target.dyn_into::<Element>().ok());
-            let own = ".floating, .ask, .tile-menu, .time-bar, .tile .plot";
-            if target.is_some_and(|target| target.closest(own).is_ok_and(|found| found.is_none())) {
+            let own = ".floating, .tile-menu, .time-bar";
+            let is_elsewhere =
+                target.is_some_and(|it| it.closest(own).is_ok_and(|it| it.is_none()));
+            if is_elsewhere && self.draft.with_untracked(Option::is_none) {
                 // A field reports its text only when it loses the focus.
                 focus("floating");
-                self.floating.set(None);
+                self.menu.set(None);
             }
         });
         on_window("keydown", move |event| {
@@ -190,35 +206,32 @@ impl Desk {
 
     /// Asks for the columns of the views: for new views, and whenever the log has doubled.
     fn keep_outline(self) {
+        let store = self.store();
+        let history = store.history();
         let log = Memo::new(move |_| {
-            self.store().session.with(|open| {
-                let open = open.as_ref()?;
-                let names: Vec<String> = open.views.iter().map(|view| view.name.clone()).collect();
-                Some((
-                    open.source.goes_on(),
-                    open.generation,
-                    open.is_remote,
-                    open.head.checked_ilog2(),
-                    names,
-                ))
-            })
+            let names = store.session.with(|open| {
+                open.iter()
+                    .flat_map(|open| &open.views)
+                    .map(|it| it.name.clone())
+                    .collect::<Vec<_>>()
+            });
+            (history.get().0, store.is_remote(), store.head().checked_ilog2(), names)
         });
-        let is_connected = Memo::new(move |_| self.store().connection().with(Option::is_some));
         react(move || {
-            let (Some(asked), _) = (log.get(), is_connected.get()) else { return };
-            let question = Question::Outline { is_live: asked.0 };
-            let answer = move |answer| {
-                if log.try_get_untracked().flatten().is_some_and(|now| now.1 == asked.1) {
-                    match answer {
-                        BoardAnswer::Outline(outline) => self.outline.set(Some(outline)),
-                        BoardAnswer::Problem(problem) => {
-                            self.contents.update(|it| it.problem = Some(problem));
-                        }
-                        BoardAnswer::Reading(_) | BoardAnswer::Explanation(_) => {}
-                    }
+            let (generation, ..) = log.get();
+            let question = untrack(|| TileQuestion::Outline {
+                is_live: store.goes_on(),
+                clock_ms: self.clock_ms(),
+            });
+            let answer = move |answer| match answer {
+                _ if log.try_get_untracked().is_none_or(|now| now.0 != generation) => {}
+                TileAnswer::Outline(outline) => self.outline.set(Some(outline)),
+                TileAnswer::Problem(problem) => {
+                    self.contents.update(|it| it.problem = Some(problem));
                 }
+                _ => {}
             };
-            self.store().ask_board(question, Box::new(answer));
+            store.ask_tiles(&question, Box::new(answer));
         });
     }
 }
@@ -229,6 +242,7 @@ pub(crate) fn BoardPage(name: String) -> impl IntoView {
     let desk = Desk::new(name);
     desk.keep_outline();
     desk.keep_reading();
+    desk.keep_asking();
     desk.close_elsewhere();
     let tiles = move || (0..desk.count()).collect::<Vec<_>>();
     let note = Memo::new(move |_| {

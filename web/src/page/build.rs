@@ -10,10 +10,11 @@ use leptos::prelude::*;
 use crate::component::editor::Editor;
 use crate::model::address::{Address, Page};
 use crate::model::date::Date;
-use crate::model::figure::{figure, places};
+use crate::model::figure::places;
 use crate::model::format::{counted, grouped};
 use crate::model::sheet::upper;
 use crate::model::tree::indented;
+use crate::model::unit::in_column;
 use crate::page::view::chart::{ChartPane, drawn};
 use crate::reactive::{When, part, react};
 use crate::store::{Store, Turn};
@@ -142,7 +143,13 @@ pub(crate) fn BuildPage() -> impl IntoView {
         is_kept: StoredValue::new(false),
     };
     begin(building);
-    on_cleanup(move || building.end());
+    // Another source has views of its own.
+    let source = untrack(|| store.source());
+    on_cleanup(move || {
+        if source == untrack(|| store.source()) {
+            building.end();
+        }
+    });
     let says = move || {
         building.draft.with(|draft| {
             draft.as_ref().map_or_else(
@@ -213,21 +220,15 @@ fn begin(building: Building) {
             building.base.try_update_value(|base| *base = Some(text));
         }
     });
-    let generation = Memo::new(move |_| {
-        store.session.with(|open| open.as_ref().map(|open| open.source.clone()))
-    });
-    react(move || {
-        let _ = generation.get();
-        store.ask(Request::Fields, move |reply| {
-            let Reply::Fields(types) = reply else { return };
-            let proposed = ViewDraft::proposed(&types, span(store));
-            building.types.try_set(types);
-            if let (Some(first), Some(None)) =
-                (proposed.into_iter().next(), building.draft.try_get_untracked())
-            {
-                building.choose(first.into());
-            }
-        });
+    store.ask(Request::Fields, move |reply| {
+        let Reply::Fields(types) = reply else { return };
+        let proposed = ViewDraft::proposed(&types, span(store));
+        building.types.try_set(types);
+        if let (Some(first), Some(None)) =
+            (proposed.into_iter().next(), building.draft.try_get_untracked())
+        {
+            building.choose(first.into());
+        }
     });
 }
 
@@ -318,7 +319,7 @@ fn table(page: &ViewPage, recipe: Option<&Recipe>) -> AnyView {
             let day = text.parse::<Timestamp>().ok().filter(|_| text.len() == 10 && !is_number(at));
             let text = match day {
                 Some(day) => Date::of(day.millis()).long(),
-                None if is_number(at) => figure(text, *digits),
+                None if is_number(at) => in_column(text, &page.columns[at].name, *digits),
                 None => text.clone(),
             };
             view! {

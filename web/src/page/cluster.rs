@@ -15,12 +15,13 @@ mod server_conflicts;
 mod sla;
 mod study;
 
-use everview_protocol::session::{ClusterState, DigestCheck, Leadership};
+use everview_protocol::session::{ClusterState, DigestCheck};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
+use crate::component::icon::Icon;
 use crate::model::address::{Page, Section};
-use crate::model::format::{duration, position};
+use crate::model::format::position;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -62,32 +63,44 @@ pub(crate) fn ClusterPage(
 #[component]
 fn Simulated(section: Section) -> impl IntoView {
     let store = expect_context::<Store>();
-    let section =
-        if PARTS.iter().any(|(part, _)| *part == section) { section } else { Section::Map };
+    let chosen = match section {
+        Section::Failovers | Section::Conflicts => Section::Failovers,
+        Section::Availability | Section::Study => section,
+        _ => Section::Map,
+    };
+    // A part that had a tab of its own is folded away below the one that it belongs to.
+    let fold = |part: Section, word: &'static str, content: fn() -> AnyView| {
+        let target = Page::Cluster(if part == section { chosen } else { part });
+        let href =
+            Signal::derive(move || store.address.with(|it| it.on(target.clone()).to_string()));
+        let link = view! { <a class="fold" id=part.path() href=href aria-expanded=(part == section).to_string()>{Icon::Down.draw()}{word}</a> };
+        (link, (part == section).then(content))
+    };
+    if section != chosen {
+        request_animation_frame(move || {
+            document()
+                .get_element_by_id(section.path())
+                .iter()
+                .for_each(web_sys::Element::scroll_into_view);
+        });
+    }
     view! {
         <div class="sections" role="group" aria-label="Parts of the cluster">
-            {PARTS.into_iter().map(|part| tab(part, section, store)).collect_view()}
+            {TABS.into_iter().chain([(Section::Study, "Compare designs")]).map(|part| tab(part, chosen, store)).collect_view()}
         </div>
-        {match section {
-            // These need no open cluster.
-            Section::Conflicts => view! { <Conflicts /> }.into_any(),
-            Section::Study => view! { <StudyPart /> }.into_any(),
-            section => view! { <Parts section /> }.into_any(),
-        }}
+        {if chosen == Section::Study { view! { <StudyPart /> }.into_any() } else { view! { <Parts section=chosen /> }.into_any() }}
+        {(chosen == Section::Failovers).then(|| fold(Section::Conflicts, "Conflicts", || view! { <Conflicts /> }.into_any()))}
+        {(chosen == Section::Map).then(|| [
+            fold(Section::Nodes, "As a table", || content(Section::Nodes)),
+            fold(Section::Beliefs, "Who believes what", || content(Section::Beliefs)),
+            fold(Section::Balancer, "Balancer", || content(Section::Balancer)),
+        ])}
     }
 }
 
-/// The parts of the page, those for everybody first.
-const PARTS: [(Section, &str); 8] = [
-    (Section::Map, "Map"),
-    (Section::Failovers, "Failovers"),
-    (Section::Conflicts, "Conflicts"),
-    (Section::Availability, "Uptime"),
-    (Section::Study, "Compare designs"),
-    (Section::Nodes, "Nodes"),
-    (Section::Beliefs, "Who believes what"),
-    (Section::Balancer, "Balancer"),
-];
+/// The tabs of real and of simulated nodes.
+const TABS: [(Section, &str); 3] =
+    [(Section::Map, "Nodes"), (Section::Failovers, "Failovers"), (Section::Availability, "Uptime")];
 
 fn tab((section, word): (Section, &'static str), current: Section, store: Store) -> impl IntoView {
     let link = move || store.address.with(|address| address.on(Page::Cluster(section)).to_string());
@@ -100,70 +113,50 @@ fn tab((section, word): (Section, &'static str), current: Section, store: Store)
 fn Parts(section: Section) -> impl IntoView {
     let store = expect_context::<Store>();
     let cluster = store.shown_cluster();
-    let words = move || cluster.with(|cluster| cluster.as_ref().map(summary));
-    // Availability is a total until now, so it has no past.
-    let cluster = match section {
-        Section::Availability => Memo::new(move |_| store.simulated().cluster.get()),
-        _ => cluster,
+    let of_regions = move || {
+        let regions = cluster.get()?.regions?;
+        let words =
+            format!("{}: {}. {}.", accepting(&regions), agreement(&regions), conflicts(&regions));
+        Some(view! { <p role="status" class="answer cluster-summary">{words}</p> })
     };
-    let has_answer = matches!(section, Section::Map | Section::Failovers | Section::Availability);
-    let is_regional = Memo::new(move |_| {
-        cluster.with(|cluster| cluster.as_ref().is_some_and(|now| now.regions.is_some()))
-    });
     view! {
-        <When
-            is_true=move || cluster.with(Option::is_some)
-            otherwise=|| view! { <p class="empty">"Starting the cluster…"</p> }
-        >
+        <When is_true=move || cluster.with(Option::is_some) otherwise=|| view! { <p class="empty">"Starting the cluster…"</p> }>
             <PastBanner section />
-            <When is_true=move || !has_answer || is_regional.get()>
-                <p role="status" class="answer cluster-summary">{Signal::derive(words)}</p>
-            </When>
+            {part(of_regions)}
             <Violation cluster />
-            <When
-                is_true=move || is_regional.get()
-                otherwise=move || view! { <OfOneLog section cluster /> }
-            >
-                <OfRegions section cluster />
-            </When>
+            {content(section)}
         </When>
     }
 }
 
-/// A tab for nodes that keep one log.
-#[component]
-fn OfOneLog(section: Section, cluster: Memo<Option<ClusterState>>) -> impl IntoView {
-    match section {
-        Section::Map => view! { <ClusterMap cluster /> <Check cluster /> }.into_any(),
-        Section::Nodes => view! { <NodeTable cluster /> }.into_any(),
-        Section::Beliefs => view! { <Beliefs cluster /> }.into_any(),
-        Section::Failovers => view! { <Failovers cluster /> }.into_any(),
-        Section::Balancer => view! { <BalancerPart cluster /> }.into_any(),
-        _ => view! { <Sla cluster /> }.into_any(),
-    }
-}
-
-/// A tab for regions with a log each.
-#[component]
-fn OfRegions(section: Section, cluster: Memo<Option<ClusterState>>) -> impl IntoView {
-    match section {
-        Section::Map => view! { <RegionMap cluster /> <Check cluster /> }.into_any(),
-        Section::Nodes => view! { <RegionTable cluster /> }.into_any(),
-        Section::Beliefs => view! { <Knowledge cluster /> }.into_any(),
-        Section::Failovers => view! {
-            <p class="empty">
-                "There are no failovers here: no region leads, and each can work alone. Concurrent writes are listed under Conflicts."
-            </p>
+/// Draws a part for nodes that keep one log, or for regions with a log each.
+fn content(section: Section) -> AnyView {
+    let store = expect_context::<Store>();
+    // Availability is a total until now, so it has no past.
+    let cluster = match section {
+        Section::Availability => Memo::new(move |_| store.simulated().cluster.get()),
+        _ => store.shown_cluster(),
+    };
+    let is_regional = Memo::new(move |_| store.is_regional());
+    let none = |words: &'static str| view! { <p class="empty">{words}</p> }.into_any();
+    let drawn = move || match (section, is_regional.get()) {
+        (Section::Map, false) => view! { <ClusterMap cluster /> <Check cluster /> }.into_any(),
+        (Section::Map, true) => view! { <RegionMap cluster /> <Check cluster /> }.into_any(),
+        (Section::Nodes, false) => view! { <NodeTable cluster /> }.into_any(),
+        (Section::Nodes, true) => view! { <RegionTable cluster /> }.into_any(),
+        (Section::Beliefs, false) => view! { <Beliefs cluster /> }.into_any(),
+        (Section::Beliefs, true) => view! { <Knowledge cluster /> }.into_any(),
+        (Section::Failovers, false) => view! { <Failovers cluster /> }.into_any(),
+        (Section::Failovers, true) => {
+            none("There are no failovers here: no region leads, and each can work alone.")
         }
-        .into_any(),
-        Section::Balancer => view! {
-            <p class="empty">
-                "These regions have no servers: each site takes the writes itself. To see servers, play the scenario “Servers share the work” under Faults."
-            </p>
-        }
-        .into_any(),
+        (Section::Balancer, false) => view! { <BalancerPart cluster /> }.into_any(),
+        (Section::Balancer, true) => none(
+            "These regions have no servers. To see some, play “Servers share the work” under Faults.",
+        ),
         _ => view! { <Sla cluster /> }.into_any(),
-    }
+    };
+    part(drawn).into_any()
 }
 
 /// The promise that the cluster broke, if any.
@@ -221,19 +214,4 @@ fn compared(check: &DigestCheck, log: &str) -> AnyView {
         </p>
     }
     .into_any()
-}
-
-fn summary(cluster: &ClusterState) -> String {
-    match (cluster.leadership(), cluster.held_ms) {
-        (Leadership::Leader(leader), Some(held)) => {
-            format!("{leader} leads in epoch {}, for {}.", cluster.epoch, duration(held))
-        }
-        (Leadership::Leader(leader), None) => {
-            format!("{leader} leads in epoch {}.", cluster.epoch)
-        }
-        (Leadership::Nobody, _) => "Nobody leads: the nodes are finding a new leader.".to_owned(),
-        (Leadership::Regions(regions), _) => {
-            format!("{}: {}. {}.", accepting(regions), agreement(regions), conflicts(regions))
-        }
-    }
 }

@@ -11,7 +11,7 @@ use crate::component::header::name;
 use crate::component::health::HealthLine;
 use crate::component::noticed::NoticedButton;
 use crate::model::address::Page;
-use crate::model::format::grouped;
+use crate::model::format::{counted, grouped};
 use crate::page::board::BoardPage;
 use crate::page::settings::keeping_badge;
 use crate::page::streams::Refused;
@@ -80,10 +80,12 @@ pub(super) fn Summary() -> impl IntoView {
     };
     let facts = move || {
         if store.is_server() && !store.is_following() {
-            return Some("This sentence is about now.".to_owned());
+            return "This sentence is about now.".to_owned();
         }
         let days = days().filter(|_| !store.goes_on()).unwrap_or_default();
-        store.session.with(|open| open.as_ref().map(|open| days + &facts(open)))
+        store.session.with(|open| {
+            open.as_ref().map_or("Loading the time bar…".into(), |open| days + &facts(open))
+        })
     };
     let kept = move || {
         // A server's log is kept again and again, and is there after a reload anyway.
@@ -93,11 +95,11 @@ pub(super) fn Summary() -> impl IntoView {
     };
     view! {
         <div class="board-summary">
-            <When is_true=move || store.is_simulation() otherwise=|| view! { <HealthLine /> }>
-                <h1 class="answer">"The board of the "<b>"simulation"</b>"."</h1>
+            <When is_true=move || store.status.health.with(|it| it.sentence().is_empty()) otherwise=|| view! { <HealthLine /> }>
+                <h1 class="visually-hidden">"Board"</h1>
             </When>
             <div class="row">
-                <span class="page-summary">{Signal::derive(facts)}</span>
+                <span class="page-summary" id="log-facts">{Signal::derive(facts)}</span>
                 {part(kept)}
                 <Refused />
                 <NoticedButton />
@@ -112,9 +114,9 @@ fn facts(session: &SessionState) -> String {
     let all =
         [(intake.duplicates, "repeated and counted once"), (intake.gaps, "gaps in the numbers")];
     // The node does not count streams.
-    let (count, what) =
-        if session.is_remote { (session.head, "events") } else { (session.streams, "streams") };
-    let streams = format!("{} {what}", grouped(count));
+    let streams =
+        (!session.is_remote).then(|| format!(" in {}", counted(session.streams, "stream")));
+    let streams = counted(session.head, "event") + &streams.unwrap_or_default();
     let rest = all.into_iter().filter(|(count, _)| 0 < *count);
     let rest = rest.map(|(count, words)| format!("{} {words}", grouped(count)));
     [streams].into_iter().chain(rest).collect::<Vec<_>>().join(" · ")

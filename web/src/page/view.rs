@@ -25,8 +25,9 @@ use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
 use crate::dom::media;
 use crate::model::address::ViewForm;
 use crate::model::chart::unit_name;
-use crate::model::figure::{figure, places};
+use crate::model::figure::places;
 use crate::model::format::{counted, grouped, position};
+use crate::model::unit::in_column;
 use crate::reactive::{When, react};
 use crate::store::{Store, Turn};
 
@@ -240,8 +241,8 @@ fn grid_rows(page: &Page, chart: Option<&ChartPage>, changed: &ChangedCells) -> 
         })
         .collect();
     let shown = |(column, text): (usize, &String)| match page.columns.get(column) {
-        Some(Column { kind: CellKind::Number, .. }) => {
-            figure(text, places.get(column).copied().unwrap_or(0))
+        Some(Column { kind: CellKind::Number, name, .. }) => {
+            in_column(text, name, places.get(column).copied().unwrap_or(0))
         }
         _ => text.clone(),
     };

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use everview_protocol::board::{
-    Board, BoardAnswer, BoardReply, BoardRequest, Question, SavedBoards, check,
+    BoardReply, BoardRequest, BoardSpec, SavedSpecs, TileAnswer, TileQuestion, Unit,
 };
 use everview_protocol::session::{Reply, Request, Source};
 use gloo::timers::future::sleep;
 use js_sys::JSON;
 use leptos::prelude::*;
-use serde::Serialize;
 use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
-use super::node::{Login, NodeError};
+use super::node::{Login, NodeError, json};
+use crate::backend::TakeAnswer;
 use crate::model::address::Page;
 use crate::model::board::merge;
 use crate::reactive::react;
@@ -27,18 +27,26 @@ const COLLECTING: Duration = Duration::from_millis(600);
 /// The most saves in a row that may find a newer version.
 const ATTEMPTS: usize = 5;
 
-const JSON_TYPE: [(&str, &str); 1] = [("content-type", "application/json")];
-
 /// The boards of the open source.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Boards {
     /// The boards as this tab has them; none until they are read.
-    pub(crate) all: RwSignal<Option<Vec<Board>>>,
+    pub(crate) all: RwSignal<Option<Vec<BoardSpec>>>,
     /// The server's boards on which those are based.
-    pub(crate) saved: RwSignal<SavedBoards>,
+    pub(crate) saved: RwSignal<SavedSpecs>,
     pub(crate) saving: RwSignal<Saving>,
+    /// The figure that the drawer explains.
+    pub(crate) why: RwSignal<Option<AskedFigure>>,
     /// A number that grows with each source, so that late answers about another are dropped.
     source: StoredValue<u32>,
+}
+
+/// A figure of a tile, with the question that explains it.
+#[derive(Debug, Clone)]
+pub(crate) struct AskedFigure {
+    pub(crate) title: String,
+    pub(crate) unit: Unit,
+    pub(crate) question: TileQuestion,
 }
 
 /// The state of this tab's changes.
@@ -50,16 +58,11 @@ pub(crate) enum Saving {
     /// They are not saved, for this reason.
     Failed(String),
     /// Somebody else has changed the same boards: their version, and the names of those.
-    Disputed(SavedBoards, Vec<String>),
+    Disputed(SavedSpecs, Vec<String>),
     /// The saved boards cannot be read, for this reason.
     Unread(String),
     /// The node has no boards for this user.
     Closed,
-}
-
-fn json(value: &impl Serialize) -> String {
-    let value = serde_wasm_bindgen::to_value(value).unwrap_or_default();
-    JSON::stringify(&value).map(String::from).unwrap_or_default()
 }
 
 impl Store {
@@ -70,21 +73,18 @@ impl Store {
 
     /// Reads the boards of each source that is opened, and follows those of a server.
     pub(super) fn keep_boards(self) {
-        let Boards { all, saved, saving, source } = self.boards();
+        let Boards { all, saved, saving, source, .. } = self.boards();
         let open = Memo::new(move |_| {
-            self.session.with(|open| {
-                let open = open.as_ref()?;
-                let is_server = matches!(open.source, Source::Server { .. });
-                // The same file may be opened again.
-                Some((open.source.clone(), (!is_server).then_some(open.generation)))
-            })
+            // The same file may be opened again.
+            let generation = self.session.with(|open| open.as_ref().map(|open| open.generation));
+            Some((self.source()?, generation.filter(|_| !self.is_server())))
         });
         Effect::new(move |before: Option<Option<Source>>| {
             let (now, generation) = open.get()?;
             if before.flatten().as_ref() != Some(&now) {
                 source.update_value(|number| *number += 1);
                 all.set(None);
-                saved.set(SavedBoards::default());
+                saved.set(SavedSpecs::default());
                 saving.set(Saving::Done);
             }
             if generation.is_some() {
@@ -116,9 +116,9 @@ impl Store {
         self.ask(Request::Board(BoardRequest::Kept), move |reply| {
             let Reply::Board(BoardReply::Kept(text)) = reply else { return };
             let value = JSON::parse(if text.is_empty() { "[]" } else { &text }).ok();
-            let boards =
-                value.and_then(|value| serde_wasm_bindgen::from_value::<Vec<Board>>(value).ok());
-            let boards = boards.filter(|boards| check(boards).is_ok());
+            let boards = value
+                .and_then(|value| serde_wasm_bindgen::from_value::<Vec<BoardSpec>>(value).ok());
+            let boards = boards.filter(|boards| BoardSpec::check(boards).is_ok());
             if boards.is_none() {
                 self.boards()
                     .saving
@@ -129,7 +129,7 @@ impl Store {
     }
 
     async fn read_saved_boards(self) {
-        let Boards { all, saved, saving, source } = self.boards();
+        let Boards { all, saved, saving, source, .. } = self.boards();
         match self.login.get_untracked() {
             _ if saving.get_untracked() == Saving::Closed => return,
             Login::Unknown => return,
@@ -141,7 +141,7 @@ impl Store {
             Login::NotNeeded | Login::As { .. } => {}
         }
         let asked = (source.get_value(), saved.with_untracked(|saved| saved.version));
-        let found = self.get("/boards").await.and_then(|answer| answer.json::<SavedBoards>());
+        let found = self.get("/boards").await.and_then(|answer| answer.json::<SavedSpecs>());
         let is_idle = saving.with_untracked(|now| matches!(now, Saving::Done | Saving::Unread(_)));
         if !is_idle || asked != (source.get_value(), saved.with_untracked(|saved| saved.version)) {
             return;
@@ -172,9 +172,9 @@ impl Store {
     }
 
     /// Replaces the boards, and saves them where the source has its boards.
-    pub(crate) fn change_boards(self, boards: Vec<Board>) {
+    pub(crate) fn change_boards(self, boards: Vec<BoardSpec>) {
         let Boards { all, saving, .. } = self.boards();
-        if let Err(error) = check(&boards) {
+        if let Err(error) = BoardSpec::check(&boards) {
             return self.notice.set(Some(format!("The board stays as it was: {error}.")));
         }
         if !untrack(|| self.is_server()) {
@@ -223,19 +223,15 @@ impl Store {
             if !is_open() || own() == base.boards {
                 return Ok(Saving::Done);
             }
-            let body = json(&SavedBoards {
-                version: base.version,
-                boards: own(),
-                ..SavedBoards::default()
-            });
-            let (answer, is_newer) = match self
-                .call("POST", "/boards", &JSON_TYPE, Some(&body))
-                .await
-            {
-                Err(NodeError::Refused { status: 409, .. }) => (self.get("/boards").await?, true),
-                other => (other?, false),
-            };
-            let found: SavedBoards = answer.json()?;
+            let mut next = base.clone();
+            next.boards = own();
+            let (found, is_newer): (SavedSpecs, _) =
+                match self.post_json("/boards", &json(&next)).await {
+                    Err(NodeError::Refused { status: 409, .. }) => {
+                        (self.get("/boards").await?.json()?, true)
+                    }
+                    other => (other?, false),
+                };
             if !is_open() {
                 break;
             }
@@ -257,25 +253,22 @@ impl Store {
     }
 
     /// Answers a question at the playhead: in the worker, or on the node while the tab lacks the log.
-    pub(crate) fn ask_board(self, question: Question, answer: Box<dyn FnOnce(BoardAnswer)>) {
-        let remote = self.session.with_untracked(|open| {
-            let open = open.as_ref().filter(|open| open.is_remote)?;
-            Some(if open.is_following { String::new() } else { format!("?at={}", open.position) })
+    pub(crate) fn ask_tiles(self, question: &TileQuestion, answer: TakeAnswer) {
+        if !untrack(|| self.is_remote()) {
+            return self
+                .backend
+                .get_value()
+                .map_or((), |backend| backend.ask_tiles(question, answer));
+        }
+        let at = self.session.with_untracked(|open| {
+            open.as_ref().filter(|open| !open.is_following).map(|it| format!("?at={}", it.position))
         });
-        let Some(query) = remote else {
-            return self.ask(Request::Board(BoardRequest::Ask(question)), move |reply| {
-                answer(match reply {
-                    Reply::Board(BoardReply::Answer(found)) => found,
-                    _ => BoardAnswer::Problem("The log is not there yet.".into()),
-                });
-            });
-        };
+        let path = format!("/boards/tiles{}", at.unwrap_or_default());
+        let body = json(question);
         spawn_local(async move {
-            let (path, body) = (format!("/boards/answer{query}"), json(&question));
-            let found =
-                self.call("POST", &path, &JSON_TYPE, Some(&body)).await.and_then(|it| it.json());
+            let found = self.post_json(&path, &body).await;
             answer(
-                found.unwrap_or_else(|error| BoardAnswer::Problem(format!("No answer: {error}."))),
+                found.unwrap_or_else(|error| TileAnswer::Problem(format!("No answer: {error}."))),
             );
         });
     }

@@ -6,6 +6,7 @@ use everview_protocol::session::Condition;
 use everview_protocol::wire::{ROLE_HEADER, SLICE_HEADER, USER_HEADER};
 use js_sys::{JSON, Reflect};
 use leptos::prelude::*;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
@@ -92,10 +93,28 @@ impl Store {
         headers: &[(&str, &str)],
         body: Option<&str>,
     ) -> Result<NodeAnswer, NodeError> {
-        let node = self.connection().with_untracked(|now| now.as_ref().map(|now| now.url.clone()));
+        let node = untrack(|| self.node());
         let address = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
         let answer = fetch(method, &address, headers, (body, signal)).await;
         answer.map_err(|_| NodeError::Unreachable)?.accepted()
+    }
+
+    /// Posts to a route whose effect the reports show, and tells the user only of a failure.
+    pub(crate) fn order(self, path: String) {
+        spawn_local(async move {
+            if let Err(error) = self.call("POST", &path, &[], None).await {
+                self.notice.set(Some(format!("The node has not confirmed it: {error}.")));
+            }
+        });
+    }
+
+    /// Posts JSON, and returns that of the response.
+    pub(crate) async fn post_json<T: DeserializeOwned>(
+        self,
+        path: &str,
+        body: &str,
+    ) -> Result<T, NodeError> {
+        self.call("POST", path, &[("content-type", "application/json")], Some(body)).await?.json()
     }
 
     /// Returns true if the user may change definitions, hand over and retry.
@@ -110,9 +129,8 @@ impl Store {
     /// Asks for the login whenever a connection begins, since it may be that of another user.
     pub(super) fn keep_login(self) {
         let followed = Memo::new(move |_| {
-            self.connection().with(|now| {
-                now.as_ref().map(|now| (now.url.clone(), now.condition == Condition::Live))
-            })
+            let condition = self.connection().with(|now| now.as_ref().map(|now| now.condition));
+            Some((self.node()?, condition == Some(Condition::Live)))
         });
         react(move || {
             let Some((url, _)) = followed.get() else { return self.login.set(Login::Unknown) };
@@ -135,6 +153,11 @@ impl Store {
             });
         });
     }
+}
+
+pub(crate) fn json(value: &impl Serialize) -> String {
+    let value = serde_wasm_bindgen::to_value(value).unwrap_or_default();
+    JSON::stringify(&value).map(String::from).unwrap_or_default()
 }
 
 /// Posts nothing to an address that is no node's, and returns the text of the answer.

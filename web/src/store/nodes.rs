@@ -27,6 +27,20 @@ impl Store {
         })
     }
 
+    /// Returns the URL of the node that is followed, or is about to be.
+    pub(super) fn node(self) -> Option<String> {
+        let followed = self.connection().with(|now| now.as_ref().map(|now| now.url.clone()));
+        if self.session.with(Option::is_some) {
+            return followed.or_else(|| self.server());
+        }
+        match self.address.with(|it| it.at.is_none().then(|| super::origin::link(it)))? {
+            SourceLink::Server(url) if is_own(&url) && !self.origin().is_stranded.get() => {
+                Some(url)
+            }
+            _ => None,
+        }
+    }
+
     /// Returns the reason why the tab lacks the server's log, if it does.
     pub(crate) fn absence(self) -> Option<Absence> {
         // The session comes before its connection.

@@ -8,6 +8,11 @@ use crate::model::address::{Address, SourceLink};
 use crate::model::tour::Door;
 
 impl Store {
+    /// Sets whether the next files are sorted by time.
+    pub(crate) fn sort_files(self, is_sorted: bool) {
+        self.backend.get_value().inspect(|backend| backend.keeps_order.set(!is_sorted));
+    }
+
     /// Opens a file of this computer.
     pub(crate) fn open_file(self, file: &web_sys::File) {
         self.begin_opening();

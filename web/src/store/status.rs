@@ -13,6 +13,7 @@ use wasm_bindgen_futures::spawn_local;
 use super::Store;
 use super::node::{NodeAnswer, NodeError};
 use crate::dom::now_ms;
+use crate::model::address::Page;
 use crate::model::format::host;
 use crate::model::health::{Contact, Health};
 use crate::reactive::react;
@@ -29,7 +30,7 @@ type Hear = Rc<dyn Fn(Result<NodeAnswer, NodeError>)>;
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Status {
     pub(crate) contact: RwSignal<Contact>,
-    /// It is empty for the simulation.
+    /// It is empty for the simulation, and for a file without problems.
     pub(crate) health: RwSignal<Health>,
     /// It stays true while a fault silences the node.
     has_faults: RwSignal<bool>,
@@ -39,7 +40,8 @@ impl Store {
     /// Returns the JSON at a path, and keeps it current while it is wanted and the owner lives.
     pub(crate) fn report<T: Default + DeserializeOwned + Send + Sync + 'static>(
         self,
-        (path, pause_ms): (&'static str, u32),
+        path: &str,
+        pause_ms: u32,
         is_wanted: Signal<bool>,
     ) -> RwSignal<T> {
         let report = RwSignal::new(T::default());
@@ -48,7 +50,7 @@ impl Store {
                 report.set(found);
             }
         };
-        self.poll((path, pause_ms), is_wanted, Rc::new(hear));
+        self.poll(path, pause_ms, is_wanted, Rc::new(hear));
         report
     }
 
@@ -66,15 +68,25 @@ impl Store {
         self.is_simulation() || self.status.has_faults.get()
     }
 
+    /// Returns true if a page has something to show for the source.
+    pub(crate) fn offers(self, page: &Page) -> bool {
+        match page {
+            Page::Chaos => self.has_faults(),
+            Page::Cluster(_) => self.goes_on(),
+            Page::Application => self.is_server() && !self.is_slice(),
+            _ => true,
+        }
+    }
+
     /// Returns true if the node answers, and the shared log does not.
     pub(crate) fn is_log_silent(self) -> bool {
         self.with_status(StatusReport::is_log_silent) == Some(true)
     }
 
-    fn poll(self, (path, pause_ms): (&'static str, u32), is_wanted: Signal<bool>, hear: Hear) {
+    fn poll(self, path: &str, pause_ms: u32, is_wanted: Signal<bool>, hear: Hear) {
+        let path = path.to_owned();
         let asked = Memo::new(move |_| {
-            let node = self.connection().with(|now| now.as_ref().map(|now| now.url.clone()));
-            node.filter(|_| is_wanted.get()).map(|node| (node, self.login.get()))
+            self.node().filter(|_| is_wanted.get()).map(|node| (node, self.login.get()))
         });
         react(move || {
             if asked.with(Option::is_none) {
@@ -87,11 +99,12 @@ impl Store {
                     hear(answer);
                 }
             };
+            let path = path.clone();
             spawn_local(async move {
                 while !asking.is_disposed() {
                     let late = tell.clone();
                     let late = Timeout::new(PATIENCE_MS, move || late(Err(NodeError::Unreachable)));
-                    let answer = self.get(path).await;
+                    let answer = self.get(&path).await;
                     drop(late);
                     // The audit would note each refusal.
                     let is_closed =
@@ -109,9 +122,7 @@ impl Store {
     /// Keeps the health current, also in the title of the tab.
     pub(super) fn keep_health(self) {
         let Status { contact, health, has_faults } = self.status;
-        let source = Memo::new(move |_| {
-            self.session.with(|open| open.as_ref().map(|open| open.source.clone()))
-        });
+        let source = Memo::new(move |_| self.source());
         let answered = StoredValue::new(None);
         react(move || {
             source.track();
@@ -127,7 +138,7 @@ impl Store {
             }
         });
         let hear = move |answer| contact.set(self.contact_after(answer, answered));
-        self.poll(("/status", PAUSE_MS), Signal::derive(move || self.is_server()), Rc::new(hear));
+        self.poll("/status", PAUSE_MS, Signal::derive(move || self.is_server()), Rc::new(hear));
         // The views of the past may not have refused an event yet.
         let file = Memo::new(move |before: Option<&(u64, Vec<u64>)>| {
             self.session.with(|open| match (open, before) {
@@ -143,9 +154,7 @@ impl Store {
         react(move || {
             let now = match source.get() {
                 Some(Source::Server { .. }) => contact.with(Health::of_server),
-                Some(Source::File { .. }) => {
-                    file.with(|(events, views)| Health::of_file(*events, views))
-                }
+                Some(Source::File { .. }) => file.with(|(_, views)| Health::of_file(views)),
                 _ => Health::default(),
             };
             if health.with_untracked(|before| *before != now) {
@@ -174,7 +183,7 @@ impl Store {
             }
             // A proxy answers so for a node that is gone.
             Err(NodeError::Unreachable | NodeError::Refused { status: 502 | 504, .. }) => {
-                let url = self.connection().get_untracked().map(|now| now.url).unwrap_or_default();
+                let url = untrack(|| self.node()).unwrap_or_default();
                 let ms = answered.get_value().map(|then| (now_ms() - then) as u64);
                 let host = host(&url).trim_end_matches('/').into();
                 Contact::Lost { host, ms, is_offline: !window().navigator().on_line() }

@@ -7,6 +7,7 @@ mod defining;
 mod drafting;
 mod followed;
 mod forks;
+mod mode;
 mod noticed;
 mod playhead;
 mod remote;
@@ -21,7 +22,7 @@ use everview_protocol::session::{
 };
 
 use super::budget::Budget;
-use super::cluster::{Cluster, News};
+use super::cluster::News;
 use super::diff::DiffCache;
 use super::futures::Futures;
 use super::grid::Grid;
@@ -34,7 +35,7 @@ use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
 use answer::Job;
-use followed::Followed;
+use mode::Mode;
 use remote::Remote;
 pub(super) use remote::{Inquiry, InquiryError};
 use simulated::RegionsPage;
@@ -49,10 +50,7 @@ const REFUSED: usize = 500;
 /// The open log, and what the page shows of it.
 pub(super) struct Session {
     source: Source,
-    cluster: Option<Cluster>,
-    server: Option<Followed>,
-    /// The node's state, while it answers in place of the engine.
-    remote: Option<Remote>,
+    mode: Mode,
     /// The number of inquiries so far, and those that the shell has yet to make.
     inquiries: (u64, Vec<Inquiry>),
     futures: Futures,
@@ -66,8 +64,6 @@ pub(super) struct Session {
     previous: Option<String>,
     dry_run: Option<Box<drafting::DraftReplay>>,
     is_following: bool,
-    /// True while the rest of the open file is read.
-    is_arriving: bool,
     generation: u32,
     rewinds: u32,
     playback: Playback,
@@ -104,9 +100,7 @@ impl Session {
     pub(super) fn new() -> Self {
         Self {
             source: Source::Simulation { seed: 0 },
-            cluster: None,
-            server: None,
-            remote: None,
+            mode: Mode::File { was_sorted: false },
             inquiries: (0, Vec::new()),
             futures: Futures::default(),
             definitions: String::new(),
@@ -115,7 +109,6 @@ impl Session {
             previous: None,
             dry_run: None,
             is_following: true,
-            is_arriving: false,
             generation: 0,
             rewinds: 0,
             playback: Playback::default(),
@@ -146,8 +139,8 @@ impl Session {
         (self.building, self.previous) = (None, None);
         self.end_build(Reply::Done);
         self.end_dry_run();
-        (self.cluster, self.server) = (None, None);
-        (self.is_following, self.is_arriving) = (true, false);
+        self.mode = Mode::File { was_sorted: false };
+        self.is_following = true;
         self.generation += 1;
         self.list = EventList::default();
         self.diff.clear();
@@ -177,11 +170,10 @@ impl Session {
 
     /// Returns the part that the browser has yet to keep.
     pub(super) fn parcel(&mut self) -> Option<Parcel> {
-        if self.is_arriving {
-            return None;
-        }
-        if self.server.is_some() {
-            return self.log_parcel();
+        match self.mode {
+            Mode::Arriving | Mode::Simulation(_) => return None,
+            Mode::Server(_) => return self.log_parcel(),
+            Mode::File { .. } => {}
         }
         let unkept = std::mem::replace(&mut self.unkept, Unkept::Nothing);
         let Source::File { name, .. } = &self.source else { return None };
@@ -239,12 +231,11 @@ impl Session {
             self.build();
         }
         let log = self.futures.engine().log();
-        let searches_here = self.remote.is_none();
+        let searches_here = self.mode.remote().is_none();
         if searches_here {
             self.list.work(log, is_due);
         }
         let is_busy = self.is_building() || searches_here && self.list.is_busy(log);
-        let is_busy = self.draw_curves(is_due) || is_busy;
         let is_busy = self.replay_draft(is_due) || is_busy;
         self.study_on(is_due) || is_busy
     }
@@ -295,15 +286,15 @@ impl Session {
 
     /// Sends a command to the server or to the simulated cluster, which replies once it is decided.
     fn dispatch(&mut self, id: u32, command: Command) {
-        if let Some(server) = &mut self.server {
-            server.note_command(id);
-            return self.leave(move |shell| shell::dispatch(shell, id, &command));
-        }
-        let sent = match &mut self.cluster {
-            None => Err("events from a file take no commands"),
-            Some(_) if self.futures.current().is_some() => Err("another future takes no commands"),
-            Some(_) if !self.is_following => Err("the playhead is in the past"),
-            Some(cluster) => cluster.dispatch(id, command),
+        let sent = match &mut self.mode {
+            Mode::Server(server) => {
+                server.note_command(id);
+                return self.leave(move |shell| shell::dispatch(shell, id, &command));
+            }
+            Mode::Arriving | Mode::File { .. } => Err("events from a file take no commands"),
+            _ if self.futures.current().is_some() => Err("another future takes no commands"),
+            _ if !self.is_following => Err("the playhead is in the past"),
+            Mode::Simulation(cluster) => cluster.dispatch(id, command),
         };
         if let Err(problem) = sent {
             self.reply(id, Reply::Impossible(problem.into()));
@@ -334,7 +325,7 @@ impl Session {
         if news != News::Nothing {
             // An engine at its head moves on with new events, but the user may have gone there to
             // look.
-            let follows = self.is_following || self.remote.is_some();
+            let follows = self.is_following || self.mode.remote().is_some();
             engine.seek(if follows { engine.head() } else { position });
         }
         if self.budget.keep_now_and_then(engine)? {
@@ -366,7 +357,7 @@ impl Session {
             self.outbox.push(Told::Update(Update::Crashed { message }));
             self.has_failed = true;
         }
-        let search = match &self.remote {
+        let search = match self.mode.remote() {
             Some(remote) => self.list.state(&remote.end()),
             None => self.list.state(self.futures.engine().log()),
         };
@@ -384,7 +375,7 @@ impl Session {
     pub(super) fn state(&self) -> SessionState {
         let engine = self.futures.engine();
         let log = engine.log();
-        let remote = self.remote.as_ref();
+        let remote = self.mode.remote();
         let Playhead { position, event, latest_ms, epoch, digest, views } =
             remote.map_or_else(|| playhead(engine), |remote| remote.playhead().clone());
         let is_following = remote.map_or(self.is_following, Remote::is_following);

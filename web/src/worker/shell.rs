@@ -25,7 +25,7 @@ use super::example::{EXAMPLE, example};
 use super::kept::{self, ReopenError};
 use super::opening::{Opened, Opening, Step};
 use super::session::Session;
-use port::Port;
+use port::{Attached, Port};
 use server::Connection;
 use stream::{ByteStream, StreamError};
 
@@ -47,6 +47,8 @@ pub(super) struct Shell {
     session: RefCell<Session>,
     /// The file that came with the last message.
     posted: RefCell<Option<File>>,
+    /// True if files are not sorted by time.
+    keeps_order: RefCell<bool>,
     /// The number of the current opening. It grows when another begins, or when it is cancelled.
     opening: RefCell<u32>,
     /// The file that is being read.
@@ -76,6 +78,7 @@ pub(crate) fn start() {
         port: port.clone(),
         session: RefCell::new(Session::new()),
         posted: RefCell::new(None),
+        keeps_order: RefCell::new(false),
         opening: RefCell::new(0),
         arriving: RefCell::new(None),
         waiting: RefCell::new(None),
@@ -85,7 +88,11 @@ pub(crate) fn start() {
         last_tick: RefCell::new(js_sys::Date::now()),
     });
     let hearer = Rc::clone(&shell);
-    port.listen(move |asked, file| hear(&hearer, asked, file));
+    let reader = Rc::clone(&shell);
+    port.listen(
+        move |asked, more| hear(&hearer, asked, more),
+        move |question| reader.session.borrow_mut().tiles(&question, &mut end_of_slice()),
+    );
     let clock = Rc::clone(&shell);
     Interval::new(TICK_MS, move || tick(&clock)).forget();
     port.tell(&Told::Update(Update::Ready));
@@ -98,8 +105,9 @@ pub(crate) fn start() {
 }
 
 /// Answers a message of the page.
-fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, file: Option<File>) {
-    shell.posted.replace(file);
+fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, more: Attached) {
+    shell.posted.replace(more.file);
+    shell.keeps_order.replace(more.keeps_order);
     with(shell, |session| session.answer(id, request));
     do_jobs(shell);
     flush(shell);
@@ -145,6 +153,11 @@ fn tell_progress(shell: &Shell) {
     }
 }
 
+fn end_of_slice() -> impl FnMut() -> bool {
+    let begun = js_sys::Date::now();
+    move || SLICE < js_sys::Date::now() - begun
+}
+
 /// Does the session's longer work in slices, so that messages are answered in between.
 fn work(shell: &Rc<Shell>) {
     if shell.is_working.replace(true) {
@@ -153,11 +166,7 @@ fn work(shell: &Rc<Shell>) {
     let shell = Rc::clone(shell);
     spawn_local(async move {
         loop {
-            let begun = js_sys::Date::now();
-            let mut is_busy = false;
-            with(&shell, |session| {
-                is_busy = session.work(&mut || SLICE < js_sys::Date::now() - begun);
-            });
+            let is_busy = shell.session.borrow_mut().work(&mut end_of_slice());
             flush(&shell);
             if !is_busy {
                 break;
@@ -447,15 +456,19 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<Opening>) {
         with(shell, |session| session.finish_arriving(&mut opening.borrow_mut()));
         end_arriving(shell);
         shell.port.tell(&Told::Update(Update::Opening(None)));
-        flush(shell);
-        return work(shell);
+    } else {
+        end_arriving(shell);
+        let opened = opening.borrow_mut().finish();
+        match opened {
+            Ok(opened) => with(shell, |session| session.open(opened)),
+            Err(error) => return fail(shell, &name, &error),
+        }
     }
-    end_arriving(shell);
-    let opened = opening.borrow_mut().finish();
-    match opened {
-        Ok(opened) => place(shell, opened),
-        Err(error) => fail(shell, &name, &error),
+    if !*shell.keeps_order.borrow() {
+        with(shell, Session::sort_file);
     }
+    flush(shell);
+    work(shell);
 }
 
 /// Reports that a file cannot be read to its end.

@@ -113,11 +113,15 @@ fn bind(program: &str, build: Build) -> Result<WebProgram> {
     })
 }
 
-/// Writes a module, its JavaScript and a script that starts it.
+/// Writes a module, its JavaScript and a script that starts it. In the page, that shows how much has come.
 fn write(name: &str, module: &WebProgram, folder: &Path) -> Result<()> {
     let start = format!(
         "import init from './{name}.js';\
-         await init({{module_or_path:new URL('./{name}_bg.wasm',import.meta.url)}});"
+         const response=await fetch(new URL('./{name}_bg.wasm',import.meta.url));\
+         const bar=globalThis.document?.getElementById('boot-progress');\
+         if(bar)response.clone().body.pipeTo(new WritableStream({{write(part){{bar.value+=part.length/{bytes}}}}}));\
+         await init({{module_or_path:response}});",
+        bytes = module.wasm.len()
     );
     fs::write(folder.join(format!("{name}_bg.wasm")), &module.wasm)?;
     fs::write(folder.join(format!("{name}.js")), &module.script)?;

@@ -20,6 +20,7 @@ impl fmt::Display for Address {
             Page::Commands => f.write_str("#/commands")?,
             Page::Cluster(Section::Map) => f.write_str("#/cluster")?,
             Page::Cluster(section) => write!(f, "#/cluster/{}", section.path())?,
+            Page::Application => f.write_str("#/application")?,
             Page::Chaos => f.write_str("#/chaos")?,
             Page::Settings => f.write_str("#/settings")?,
         }
@@ -174,6 +175,7 @@ fn page_from_path(path: &str) -> Page {
         ("definitions", _) => Page::Definitions,
         ("build", _) => Page::Build,
         ("commands", _) => Page::Commands,
+        ("application", _) | ("cluster", "reactions") => Page::Application,
         ("cluster", path) => {
             let section = Section::ALL.into_iter().find(|section| section.path() == path);
             Page::Cluster(section.unwrap_or_default())

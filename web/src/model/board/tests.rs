@@ -1,9 +1,9 @@
-use everview_protocol::board::{Board, Divisor, Kind, Measure, Period, Tile};
+use everview_protocol::board::{BoardSpec, Divisor, Kind, Measure, Period, Reach, Tile, TileSpec};
 
 use super::{difference, keywords, merge, title};
 
-fn board(name: &str, tiles: usize) -> Board {
-    Board { name: name.into(), period: None, tiles: vec![Tile::default(); tiles] }
+fn board(name: &str, tiles: usize) -> BoardSpec {
+    BoardSpec::new(name.into(), vec![TileSpec::default(); tiles])
 }
 
 #[test]
@@ -31,8 +31,13 @@ fn two_changes_of_one_board_are_disputed_also_if_one_deletes_it() {
 fn a_tile_is_named_after_what_it_shows() {
     let (column, by) = (Some("revenue_cents".into()), Some("region".into()));
     let measure = Measure { view: "sales".into(), column, by, per: Divisor::One };
-    let mut tile = Tile { kind: Kind::Lines, measure, ..Tile::default() };
-    assert_eq!(title(&tile, Period::Day, Some(3_600_000)), "Revenue per hour, by region");
+    let mut tile = TileSpec::from(Tile {
+        kind: Kind::Lines,
+        measure,
+        reach: Reach::Period,
+        ..Tile::default()
+    });
+    assert_eq!(title(&tile, Period::Day, Some(3_600_000)), "Revenue by hour and region");
     assert_eq!(difference(&tile, 105.4, 100.0), "+5.4 %");
     assert_eq!(difference(&tile, 250.0, 0.0), "+€2.50");
     (tile.kind, tile.measure.per) = (Kind::Number, Divisor::Column("orders".into()));

@@ -38,58 +38,32 @@ impl Frame {
     }
 }
 
-/// The end of a line, where its name stands.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct End {
-    /// The heights of the line and of its name, from the top.
-    pub(crate) top: f64,
-    pub(crate) name_top: f64,
-}
-
 impl Chart {
-    /// Lays out lines between two times, which end at `now`. Times are those of the wanted zone
-    /// once `ahead` is added.
-    pub(crate) fn of_lines(lines: &[Series], times: (i64, i64), now: i64, look: Lettering) -> Self {
-        let newest = |line: &Series| line.figure.value.unwrap_or_default();
-        let values = || {
-            let points = lines.iter().flat_map(|line| &line.points).map(|point| point.1);
-            points.chain(lines.iter().map(newest))
-        };
-        let (least, most) = (values().fold(0.0, f64::min), values().fold(0.0, f64::max));
+    /// Lays out lines between two times. The period after `open_after` has not ended, so the step to it is drawn apart.
+    pub(crate) fn of_lines(
+        lines: &[Series],
+        times: (i64, i64),
+        open_after: i64,
+        look: Lettering,
+    ) -> Self {
+        let values = || lines.iter().flat_map(|line| &line.points).map(|point| point.1);
+        let least = values().fold(0.0, f64::min);
+        let most = values().fold(0.0, f64::max);
         // Half steps, so that the scale does not move with every event.
         let half = round_step(least, most, look.unit) / 2.0;
         let frame = Frame { times, values: (least, (most / half).ceil() * half) };
-        let top = |value: f64| frame.place((now, value)).1;
-        let mut ends: Vec<End> = lines
-            .iter()
-            .map(|line| End { top: top(newest(line)), name_top: top(newest(line)) })
-            .collect();
-        spread(&mut ends, look.line_height);
+        let paths = |Series { points, .. }: &Series| {
+            let ended = points.partition_point(|point| point.0 <= open_after);
+            // A step of no length shows a single point.
+            [&points[..ended], &points[ended.saturating_sub(1)..]]
+                .map(|part| frame.path(part) + if part.len() == 1 { "h0" } else { "" })
+        };
         Self {
-            lines: lines.iter().map(|line| frame.path(&line.points)).collect(),
-            area: lines.first().map(|line| frame.area(&line.points, 0.0)).unwrap_or_default(),
-            ends,
-            values: round_values(frame.values, look.unit, top),
+            lines: lines.iter().map(paths).collect(),
+            values: round_values(frame.values, look.unit, |value| frame.place((0, value)).1),
             names: time_names((times.0 + look.ahead, times.1 + look.ahead), 1, look.apart),
-            not_yet: Some(frame.place((now, 0.0)).0),
             ..Self::default()
         }
-    }
-}
-
-/// Moves names apart, and keeps them above the axis.
-fn spread(ends: &mut [End], apart: f64) {
-    let mut order: Vec<&mut End> = ends.iter_mut().collect();
-    order.sort_by(|one, other| one.top.total_cmp(&other.top));
-    let mut above = apart / 2.0;
-    for end in &mut order {
-        end.name_top = end.name_top.max(above);
-        above = end.name_top + apart;
-    }
-    let mut below = 100.0 - apart / 2.0;
-    for end in order.iter_mut().rev() {
-        end.name_top = end.name_top.min(below);
-        below = end.name_top - apart;
     }
 }
 

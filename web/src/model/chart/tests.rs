@@ -73,16 +73,15 @@ fn nothing_gives_an_empty_chart() {
 }
 
 #[test]
-fn lines_end_at_the_playhead_with_their_names_apart() {
+fn the_step_to_a_period_that_has_not_ended_is_drawn_apart() {
     let line = |value: f64| Series {
         figure: Figure { value: Some(value), ..Figure::default() },
         points: vec![(OCTOBER, 0.0), (OCTOBER + DAY_MS / 2, value)],
     };
-    let look = Lettering { unit: Unit::Plain, apart: 9.0, line_height: 10.0, ahead: 0 };
+    let look = Lettering { unit: Unit::Plain, apart: 9.0, ahead: 0 };
     let (day, noon) = ((OCTOBER, OCTOBER + DAY_MS), OCTOBER + DAY_MS / 2);
-    let chart = Chart::of_lines(&[line(4.0), line(0.0), line(0.0)], day, noon, look);
-    assert_eq!((chart.lines[0].as_str(), chart.not_yet), ("M0.00 100.0L50.00 0.0", Some(50.0)));
-    assert_eq!(chart.ends.iter().map(|end| end.name_top).collect::<Vec<_>>(), [5.0, 85.0, 95.0]);
+    let chart = Chart::of_lines(&[line(4.0)], day, noon - 1, look);
+    assert_eq!(chart.lines, [["M0.00 100.0h0", "M0.00 100.0L50.00 0.0"]]);
     assert_eq!((chart.names.len(), &chart.names[1]), (8, &(12.5, "03:00".into())));
 }
 

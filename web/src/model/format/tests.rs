@@ -49,3 +49,8 @@ fn a_single_thing_is_singular() {
     assert_eq!(counted(1, "event"), "1 event");
     assert_eq!(counted(2_000, "event"), "2,000 events");
 }
+
+#[test]
+fn a_copied_line_is_no_formula_and_has_no_further_cells() {
+    assert_eq!(["=1+1", "a\t=2\n=3"].map(super::pasteable), ["'=1+1", "a =2 =3"]);
+}

@@ -150,10 +150,10 @@ fn every_problem_is_named_or_counted() {
 }
 
 #[test]
-fn a_file_speaks_of_events_and_views_only() {
-    let of = |troubles: &[u64]| said(&Health::of_file(1_204, troubles)).1;
+fn a_file_has_a_sentence_only_if_a_view_has_refused_events() {
+    let of = |troubles: &[u64]| said(&Health::of_file(troubles)).1;
 
-    assert_eq!(of(&[0, 0]), "1,204 events in 2 views. No view has refused one");
-    assert_eq!(of(&[0, 3]), "1,204 events in 2 views. 3 events were refused by a view");
-    assert_eq!(of(&[1, 1]), "1,204 events in 2 views. 2 views have refused events");
+    assert_eq!(of(&[0, 0]), "");
+    assert_eq!(of(&[0, 3]), "3 events were refused by a view");
+    assert_eq!(of(&[1, 1]), "2 views have refused events");
 }

@@ -20,8 +20,8 @@ fn time_that_was_not_observed_is_never_up() {
     let nothing = Uptime::of_month(&report(&[], &[]));
     let short = Uptime::of_month(&report(&[(100_000, 1_000)], &[(1_000, 0)]));
 
-    assert_eq!((nothing.share(), nothing.is_met()), (None, false));
-    assert_eq!((short.share().as_deref(), short.is_met()), (Some("99.000 %"), false));
+    assert_eq!((nothing.share(), nothing.is_met()), (None, None));
+    assert_eq!((short.share().as_deref(), short.is_met()), (Some("99.000 %"), None));
     assert_eq!(short.unknown_ms(), DAYS * DAY_MS - 100_000);
 }
 
@@ -29,7 +29,7 @@ fn time_that_was_not_observed_is_never_up() {
 fn the_objective_is_met_up_to_the_allowed_time_and_an_outage_is_never_rounded_away() {
     let with = |down| Uptime::of_month(&report(&[(40 * DAY_MS, down)], &[(down, 0)]));
 
-    assert!(with(ALLOWED_MS).is_met() && !with(ALLOWED_MS + 1).is_met());
+    assert_eq!([0, 1].map(|more| with(ALLOWED_MS + more).is_met()), [Some(true), Some(false)]);
     assert_eq!(
         [0, 1, 96_500].map(|down| with(down).share().unwrap()),
         ["100 %", "99.999 %", "99.996 %"]

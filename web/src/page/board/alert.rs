@@ -1,24 +1,29 @@
-//! "Tell me when": publishes a view and a reaction that posts when a total passes a limit.
+//! "Tell me when": publishes a view and a reaction that calls a webhook when a figure of a tile passes a limit.
 
-use everview_protocol::board::{Alert, Kind, Measure};
+use everview_protocol::board::{Reach, Threshold, TileAnswer, TileQuestion};
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 
 use super::menu::choice;
 use super::tile::Slot;
 use crate::component::icon::Icon;
-use crate::model::board::{measure_name, unit_of};
-use crate::model::unit::{amount, read, signs, words};
+use crate::model::board::unit_of;
+use crate::model::unit::{amount, read, signs};
 use crate::reactive::part;
 use crate::store::Store;
 
 /// Adds an alert to the server's definitions. Returns the name of its reaction.
-async fn publish(store: Store, alert: &Alert, reason: &str) -> Result<String, String> {
+async fn publish(store: Store, alert: TileAnswer, reason: &str) -> Result<String, String> {
+    let (name, toml) = match alert {
+        TileAnswer::Alert { name, toml } => (name, toml),
+        TileAnswer::Problem(problem) => return Err(problem.trim_end_matches('.').into()),
+        _ => return Err("the log is being loaded; try again".into()),
+    };
     let now = store.definitions_in_use().await.map_err(|error| error.to_string())?;
     if now.text.trim_start().starts_with('{') {
         return Err("the definitions are JSON or come from a module; add the reaction there".into());
     }
-    let (text, name) = alert.added_to(&now.text);
+    let text = format!("{}\n\n{toml}", now.text.trim_end());
     store.publish(&now, &text, reason).await.map_err(|error| error.to_string())?;
     Ok(name)
 }
@@ -29,63 +34,60 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
     let (is_above, is_busy) = (RwSignal::new(true), RwSignal::new(false));
     let (limit, address) = (RwSignal::new(String::new()), RwSignal::new(String::new()));
     let outcome = RwSignal::new(String::new());
-    let measure = Memo::new(move |_| {
-        slot.tile.with(|tile| {
-            let by =
-                tile.measure.by.clone().filter(|_| matches!(tile.kind, Kind::Lines | Kind::Bars));
-            Measure { by, ..tile.measure.clone() }
-        })
-    });
-    let subject = move || {
-        measure.with(|measure| {
-            let group =
-                measure.by.as_ref().map(|by| format!(" of one {}", words(by))).unwrap_or_default();
-            format!("{}{group}, over the whole log,", measure_name(measure))
-        })
+    let watched = move || match slot.tile.with(|tile| tile.reach) {
+        Reach::Total => "It watches the totals of this tile.",
+        _ if is_above.get() => "It watches each period of this tile, from the present one on.",
+        _ => "It looks at each period of this tile when that ends.",
     };
-    let sides = ["rises above", "falls below"];
+    let sides = ["is above", "is below"];
     let submit = move |event: web_sys::SubmitEvent| {
         event.prevent_default();
         let unit = slot.tile.with_untracked(unit_of);
         let Some(number) = read(&limit.get_untracked(), unit) else {
             return outcome.set("Expected a number such as 1,250.50 as the limit.".to_owned());
         };
-        let alert = Alert {
-            measure: measure.get_untracked(),
-            is_above: is_above.get_untracked(),
-            limit: number,
-            address: address.get_untracked().trim().to_owned(),
-        };
+        let mut threshold = Threshold::default();
+        threshold.is_above = is_above.get_untracked();
+        threshold.limit = number.to_string();
+        threshold.url = address.get_untracked().trim().into();
         let shown = amount(number.to_string().parse().unwrap_or_default(), unit);
         let reason = format!(
             "Tell when {} {} {shown}",
-            untrack(subject),
-            sides[usize::from(!alert.is_above)]
+            slot.title.get_untracked(),
+            sides[usize::from(!threshold.is_above)]
         );
         is_busy.set(true);
-        spawn_local(async move {
-            outcome.try_set(match publish(store, &alert, &reason).await {
+        let mut range = untrack(|| slot.desk.range());
+        range.clock_ms = untrack(|| slot.desk.clock_ms());
+        let question = TileQuestion::Alert { tile: slot.tile.get_untracked(), range, threshold };
+        store.ask_tiles(
+            &question,
+            Box::new(move |alert| {
+                spawn_local(async move {
+                    outcome.try_set(match publish(store, alert, &reason).await {
                 Ok(name) => format!(
                     "Published as the reaction {name}. To end it, remove it from the definitions."
                 ),
                 Err(problem) => format!("No alert was set: {problem}."),
             });
-            is_busy.try_set(false);
-        });
+                    is_busy.try_set(false);
+                });
+            }),
+        );
     };
     let sign = move || slot.tile.with(|tile| signs(unit_of(tile)));
     view! {
         <details class="tile-alert">
             <summary>{Icon::Bell.draw()}"Tell me when…"</summary>
             <form on:submit=submit>
-                <p>{Signal::derive(subject)}</p>
+                <p>{Signal::derive(watched)}</p>
                 {part(move || choice("When it", sides.map(String::from).into(), usize::from(!is_above.get()), Box::new(move |index| is_above.set(index == 0))))}
                 <label class="field">
                     <span>"Limit"</span>
                     <input required inputmode="decimal" placeholder=Signal::derive(move || format!("{}100{}", sign().0, sign().1)) on:input=move |event| limit.set(event_target_value(&event)) />
                 </label>
                 <label class="field">
-                    <span>"Post to"</span>
+                    <span>"Webhook"</span>
                     <input required type="url" placeholder="https://…" on:input=move |event| address.set(event_target_value(&event)) />
                 </label>
                 <button type="submit" class="button" disabled=Signal::derive(move || is_busy.get())>"Set alert"</button>

@@ -1,7 +1,9 @@
-//! The line above the tiles: which board, which moment, and where the board is saved.
+//! The line above the tiles: which board, which period, as of when, and where the board is saved.
 
-use everview_protocol::board::{Board, MOST_CHARACTERS, Period, Tile, ViewFacts};
-use everview_protocol::session::{Keeping, Source};
+use everview_protocol::board::{
+    BoardSpec, MOST_CHARACTERS, MOST_TILES, Period, TileSpec, ViewFacts,
+};
+use everview_protocol::session::Keeping;
 use leptos::html;
 use leptos::prelude::*;
 
@@ -10,7 +12,8 @@ use super::menu::choice;
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
 use crate::model::address::Page;
-use crate::model::board::{earlier, free_name};
+use crate::model::board::{free_name, period_name};
+use crate::model::unit::capital;
 use crate::reactive::{When, part};
 use crate::store::Saving;
 
@@ -25,19 +28,17 @@ impl Desk {
     /// Returns where the board is saved, more about that, and true if it is safe there.
     fn whereabouts(self) -> (&'static str, String, bool) {
         let (boards, none) = (self.store().boards(), String::new());
-        let open = self.store().session.with(|open| {
-            open.as_ref().map(|it| (matches!(it.source, Source::Server { .. }), it.keeping.clone()))
-        });
+        let keeping = self.store().session.with(|open| open.as_ref().map(|it| it.keeping.clone()));
         let is_proposed = boards.all.with(|all| all.as_ref().is_none_or(Vec::is_empty));
         let may_change = self.store().may_change_boards();
-        match (boards.saving.get(), open.unwrap_or_default()) {
+        match (boards.saving.get(), keeping.unwrap_or_default()) {
             (Saving::Busy, _) => ("Saving…", none, false),
             (Saving::Failed(_) | Saving::Disputed(..), _) => ("Not saved", none, false),
             _ if is_proposed && may_change => {
                 ("Proposed from the views", "Your first change saves it.".into(), false)
             }
             _ if is_proposed => ("Proposed from the views · operators can change it", none, false),
-            (_, (true, _)) => {
+            _ if self.store().is_server() => {
                 let (by, time) = boards.saved.with(|saved| (saved.by.clone(), saved.time_ms));
                 let by = by.map(|by| format!(" by {by}")).unwrap_or_default();
                 let date = self.zone().date(time.unwrap_or_default());
@@ -56,10 +57,10 @@ impl Desk {
                     true,
                 )
             }
-            (_, (_, Keeping::Kept)) => {
+            (_, Keeping::Kept) => {
                 ("Saved with the file", "In this browser, and in the file’s capsule.".into(), true)
             }
-            (_, (_, Keeping::Writing)) => ("Saving…", none, false),
+            (_, Keeping::Writing) => ("Saving…", none, false),
             _ => ("Only in this tab", "A capsule takes it along.".into(), false),
         }
     }
@@ -73,37 +74,14 @@ pub(super) fn BoardBar(desk: Desk) -> impl IntoView {
             .session
             .with(|open| open.as_ref().is_some_and(|it| it.position < it.head && !it.is_following))
     });
-    let moment = Memo::new(move |_| {
-        let (time, period) = desk.contents.with(|contents| (contents.time_ms, contents.period));
-        let date = time.map(|time| desk.zone().date(time));
-        let clock = |date: &crate::model::date::Date| {
-            if period == Some(Period::Minute) {
-                date.clock.clone()
-            } else {
-                date.minute().to_owned()
-            }
-        };
-        date.map(|date| format!("{}, {}", date.long(), clock(&date)))
-    });
     let flag = move || {
-        match (is_past.get(), moment.get()) {
-        (true, moment) => view! { <p class="board-past">"All tiles show the past"{moment.map(|it| view! { ": "<b>{it}</b> })}</p> }.into_any(),
-        (false, moment) => moment.map(|it| view! { <p class="board-last">{format!("Last event: {it}")}</p> }).into_any(),
-    }
-    };
-    let period =
-        Memo::new(move |_| desk.contents.with(|it| it.period.filter(|_| it.time_ms.is_some())));
-    let compared = move || {
-        let chosen = Period::ALL.iter().position(|it| Some(*it) == period.get())?;
-        let choose = move |index: usize| {
-            let period = Period::ALL.get(index).copied();
-            if untrack(|| store.may_change_boards()) {
-                desk.change(&|board| board.period = period);
-            } else {
-                desk.period.set(period);
-            }
-        };
-        Some(choice("compared with", Period::ALL.map(earlier).into(), chosen, Box::new(choose)))
+        let date = is_past
+            .get()
+            .then(|| desk.contents.with(|it| it.last.now_ms))?
+            .map(|it| desk.zone().date(it));
+        let moment = date
+            .map(|date| view! { ", as of "<b>{format!("{}, {}", date.long(), date.clock)}</b> });
+        Some(view! { <p class="board-past">"All tiles show the past"{moment}</p> })
     };
     let whereabouts = Memo::new(move |_| desk.whereabouts());
     let saved = move || {
@@ -115,25 +93,63 @@ pub(super) fn BoardBar(desk: Desk) -> impl IntoView {
             .outline
             .with_untracked(|it| it.as_ref().map(|it| it.views.clone()))
             .unwrap_or_default();
-        let measure = views.first().map(ViewFacts::measure).unwrap_or_default();
-        desk.insert(untrack(|| desk.count()), &Tile { measure, ..Tile::default() });
+        let mut tile = TileSpec::default();
+        tile.measure = views.first().map(ViewFacts::measure).unwrap_or_default();
+        desk.begin_draft(tile);
     };
     let may_add = move || {
         store.may_change_boards()
             && desk.board.with(Option::is_some)
+            && desk.count() < MOST_TILES
             && desk.outline.with(|it| it.as_ref().is_some_and(|it| !it.views.is_empty()))
     };
     view! {
         <div class="board-bar">
             <Chooser desk />
+            <RangeChooser desk />
             {part(flag)}
-            <div class="board-compared">{part(compared)}</div>
             <p class="board-saved" role="status">{part(saved)}</p>
             <When is_true=may_add>
                 <button type="button" class="button button-strong board-add" on:click=add>{Icon::Plus.draw()}"Add tile"</button>
             </When>
         </div>
     }
+}
+
+/// The period that the tiles show, if any of them shows one.
+#[component]
+fn RangeChooser(desk: Desk) -> impl IntoView {
+    let is_used = |tile: &TileSpec| {
+        tile.needs_time() || tile.sql.contains(":from") || tile.sql.contains(":to")
+    };
+    let range = Memo::new(move |_| {
+        let is_used = desk.board.with(|board| board.iter().flat_map(|it| &it.tiles).any(is_used));
+        desk.contents.with(|it| Some((it.last.period, it.last.range_ms.filter(|_| is_used)?)))
+    });
+    let choose = move |index: usize| {
+        let period = Period::ALL.get(index).copied();
+        if untrack(|| desk.store().may_change_boards()) {
+            desk.change(&|board| board.period = period);
+        } else {
+            desk.period.set(period);
+        }
+    };
+    part(move || {
+        let (period, (from, to)) = range.get()?;
+        let chosen = Period::ALL.iter().position(|it| *it == period)?;
+        let go = move |label: &'static str, icon: Icon, time: i64| {
+            view! { <button type="button" class="icon" aria-label=label title=label on:click=move |_| desk.within_ms.set(Some(time))>{icon.draw()}</button> }
+        };
+        Some(view! {
+            <div class="board-range" role="group" aria-label="Range">
+                {choice("Period", Period::ALL.map(|it| capital(it.name())).into(), chosen, Box::new(choose))}
+                {go("Previous period", Icon::Back, from - 1)}
+                <b>{period_name(&desk.zone().date(from), period)}</b>
+                {go("Next period", Icon::Forward, to)}
+                {desk.within_ms.get().map(|_| view! { <button type="button" class="link" on:click=move |_| desk.within_ms.set(None)>"To the present"</button> })}
+            </div>
+        })
+    })
 }
 
 /// The name of the board, which opens the list of all.
@@ -146,19 +162,20 @@ fn Chooser(desk: Desk) -> impl IntoView {
     let name = Memo::new(move |_| {
         desk.board.with(|it| it.as_ref().map(|it| it.name.clone())).unwrap_or_default()
     });
-    let link = move |board: &Board| {
+    let link = move |board: &BoardSpec| {
         let (page, is_shown) = (Page::Board(board.name.clone()), board.name == name.get());
         let href = store.address.with(|address| address.on(page).to_string());
         view! { <a class="hit" href=href aria-current=is_shown.then_some("true") on:click=move |_| { shut(); }>{board.name.clone()}</a> }
     };
-    let create = move |tiles: Vec<Tile>| {
+    let create = move |tiles: Vec<TileSpec>| {
         let mut boards = desk.boards.get_untracked();
         let name = free_name(&boards);
-        boards.push(Board { name: name.clone(), period: None, tiles });
+        boards.push(BoardSpec::new(name.clone(), tiles));
         store.change_boards(boards);
         desk.show(&name);
     };
-    let proposed = move || desk.outline.get_untracked().unwrap_or_default().proposed.tiles;
+    let proposed =
+        move || BoardSpec::from(desk.outline.get_untracked().unwrap_or_default().proposed).tiles;
     let rename = move |event| {
         let wanted = event_target_value(&event).trim().to_owned();
         let before = desk.boards.get_untracked();

@@ -1,46 +1,38 @@
 //! Draws the content of a tile.
 
+use std::ops::Range;
+
 use everview_protocol::board::{
-    Figure, Kind, Period, Point, Reach, Series, Size, TableRow, Tile, TileContent, TileTable, Unit,
+    Figure, Kind, Period, Point, Series, Size, TableRow, TileContent, TileFigure, TileSpec,
+    TileTable, Unit,
 };
 use everview_protocol::session::{Bar, ChartPage};
 use leptos::prelude::*;
 use wasm_bindgen::JsCast as _;
 use web_sys::{Element, KeyboardEvent, MouseEvent};
 
-use super::Floating;
-use super::reading::TileReading;
+use super::reading::Shown;
 use super::tile::Slot;
-use super::why::Explained;
 use crate::component::badge::{Badge, Tone};
 use crate::component::chart::{NamedBar, draw, named_bars};
 use crate::component::icon::Icon;
+use crate::dom::focus_later;
 use crate::model::address::Page;
 use crate::model::axis::float;
-use crate::model::board::{difference, earlier, keywords, measure_name, unit_of};
-use crate::model::chart::lines::{End, Spark};
+use crate::model::board::{difference, earlier, keywords, measure_name, period_name, unit_of};
+use crate::model::chart::lines::Spark;
 use crate::model::chart::{Chart, Lettering};
-use crate::model::date::{DAY_MS, Date};
+use crate::model::date::DAY_MS;
 use crate::model::format::grouped;
 use crate::model::unit::{amount, capital, cell, change, parts, rounded, words};
 
 pub(super) fn content(slot: Slot) -> AnyView {
     let tile = slot.tile.get();
     let note = |text: &'static str| view! { <p class="tile-note">{text}</p> }.into_any();
-    let Some(TileReading { shown, time_ms, period, .. }) = slot.content.get() else {
+    let Some(Shown { reading, now_ms, period, .. }) = slot.content.get() else {
         return note("…");
     };
-    let now = time_ms.unwrap_or_default();
-    match shown {
-        TileContent::Later
-            if slot
-                .desk
-                .store()
-                .session
-                .with_untracked(|it| it.as_ref().is_some_and(|it| it.is_remote)) =>
-        {
-            note("This needs the log, which this tab does not have yet.")
-        }
+    match reading.content {
         TileContent::Later => note("…"),
         TileContent::Problem(problem) => {
             let word = Signal::stored("Nothing to show".to_owned());
@@ -50,10 +42,10 @@ pub(super) fn content(slot: Slot) -> AnyView {
             number(slot, &tile, &line, (earlier, &before), period)
         }
         TileContent::Lines { lines, .. } if lines.is_empty() => note("No rows at this moment."),
-        TileContent::Lines { times, lines: all, .. } => {
-            lines(slot, &tile, &all, (times, now), period)
+        TileContent::Lines { times, lines: all, rest, window_ms } => {
+            view! { {key(slot, &tile, &all, rest)} {lines(slot, &all, times.0..times.1, now_ms, window_ms)} }.into_any()
         }
-        TileContent::Columns(all) => columns(slot, &tile, &all, period),
+        TileContent::Columns(all) => columns(slot, &tile, &all, period, now_ms),
         TileContent::Bars { bars, .. } if bars.is_empty() => note("No rows at this moment."),
         TileContent::Bars { bars: all, rest, whole } => bars(slot, &tile, all, rest, whole),
         TileContent::Table(rows) => table(slot, &tile, rows),
@@ -61,14 +53,20 @@ pub(super) fn content(slot: Slot) -> AnyView {
 }
 
 impl Slot {
-    fn explain(self, asked: Explained) {
-        self.desk.toggle(self.index, Floating::Why(asked));
+    fn explain(self, figure: TileFigure) {
+        let asked = Some((self.index, figure));
+        if asked == self.desk.asked.get_untracked() {
+            return self.desk.close();
+        } else if self.desk.draft.with_untracked(Option::is_none) {
+            self.desk.open_menu(None);
+        }
+        self.desk.asked.set(asked);
+        focus_later("drawer");
     }
 
-    fn look(self, tile: &Tile, now: i64) -> Lettering {
-        let apart = if matches!(tile.size, Size::Small | Size::Medium) { 26.0 } else { 9.0 };
-        let line_height = if tile.size == Size::Large { 11.0 } else { 17.0 };
-        Lettering { unit: unit_of(tile), apart, line_height, ahead: self.desk.zone().ahead(now) }
+    fn look(self, tile: &TileSpec, now: i64) -> Lettering {
+        let apart = if matches!(tile.size, Size::Small | Size::Medium) { 26.0 } else { 12.0 };
+        Lettering { unit: unit_of(tile), apart, ahead: self.desk.zone().ahead(now) }
     }
 }
 
@@ -84,7 +82,7 @@ fn text_of(figure: &Figure, unit: Unit) -> String {
 
 fn number(
     slot: Slot,
-    tile: &Tile,
+    tile: &TileSpec,
     line: &Series,
     then: (Option<f64>, &[Point]),
     period: Period,
@@ -92,17 +90,14 @@ fn number(
     let unit = unit_of(tile);
     let (most, rest) =
         line.figure.value.map_or(("–".to_owned(), String::new()), |it| parts(it, unit));
-    let is_open = slot
-        .desk
-        .floating
-        .with(|it| matches!(it, Some((at, Floating::Why(_))) if *at == slot.index));
+    let is_open = slot.desk.asked.with(|it| matches!(it, Some((at, _)) if *at == slot.index));
     let delta = line.figure.value.zip(then.0).map(|(now, before)| {
         let icon = now.partial_cmp(&before).filter(|order| order.is_ne());
         view! {
-            <p class="tile-change" title=format!("Compared with {}", earlier(period))>
+            <p class="tile-change">
                 {icon.map(|order| if order.is_gt() { Icon::Rise } else { Icon::Fall }.draw())}
                 <b>{difference(tile, now, before)}</b>
-                <span>{format!(" from {}", amount(before, unit))}</span>
+                <span>{format!(" from {} {}", amount(before, unit), earlier(period))}</span>
             </p>
         }
     });
@@ -120,7 +115,7 @@ fn number(
     });
     view! {
         <div class="tile-number">
-            <button type="button" class="ask tile-value" title="Why?" aria-expanded=is_open.to_string() on:click=move |_| slot.explain(Explained::Group(None))>
+            <button type="button" class="ask tile-value" title="Why?" aria-expanded=is_open.to_string() on:click=move |_| slot.explain(TileFigure::Group(None))>
                 {most}<small>{rest}</small>
             </button>
             {delta}
@@ -130,34 +125,39 @@ fn number(
     .into_any()
 }
 
-fn lines(
-    slot: Slot,
-    tile: &Tile,
-    lines: &[Series],
-    (times, now): ((i64, i64), i64),
-    period: Period,
-) -> AnyView {
-    let (look, (from, to)) = (slot.look(tile, now), times);
-    // The names stand behind the playhead, so they need room also at the end.
-    let latest = if tile.reach == Reach::Period { now } else { to };
-    let to = to.max(latest + (latest - from) / 4);
-    let chart = Chart::of_lines(lines, (from, to), now, look);
-    let (at, date) = (chart.not_yet.unwrap_or_default(), slot.desk.zone().date(now));
-    let flag = match () {
-        () if 3 * DAY_MS < to - from => date.short(),
-        () if period == Period::Minute => date.clock.clone(),
-        () => date.minute().to_owned(),
-    };
-    let end = |(index, (line, end)): (usize, (&Series, &End))| {
-        let group = line.figure.group.clone();
-        let name = group.clone().unwrap_or_else(|| measure_name(&tile.measure));
+/// Draws the name and the colour of each line, with its number over all that is drawn.
+fn key(slot: Slot, tile: &TileSpec, lines: &[Series], rest: u64) -> AnyView {
+    let entry = |(index, Series { figure, .. }): (usize, &Series)| {
+        let group = figure.group.clone();
+        let name = group.clone().unwrap_or_else(|| "in all".to_owned());
         view! {
-            <i class=format!("chart-dot series-{index}") style:--top=format!("{:.1}%", end.top)></i>
-            <button type="button" class="ask chart-end" title=format!("{name}: why?") style:--top=format!("{:.1}%", end.name_top) on:click=move |_| slot.explain(Explained::Group(group.clone()))>
-                <span>{name.clone()}</span>" "<b>{line.figure.value.map_or_else(|| "–".to_owned(), |value| rounded(value, look.unit))}</b>
+            <button type="button" class=format!("ask series-{index}") title="Over the whole chart. Why?" on:click=move |_| slot.explain(TileFigure::Group(group.clone()))>
+                <span>{name}</span>" "<b>{figure.value.map_or_else(|| "–".to_owned(), |value| rounded(value, unit_of(tile)))}</b>
             </button>
         }
     };
+    let rest = (0 < rest).then(|| format!("and {} smaller", grouped(rest)));
+    view! { <p class="chart-key">{lines.iter().enumerate().map(entry).collect_view()}{rest}</p> }
+        .into_any()
+}
+
+fn lines(
+    slot: Slot,
+    lines: &[Series],
+    times: Range<i64>,
+    now: i64,
+    window_ms: Option<i64>,
+) -> AnyView {
+    let look = slot.look(&slot.tile.get(), now);
+    let Range { start: from, end: to } = times;
+    let is_open = now < to && !slot.desk.store().is_finished();
+    let open_after = if is_open { now - window_ms.unwrap_or(0) } else { i64::MAX };
+    let mut chart = Chart::of_lines(lines, (from, to), open_after, look);
+    chart.not_yet =
+        is_open.then(|| float(now.max(from).abs_diff(from)) / float(to.abs_diff(from)) * 100.0);
+    let at = chart.not_yet.unwrap_or(100.0);
+    let date = slot.desk.zone().date(now);
+    let flag = if 3 * DAY_MS < to - from { date.short() } else { date.minute().to_owned() };
     let point = move |event: MouseEvent| {
         #[expect(clippy::cast_possible_truncation, reason = "a time within the chart")]
         let after = |percent: f64| (percent / 100.0 * float(to.abs_diff(from))) as i64;
@@ -180,28 +180,27 @@ fn lines(
             <div class="plot" style:--now=format!("{at:.2}%") on:mousemove=point on:mouseleave=move |_| slot.pointed.set(None)>
                 {draw(&chart)}
                 {readout}
-                <span class="chart-now" aria-hidden="true"><b>{flag}</b></span>
-                {lines.iter().zip(&chart.ends).enumerate().map(end).collect_view()}
+                {is_open.then(|| view! { <span class="chart-now" aria-hidden="true"><b>{flag}</b></span> })}
             </div>
         </div>
     }
     .into_any()
 }
 
-/// Returns the name of the period that begins at a date.
-fn period_name(start: &Date, period: Period) -> String {
-    match period {
-        Period::Minute | Period::Hour => start.minute().to_owned(),
-        Period::Day => {
-            start.long().rsplit_once(' ').map(|(day, _)| day.to_owned()).unwrap_or_default()
-        }
-        Period::Week => format!("Week of {}", start.short()),
-        Period::Month => format!("{} {}", start.month_name(), start.year),
-        Period::Year => start.year.clone(),
-    }
+/// Draws SQL with its keywords marked.
+pub(super) fn code(sql: &str) -> AnyView {
+    let piece =
+        |(text, is_keyword): (String, bool)| view! { <span class:keyword=is_keyword>{text}</span> };
+    view! { <pre class="tile-sql" title=sql.to_owned()>{keywords(sql).into_iter().map(piece).collect_view()}</pre> }.into_any()
 }
 
-fn columns(slot: Slot, tile: &Tile, columns: &[(i64, Figure)], period: Period) -> AnyView {
+fn columns(
+    slot: Slot,
+    tile: &TileSpec,
+    columns: &[(i64, Figure)],
+    period: Period,
+    now: i64,
+) -> AnyView {
     let starts: Vec<i64> = columns.iter().map(|(start, _)| *start).collect();
     let chosen = starts.iter().position(|start| Some(*start) == slot.pointed.get());
     let index = chosen.unwrap_or(starts.len().saturating_sub(1));
@@ -220,7 +219,9 @@ fn columns(slot: Slot, tile: &Tile, columns: &[(i64, Figure)], period: Period) -
     };
     let mut chart = Chart::with_look(&page, None, Some(&start.to_string()), look);
     let at = chart.pointed.take().map_or(0.0, |pointed| pointed.at);
-    let so_far = if index + 1 == starts.len() { " so far" } else { "" };
+    let is_open =
+        period.start(now + look.ahead) <= start + look.ahead && !slot.desk.store().is_finished();
+    let so_far = if is_open { " so far" } else { "" };
     let name = format!("{}{so_far}", period_name(&slot.desk.zone().date(start), period));
     let point = move |event: &MouseEvent| {
         let found = Chart::bar_at(&page, None, percent_at(event)?)?.parse().ok();
@@ -235,7 +236,7 @@ fn columns(slot: Slot, tile: &Tile, columns: &[(i64, Figure)], period: Period) -
         event.prevent_default();
         slot.pointed.set(starts.get(next).copied());
     };
-    let explain = move |_| slot.explain(Explained::Column(start));
+    let explain = move |_| slot.explain(TileFigure::Column(start));
     view! {
         <div class="chart chart-columns">
             <button type="button" class="ask chart-call" title="Why? The arrow keys choose another column." on:click=explain on:keydown=press>
@@ -250,7 +251,7 @@ fn columns(slot: Slot, tile: &Tile, columns: &[(i64, Figure)], period: Period) -
     .into_any()
 }
 
-fn bars(slot: Slot, tile: &Tile, bars: Vec<Figure>, rest: u64, whole: Option<f64>) -> AnyView {
+fn bars(slot: Slot, tile: &TileSpec, bars: Vec<Figure>, rest: u64, whole: Option<f64>) -> AnyView {
     let room = match tile.size {
         Size::Small => 2,
         Size::Medium | Size::Wide | Size::Full => 7,
@@ -258,7 +259,7 @@ fn bars(slot: Slot, tile: &Tile, bars: Vec<Figure>, rest: u64, whole: Option<f64
     };
     let rest = rest + bars.len().saturating_sub(room) as u64;
     let bar = |figure: Figure| NamedBar {
-        name: figure.group.clone().unwrap_or_else(|| measure_name(&tile.measure)),
+        name: figure.group.clone().unwrap_or_else(|| measure_name(tile)),
         value: figure.value.unwrap_or_default(),
         text: text_of(&figure, unit_of(tile)),
         share: figure
@@ -266,7 +267,7 @@ fn bars(slot: Slot, tile: &Tile, bars: Vec<Figure>, rest: u64, whole: Option<f64
             .zip(whole.filter(|whole| 0.0 < *whole))
             .map(|(value, whole)| value / whole),
         is_pointed: false,
-        explain: Box::new(move || slot.explain(Explained::Group(figure.group.clone()))),
+        explain: Box::new(move || slot.explain(TileFigure::Group(figure.group.clone()))),
     };
     view! {
         {named_bars(bars.into_iter().take(room).map(bar).collect())}
@@ -275,7 +276,7 @@ fn bars(slot: Slot, tile: &Tile, bars: Vec<Figure>, rest: u64, whole: Option<f64
     .into_any()
 }
 
-fn table(slot: Slot, tile: &Tile, TileTable { columns, rows, total }: TileTable) -> AnyView {
+fn table(slot: Slot, tile: &TileSpec, TileTable { columns, rows, total }: TileTable) -> AnyView {
     let (is_query, view) = (tile.kind == Kind::Query, tile.measure.view.clone());
     let sorted = tile.measure.column.clone().filter(|_| !is_query);
     // The chosen unit is that of the sorted column, or else of the last one with numbers.
@@ -312,7 +313,7 @@ fn table(slot: Slot, tile: &Tile, TileTable { columns, rows, total }: TileTable)
             let (view, key) = (view.clone(), key.clone());
             let explain = move |_| {
                 if is_query {
-                    return slot.explain(Explained::Cell(number, column.clone()));
+                    return slot.explain(TileFigure::Cell { row: number, column: column.clone() });
                 }
                 let store = slot.desk.store();
                 store
@@ -328,7 +329,6 @@ fn table(slot: Slot, tile: &Tile, TileTable { columns, rows, total }: TileTable)
         };
         view! { <tr>{shown.iter().map(cell).collect_view()}</tr> }
     };
-    let code = |(text, is_keyword)| view! { <span class:keyword=is_keyword>{text}</span> };
     let is_cut = (rows.len() as u64) < total || shown.len() < columns.len();
     let page = Page::View(view.clone());
     let href =
@@ -338,9 +338,8 @@ fn table(slot: Slot, tile: &Tile, TileTable { columns, rows, total }: TileTable)
         () if is_cut && !is_query => view! { <a class="tile-more" href=Signal::derive(href)>{format!("All {}", grouped(total))}</a> }.into_any(),
         () => ().into_any(),
     };
-    let pieces: Vec<(String, bool)> = if is_query { keywords(&tile.sql) } else { Vec::new() };
     view! {
-        {is_query.then(|| view! { <pre class="tile-sql" title=tile.sql.clone()>{pieces.into_iter().map(code).collect_view()}</pre> })}
+        {is_query.then(|| code(&tile.sql))}
         <div class="tile-table">
             <table class="table">
                 <thead><tr>{shown.iter().map(head).collect_view()}</tr></thead>

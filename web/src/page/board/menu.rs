@@ -1,7 +1,8 @@
-//! The menu of a tile. Each choice takes effect at once.
+//! The menu of a tile. Each choice takes effect at once, but a new tile is saved only when it is confirmed.
 
 use everview_protocol::board::{
-    ColumnKind, Divisor, Kind, MOST_CHARACTERS, Measure, Reach, Size, Tile, ViewFacts,
+    ColumnKind, Divisor, Kind, MOST_CHARACTERS, MOST_TILES, Measure, Period, Reach, Size, TileSpec,
+    TileTime, ViewFacts,
 };
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
@@ -10,7 +11,7 @@ use web_sys::{HtmlSelectElement, KeyboardEvent};
 use super::alert::AlertForm;
 use super::tile::Slot;
 use crate::component::icon::Icon;
-use crate::model::board::{KINDS, SIZES, measure_name, measures, set_kind, unit_of, window_name};
+use crate::model::board::{KINDS, SIZES, measure_name, measures, set_kind, time_name, unit_of};
 use crate::model::unit::{UNITS, capital, words};
 use crate::reactive::part;
 
@@ -41,7 +42,7 @@ pub(super) fn choice(
 fn variants(
     slot: Slot,
     label: &'static str,
-    mut all: Vec<(String, Tile)>,
+    mut all: Vec<(String, TileSpec)>,
     otherwise: &str,
 ) -> AnyView {
     let tile = slot.tile.get();
@@ -49,7 +50,7 @@ fn variants(
         all.insert(0, (otherwise.to_owned(), tile));
         0
     });
-    let (names, tiles): (Vec<String>, Vec<Tile>) = all.into_iter().unzip();
+    let (names, tiles): (Vec<String>, Vec<TileSpec>) = all.into_iter().unzip();
     let choose = move |index: usize| {
         if let Some(variant) = tiles.get(index) {
             slot.desk.change_tile(slot.index, &|tile| tile.clone_from(variant));
@@ -58,12 +59,25 @@ fn variants(
     choice(label, names, chosen, Box::new(choose))
 }
 
+fn changed(tile: &TileSpec, change: &dyn Fn(&mut TileSpec)) -> TileSpec {
+    let mut tile = tile.clone();
+    change(&mut tile);
+    tile
+}
+
 /// Draws the choices of what is shown.
-fn measure_choices(slot: Slot, tile: &Tile, views: &[ViewFacts]) -> Vec<AnyView> {
+fn measure_choices(slot: Slot, tile: &TileSpec, views: &[ViewFacts]) -> Vec<AnyView> {
     let own = &tile.measure;
     let with = |measure: Measure| {
-        let unit = tile.unit.filter(|_| measure.column == own.column);
-        Tile { measure, unit, ..tile.clone() }
+        let mut next = tile.clone();
+        next.unit.take_if(|_| measure.column != own.column);
+        if measure.view != own.view {
+            next.filter.clear();
+            next.time = None;
+        }
+        next.is_median = false;
+        next.measure = measure;
+        next
     };
     let of_view = |view: &ViewFacts| {
         (words(&view.name), if view.name == own.view { tile.clone() } else { with(view.measure()) })
@@ -71,51 +85,59 @@ fn measure_choices(slot: Slot, tile: &Tile, views: &[ViewFacts]) -> Vec<AnyView>
     let mut all = vec![variants(slot, "View", views.iter().map(of_view).collect(), &own.view)];
     let Some(view) = views.iter().find(|view| view.name == own.view) else { return all };
     let is_table = tile.kind == Kind::Table;
-    let of_measure = |measure: Measure| {
-        let name = match (&measure.column, &measure.per) {
-            (None, _) if is_table => "The view’s own order".to_owned(),
-            (None, _) => "Number of rows".to_owned(),
-            (Some(column), Divisor::One) if !is_table => format!("Sum of {}", words(column)),
-            _ => capital(&measure_name(&measure)),
-        };
-        (name, with(Measure { by: own.by.clone(), ..measure }))
+    let named = |tile: TileSpec| match tile.measure.column {
+        None if is_table => ("The view’s own order".to_owned(), tile),
+        None => ("Number of rows".to_owned(), tile),
+        Some(_) => (capital(&measure_name(&tile)), tile),
     };
     let offered = measures(view).into_iter().filter(|it| !is_table || it.per == Divisor::One);
+    let offered = offered.map(|it| with(Measure { by: own.by.clone(), ..it })).flat_map(|tile| {
+        let median =
+            (tile.measure.per == Divisor::Rows).then(|| changed(&tile, &|it| it.is_median = true));
+        [tile].into_iter().chain(median)
+    });
     let label = if is_table { "Sort by" } else { "Measure" };
-    all.push(variants(
-        slot,
-        label,
-        offered.map(of_measure).collect(),
-        &capital(&measure_name(own)),
-    ));
+    all.push(variants(slot, label, offered.map(named).collect(), &capital(&measure_name(tile))));
     if matches!(tile.kind, Kind::Lines | Kind::Bars) {
         let kinds = [ColumnKind::Group, ColumnKind::Text, ColumnKind::Unknown, ColumnKind::Number];
         let groups = kinds.into_iter().flat_map(|kind| view.named(kind)).map(Some);
         let of_group = |by: Option<&str>| {
             (
                 by.map_or_else(|| "Nothing".to_owned(), words),
-                with(Measure { by: by.map(Into::into), ..own.clone() }),
+                changed(tile, &|it| it.measure.by = by.map(Into::into)),
             )
         };
         let groups = [None].into_iter().chain(groups).map(of_group).collect();
         all.push(variants(slot, "Split by", groups, own.by.as_deref().unwrap_or_default()));
     }
-    let period = slot.desk.contents.with_untracked(|contents| contents.period).unwrap_or_default();
-    let (name, window) = (period.name(), window_name(period.window_ms()));
-    let reaches = match tile.kind {
-        Kind::Table | Kind::Query => return all,
-        Kind::Lines => vec![
-            (format!("Per {window}, within the {name}"), Reach::Period),
-            (format!("Per {}, whole log", window_name(period.length_ms())), Reach::EachPeriod),
-        ],
-        Kind::Columns => vec![(format!("Growth in each {name}"), Reach::Period)],
-        Kind::Number | Kind::Bars => vec![(format!("Growth within the {name}"), Reach::Period)],
-    };
-    let growth = reaches.first().map(|(name, _)| name.clone()).unwrap_or_default();
-    let reaches = [("The total".to_owned(), Reach::Total)].into_iter().chain(reaches);
-    let reaches = reaches.map(|(name, reach)| (name, Tile { reach, ..tile.clone() })).collect();
-    all.push(variants(slot, "Show", reaches, &growth));
     all
+}
+
+/// Draws the choices of the time that is shown.
+fn time_choices(slot: Slot, tile: &TileSpec, period: Period, times: &[TileTime]) -> Vec<AnyView> {
+    let one = format!("The chosen {}", period.name());
+    let each = format!("Each {}", period.name());
+    let reaches: &[(&str, Reach)] = match tile.kind {
+        Kind::Table | Kind::Query => return Vec::new(),
+        Kind::Lines => &[
+            (&one, Reach::Period),
+            (&each, Reach::EachPeriod),
+            ("The running total", Reach::Total),
+        ],
+        Kind::Columns => &[(&each, Reach::Period), ("The running total", Reach::Total)],
+        Kind::Number | Kind::Bars => &[(&one, Reach::Period), ("All rows", Reach::Total)],
+    };
+    let of_reach = |(name, reach): &(&str, Reach)| {
+        ((*name).to_owned(), changed(tile, &|it| it.reach = *reach))
+    };
+    let of_time = |time: &TileTime| {
+        let is_own = tile.time.is_none() && times.first() == Some(time);
+        (capital(&time_name(time)), changed(tile, &|it| it.time = (!is_own).then(|| time.clone())))
+    };
+    let show = variants(slot, "Show", reaches.iter().map(of_reach).collect(), reaches[0].0);
+    let dating =
+        tile.needs_time().then(|| variants(slot, "Time", times.iter().map(of_time).collect(), "–"));
+    [show].into_iter().chain(dating).collect()
 }
 
 #[component]
@@ -124,9 +146,13 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
     let kind = Memo::new(move |_| slot.tile.with(|tile| tile.kind));
     let tab = move |(wanted, name): (Kind, &'static str)| {
         let pressed = Signal::derive(move || (kind.get() == wanted).to_string());
-        let choose = move |_| desk.change_tile(index, &|tile| set_kind(tile, wanted));
+        let sql = move || slot.content.get_untracked().map(|it| it.reading.sql).unwrap_or_default();
+        let choose = move |_| desk.change_tile(index, &|tile| set_kind(tile, wanted, &sql()));
         view! { <button type="button" class="tab" aria-pressed=pressed on:click=choose>{name}</button> }
     };
+    let period = Memo::new(move |_| desk.contents.with(|it| it.last.period));
+    let times =
+        Memo::new(move |_| slot.content.get().map(|it| it.reading.times).unwrap_or_default());
     let choices = move || {
         let tile = slot.tile.get();
         let views =
@@ -136,21 +162,23 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
         } else {
             measure_choices(slot, &tile, &views)
         };
+        all.extend(time_choices(slot, &tile, period.get(), &times.get()));
         let is_mixed = matches!(tile.kind, Kind::Table | Kind::Query);
         let of_unit = |(unit, name): (_, &str)| {
             let is_own = !is_mixed && unit == unit_of(&tile);
             (
                 name.to_owned(),
-                if is_own { tile.clone() } else { Tile { unit: Some(unit), ..tile.clone() } },
+                if is_own { tile.clone() } else { changed(&tile, &|it| it.unit = Some(unit)) },
             )
         };
         let named =
-            is_mixed.then(|| ("As the names say".to_owned(), Tile { unit: None, ..tile.clone() }));
+            is_mixed.then(|| ("As the names say".to_owned(), changed(&tile, &|it| it.unit = None)));
         all.push(variants(slot, "Unit", named.into_iter().chain(UNITS.map(of_unit)).collect(), ""));
         let sizes =
             SIZES.into_iter().filter(|(size, _)| *size != Size::Small || tile.kind == Kind::Number);
-        let sizes =
-            sizes.map(|(size, name)| (name.to_owned(), Tile { size, ..tile.clone() })).collect();
+        let sizes = sizes
+            .map(|(size, name)| (name.to_owned(), changed(&tile, &|it| it.size = size)))
+            .collect();
         all.push(variants(slot, "Size", sizes, "Small"));
         all
     };
@@ -166,7 +194,7 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
     let query = move || {
         (kind.get() == Kind::Query).then(|| view! {
             <label class="field field-wide">
-                <span>"SELECT over the views; Ctrl + Enter runs it"</span>
+                <span>"SELECT over the views; Ctrl + Enter runs it. :from and :to are the period."</span>
                 <textarea rows="6" spellcheck="false" prop:value=Signal::derive(move || slot.tile.with(|it| it.sql.clone())) on:change=move |event| run(&event) on:keydown=press></textarea>
             </label>
         })
@@ -175,6 +203,22 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
         let title = event_target_value(&event);
         desk.change_tile(index, &|tile| title.trim().clone_into(&mut tile.title));
     };
+    let filter = move || {
+        let set = move |event| {
+            desk.change_tile(index, &|it| it.filter = event_target_value(&event).trim().into());
+        };
+        (kind.get() != Kind::Query).then(|| view! {
+            <label class="field">
+                <span>"Only where"</span>
+                <input spellcheck="false" placeholder="status <> 'cancelled'" prop:value=Signal::derive(move || slot.tile.with(|it| it.filter.clone())) on:change=set />
+            </label>
+        })
+    };
+    let confirm = move |_| {
+        let draft = desk.draft.get_untracked();
+        desk.close();
+        desk.change(&|board| board.tiles.extend(draft.clone()));
+    };
     let may_alert = Memo::new(move |_| {
         desk.store().is_server() && !matches!(kind.get(), Kind::Table | Kind::Query)
     });
@@ -182,15 +226,20 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
         <div class="tabs tile-kinds" role="group" aria-label="Kind of tile">{KINDS.map(tab).collect_view()}</div>
         {part(query)}
         {part(choices)}
+        {part(filter)}
         <label class="field">
             <span>"Title"</span>
             <input maxlength=MOST_CHARACTERS.to_string() placeholder=Signal::derive(move || slot.title.get()) prop:value=Signal::derive(move || slot.tile.with(|it| it.title.clone())) on:change=rename />
         </label>
         {part(move || may_alert.get().then(|| view! { <AlertForm slot_of /> }))}
-        <div class="floating-foot">
+        <div class="floating-foot" hidden=Signal::derive(move || !desk.is_draft(index))>
+            <button type="button" class="button button-quiet" on:click=move |_| desk.close()>"Cancel"</button>
+            <button type="button" class="button button-strong" on:click=confirm>"Save on the board"</button>
+        </div>
+        <div class="floating-foot" hidden=Signal::derive(move || desk.is_draft(index))>
             <button type="button" class="icon" aria-label="Move earlier" title="Move earlier" disabled={ index == 0 } on:click=move |_| desk.shift(index, index.saturating_sub(1))>{Icon::Back.draw()}</button>
             <button type="button" class="icon" aria-label="Move later" title="Move later" disabled=Signal::derive(move || desk.count() <= index + 1) on:click=move |_| desk.shift(index, index + 1)>{Icon::Forward.draw()}</button>
-            <button type="button" class="button button-quiet" on:click=move |_| desk.insert(index + 1, &slot.tile.get_untracked())>"Duplicate"</button>
+            <button type="button" class="button button-quiet" disabled=Signal::derive(move || MOST_TILES <= desk.count()) on:click=move |_| desk.begin_draft(slot.tile.get_untracked())>"Duplicate"</button>
             <button type="button" class="button button-quiet" on:click=move |_| desk.remove(index, &slot.title.get_untracked())>"Remove tile"</button>
         </div>
     }

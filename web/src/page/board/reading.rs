@@ -1,181 +1,155 @@
 //! Asks for the contents of the tiles, with one question under way at a time.
-//!
-//! While the playhead moves, only what is quick is computed. Large views are read when it rests.
 
 use std::time::Duration;
 
 use everview_protocol::board::{
-    BoardAnswer, BoardQuery, Period, Question, Reading, Tile, TileContent,
+    BoardRange, BoardReading, Period, TileAnswer, TileContent, TileQuestion, TileReading, TileSpec,
 };
 use leptos::prelude::*;
 
 use super::Desk;
 use crate::dom::now_ms;
 use crate::reactive::react;
-
-/// The time after which the playhead counts as resting.
-const REST_MS: f64 = 120.0;
+use crate::store::Turn;
 
 /// The least time between two readings of a live log: by the worker, and by the node.
 const LIVE: Duration = Duration::from_millis(200);
 const REMOTE: Duration = Duration::from_secs(1);
 
+/// The time after which the clock has moved on enough for a new reading.
+const CLOCK: Duration = Duration::from_secs(5);
+
 /// The contents of the tiles.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Contents {
     /// Each content with what was asked for it.
-    all: Vec<(Tile, TileReading)>,
-    /// The time and the period of the last reading.
-    pub(super) time_ms: Option<i64>,
-    pub(super) period: Option<Period>,
+    all: Vec<(TileSpec, Shown)>,
+    /// The last reading, without its tiles.
+    pub(super) last: BoardReading,
     /// The reason why there is no newer one.
     pub(super) problem: Option<String>,
 }
 
 /// The content of a tile.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct TileReading {
-    pub(super) shown: TileContent,
-    pub(super) time_ms: Option<i64>,
+pub(super) struct Shown {
+    pub(super) reading: TileReading,
+    pub(super) now_ms: i64,
     pub(super) period: Period,
-    /// True if it is that of an earlier position.
+    /// True if it is that of an earlier position or range.
     pub(super) is_outdated: bool,
 }
 
 /// Returns a tile without what only changes its look.
-fn question_of(tile: &Tile) -> Tile {
-    Tile { title: String::new(), unit: None, ..tile.clone() }
+fn question_of(tile: &TileSpec) -> TileSpec {
+    let mut asked = tile.clone();
+    asked.title.clear();
+    asked.unit = None;
+    asked
 }
 
 impl Contents {
-    pub(super) fn of(&self, tile: &Tile) -> Option<TileReading> {
+    pub(super) fn of(&self, tile: &TileSpec) -> Option<Shown> {
         let asked = question_of(tile);
         self.all.iter().find(|(known, _)| *known == asked).map(|(_, content)| content.clone())
     }
 
-    fn take(&mut self, tiles: Vec<Tile>, reading: Reading, is_remote: bool, is_last: bool) {
-        let Reading { time_ms, period, tiles: shown, .. } = reading;
-        let content = |(tile, shown): (Tile, TileContent)| {
-            let is_missing = match &shown {
-                TileContent::Lines { lines, .. } => {
-                    !is_remote && lines.iter().any(|line| line.points.is_empty())
-                }
-                // An old content would stay for good if no better reading follows.
-                other => !is_last && *other == TileContent::Later,
-            };
-            let known = is_missing.then(|| self.of(&tile)).flatten();
-            let known = known.map(|known| TileReading { is_outdated: true, ..known });
-            (tile, known.unwrap_or(TileReading { shown, time_ms, period, is_outdated: false }))
-        };
-        let all = tiles.into_iter().zip(shown).map(content).collect();
-        *self = Self { all, time_ms, period: Some(period), problem: None };
+    fn take(&mut self, tiles: Vec<TileSpec>, mut last: BoardReading) {
+        let all = tiles.into_iter().zip(std::mem::take(&mut last.tiles)).map(|(tile, reading)| {
+            let is_outdated = reading.content == TileContent::Later;
+            let known =
+                self.of(&tile).filter(|_| is_outdated).map(|it| Shown { is_outdated, ..it });
+            let now_ms = last.now_ms.unwrap_or_default();
+            (tile, known.unwrap_or(Shown { reading, now_ms, period: last.period, is_outdated }))
+        });
+        *self = Self { all: all.collect(), last, problem: None };
     }
-}
-
-/// Everything on which the contents depend.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Wanted {
-    query: BoardQuery,
-    /// The generation, the rewinds and the position.
-    place: (u32, u32, u64),
-    is_remote: bool,
-}
-
-#[derive(Debug, Clone, Default)]
-struct Turns {
-    is_busy: bool,
-    answered: Option<Wanted>,
-    is_complete: bool,
-    /// The times from which on a thorough reading may begin: at rest, and in motion.
-    at_rest_ms: f64,
-    in_motion_ms: f64,
 }
 
 impl Desk {
+    /// Returns the time now, if a real clock dates the events.
+    #[expect(clippy::cast_possible_truncation, reason = "milliseconds since 1970 fit")]
+    pub(super) fn clock_ms(self) -> Option<i64> {
+        self.store().is_server().then(|| js_sys::Date::now() as i64)
+    }
+
+    pub(super) fn range(self) -> BoardRange {
+        let mut range = BoardRange::default();
+        let own = self.period.get().or(self.board.with(|board| board.as_ref()?.period));
+        range.period = own.or(self.outline.with(|outline| outline.as_ref()?.proposed.period));
+        range.within_ms = self.within_ms.get();
+        range.zone = self.zone().iana_name();
+        range.clock_ms = untrack(|| self.clock_ms().filter(|_| self.store().is_following()));
+        range
+    }
+
     pub(super) fn keep_reading(self) {
-        let (store, zone) = (self.store(), self.zone());
-        let suited = Memo::new(move |_| {
-            store.travel().moments.with(|moments| {
-                let times = || moments.iter().map(|moment| moment.time_ms);
-                Some(Period::of_span(times().max()? - times().min()?))
+        let store = self.store();
+        let place = Memo::new(move |_| {
+            store.session.with(|open| {
+                open.as_ref().map(|it| {
+                    (it.generation, it.rewinds, it.position, it.is_remote, it.is_following)
+                })
             })
         });
-        let wanted = Memo::new(move |_| {
-            let (place, is_remote, time) = store.session.with(|open| {
-                open.as_ref()
-                    .map(|it| ((it.generation, it.rewinds, it.position), it.is_remote, it.time_ms))
-            })?;
-            let query = self.board.with(|board| {
-                board.as_ref().map(|board| BoardQuery {
-                    tiles: board.tiles.iter().map(question_of).collect(),
-                    period: self.period.get().or(board.period).or(suited.get()),
-                    ahead_minutes: i16::try_from(zone.ahead(time.unwrap_or_default()) / 60_000)
-                        .unwrap_or_default(),
-                    is_thorough: false,
-                })
-            })?;
-            Some(Wanted { query, place, is_remote })
-        });
-        let turns = StoredValue::new(Turns::default());
+        let turn = StoredValue::new(Turn::Free);
         react(move || {
-            wanted.with(|_| ());
-            untrack(|| self.read(wanted, turns));
+            let _ = (place.get(), self.range());
+            untrack(|| self.read(turn));
+        });
+        let tick = move || untrack(|| self.range().clock_ms.map_or((), |_| self.read(turn)));
+        if let Ok(timer) = set_interval_with_handle(tick, CLOCK) {
+            on_cleanup(move || timer.clear());
+        }
+        // The worker's engine follows the SELECTs of the last reading.
+        on_cleanup(move || {
+            let none = TileQuestion::Read { tiles: Vec::new(), range: BoardRange::default() };
+            if !untrack(|| store.is_remote()) {
+                store.ask_tiles(&none, Box::new(drop));
+            }
         });
     }
 
-    fn read(self, wanted: Memo<Option<Wanted>>, turns: StoredValue<Turns>) {
-        let Some(last) = turns.try_get_value().filter(|turns| !turns.is_busy) else { return };
-        let Some(asked) = wanted.get_untracked() else { return };
-        let again = move |pause: Duration| {
+    fn read(self, turn: StoredValue<Turn>) {
+        let store = self.store();
+        let Some(board) = self.board.get().filter(|_| self.outline.with(Option::is_some)) else {
+            return;
+        };
+        if turn.get_value() != Turn::Free {
+            return turn.set_value(Turn::AskAgain);
+        }
+        turn.set_value(Turn::Asked);
+        let tiles: Vec<TileSpec> = board.tiles.iter().map(question_of).collect();
+        let question = TileQuestion::Read { tiles: tiles.clone(), range: self.range() };
+        let begun = now_ms();
+        let is_live = store.goes_on() && store.is_following();
+        let is_remote = store.is_remote();
+        let answer = move |answer: TileAnswer| {
+            let is_done = matches!(&answer, TileAnswer::Reading(reading) if reading.is_complete);
+            let pause = match &answer {
+                TileAnswer::Problem(_) => 2 * REMOTE,
+                // The node computes each reading anew, and has other work.
+                _ if is_remote && (is_live || !is_done) => {
+                    REMOTE.mul_f64(((now_ms() - begun) / 250.0).max(1.0))
+                }
+                _ if is_live && is_done => LIVE,
+                _ => Duration::ZERO,
+            };
+            self.contents.try_update(|contents| match answer {
+                TileAnswer::Reading(reading) => contents.take(tiles, reading),
+                TileAnswer::Problem(problem) => contents.problem = Some(problem),
+                _ => {}
+            });
             let go_on = move || {
-                turns.try_update_value(|turns| turns.is_busy = false);
-                untrack(|| self.read(wanted, turns));
+                if turn
+                    .try_update_value(std::mem::take)
+                    .is_some_and(|it| it == Turn::AskAgain || !is_done)
+                {
+                    untrack(|| self.read(turn));
+                }
             };
             if pause.is_zero() { go_on() } else { set_timeout(go_on, pause) }
         };
-        let (is_same, begun) = (last.answered.as_ref() == Some(&asked), now_ms());
-        if is_same && last.is_complete {
-            return;
-        }
-        turns.update_value(|turns| turns.is_busy = true);
-        if is_same && begun < last.at_rest_ms {
-            return again(Duration::from_millis(16));
-        }
-        let is_live = self.store().goes_on() && self.store().is_following();
-        let moves = is_live || self.store().is_playing.get_untracked();
-        let is_thorough = is_same || moves && last.answered.is_some() && last.in_motion_ms < begun;
-        let question = Question::Read(BoardQuery { is_thorough, ..asked.query.clone() });
-        let answer = move |answer| {
-            let Some(mut next) = turns.try_get_value() else { return };
-            let (now, is_remote) = (now_ms(), asked.is_remote);
-            let spent = if is_thorough { now - begun } else { 0.0 };
-            next.at_rest_ms = now + REST_MS.max(2.0 * spent);
-            if is_thorough {
-                next.in_motion_ms =
-                    now + (10.0 * spent).max(if is_remote { 5_000.0 } else { 500.0 });
-            }
-            if let BoardAnswer::Reading(reading) = answer {
-                // The node keeps nothing between two readings, so a further one would lack the same.
-                next.is_complete = reading.is_complete || is_remote && is_thorough;
-                let tiles = asked.query.tiles.clone();
-                self.contents.update(|it| it.take(tiles, reading, is_remote, next.is_complete));
-            } else if let BoardAnswer::Problem(problem) = answer {
-                (next.is_complete, next.at_rest_ms) = (false, now + 2_000.0);
-                self.contents.update(|contents| {
-                    contents.problem = Some(problem);
-                    contents.all.iter_mut().for_each(|(_, content)| content.is_outdated = true);
-                });
-            }
-            let is_first = next.answered.replace(asked).is_none();
-            turns.set_value(next);
-            again(if is_first || !is_live {
-                Duration::ZERO
-            } else if is_remote {
-                REMOTE
-            } else {
-                LIVE
-            });
-        };
-        self.store().ask_board(question, Box::new(answer));
+        store.ask_tiles(&question, Box::new(answer));
     }
 }

@@ -1,19 +1,18 @@
-//! The frame of a tile: its title, its menu, and what floats beside it.
+//! The frame of a tile: its title, what it covers, and its menu.
 
-use everview_protocol::board::{Kind, Period, Size, Tile, TileContent};
+use everview_protocol::board::{Kind, Period, Size, TileContent, TileSpec};
 use leptos::html;
 use leptos::prelude::*;
 use web_sys::{DragEvent, KeyboardEvent};
 
+use super::Desk;
 use super::content::content;
 use super::menu::TileMenu;
-use super::reading::TileReading;
-use super::why::WhyBox;
-use super::{Desk, Floating};
+use super::reading::Shown;
 use crate::component::icon::Icon;
 use crate::dom::{focus, show_later};
 use crate::model::address::Page;
-use crate::model::board::{since, title};
+use crate::model::board::{period_name, time_name, title};
 use crate::model::format::counted;
 use crate::reactive::{part, react};
 
@@ -25,8 +24,8 @@ const FLOATING: f64 = 320.0;
 pub(super) struct Slot {
     pub(super) desk: Desk,
     pub(super) index: usize,
-    pub(super) tile: Memo<Tile>,
-    pub(super) content: Memo<Option<TileReading>>,
+    pub(super) tile: Memo<TileSpec>,
+    pub(super) content: Memo<Option<Shown>>,
     pub(super) title: Memo<String>,
     /// The time in a chart that the pointer or the keys have chosen.
     pub(super) pointed: RwSignal<Option<i64>>,
@@ -40,51 +39,10 @@ impl Slot {
                 .unwrap_or_default()
         });
         let content = Memo::new(move |_| tile.with(|tile| desk.contents.with(|all| all.of(tile))));
-        let heading = Memo::new(move |_| {
-            let (period, window) = content.with(|content: &Option<TileReading>| match content {
-                Some(TileReading {
-                    shown: TileContent::Lines { window_ms, .. }, period, ..
-                }) => (*period, *window_ms),
-                Some(content) => (content.period, None),
-                None => (Period::default(), None),
-            });
-            tile.with(|tile| title(tile, period, window))
+        let named = Memo::new(move |_| {
+            content.with(|it: &Option<Shown>| heading(&tile.get(), it.as_ref()))
         });
-        Self { desk, index, tile, content, title: heading, pointed: RwSignal::new(None) }
-    }
-
-    /// Returns the words beside the title, which say what the numbers cover.
-    fn caption(self) -> String {
-        let zone = self.desk.zone();
-        let is_query = self.tile.with(|tile| tile.kind == Kind::Query);
-        self.content.with(|content| {
-            let Some(TileReading { shown, period, .. }) = content else { return String::new() };
-            let since = |start: Option<i64>| since(start.map(|it| zone.date(it)).as_ref(), *period);
-            match shown {
-                TileContent::Number { line, .. } => since(line.figure.since_ms),
-                TileContent::Bars { bars, .. } => since(bars.first().and_then(|bar| bar.since_ms)),
-                TileContent::Lines { times, rest, lines, .. } => {
-                    let [from, to] = [times.0, times.1 - 1].map(|time| zone.date(time).long());
-                    let days = if from == to { from } else { format!("{from} to {to}") };
-                    let shown = lines.len() as u64;
-                    if *rest == 0 {
-                        days
-                    } else {
-                        format!("the largest {shown} of {}, {days}", shown + rest)
-                    }
-                }
-                TileContent::Columns(columns) => counted(columns.len() as u64, period.name()),
-                TileContent::Table(table)
-                    if is_query && (table.rows.len() as u64) < table.total =>
-                {
-                    format!("{} of {}", table.rows.len(), counted(table.total, "row"))
-                }
-                TileContent::Table(_) if is_query => "an SQL query".to_owned(),
-                TileContent::Table(_) | TileContent::Later | TileContent::Problem(_) => {
-                    String::new()
-                }
-            }
-        })
+        Self { desk, index, tile, content, title: named, pointed: RwSignal::new(None) }
     }
 
     fn press(self, event: &KeyboardEvent) {
@@ -99,20 +57,58 @@ impl Slot {
     }
 }
 
+pub(super) fn heading(tile: &TileSpec, shown: Option<&Shown>) -> String {
+    let window = match shown.map(|shown| &shown.reading.content) {
+        Some(TileContent::Lines { window_ms, .. }) => *window_ms,
+        _ => None,
+    };
+    title(tile, shown.map(|shown| shown.period).unwrap_or_default(), window)
+}
+
+/// Returns the words beside the title, which say what the numbers cover.
+pub(super) fn caption(
+    desk: Desk,
+    tile: &TileSpec,
+    Shown { reading, period, .. }: &Shown,
+) -> String {
+    let zone = desk.zone();
+    let now = desk.clock_ms().filter(|_| desk.store().is_following()).map(|it| it + zone.ahead(it));
+    let covered = |start: Option<i64>| match start {
+        None => "in total".to_owned(),
+        Some(start) if now.map(|now| period.start(now)) != Some(start + zone.ahead(start)) => {
+            period_name(&zone.date(start), *period)
+        }
+        Some(_) if *period == Period::Day => "today".to_owned(),
+        Some(_) => format!("this {}", period.name()),
+    };
+    let what = match &reading.content {
+        TileContent::Number { line, .. } => Some(covered(line.figure.since_ms)),
+        TileContent::Bars { bars, .. } => bars.first().map(|bar| covered(bar.since_ms)),
+        TileContent::Lines { times, .. } => {
+            let [from, to] = [times.0, times.1 - 1].map(|time| zone.date(time).long());
+            Some(if from == to { from } else { format!("{from} to {to}") })
+        }
+        TileContent::Table(table) if tile.kind == Kind::Query => {
+            Some(format!("{} of {}", table.rows.len(), counted(table.total, "row")))
+        }
+        _ => None,
+    };
+    let filter = (!tile.filter.is_empty() && tile.kind != Kind::Query)
+        .then(|| format!("where {}", tile.filter));
+    let dating = reading.time.as_ref().map(|time| format!("by {}", time_name(time)));
+    [what, filter, dating].into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
 #[component]
 pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
     let (slot, store) = (Slot::new(desk, index), desk.store());
     let frame = NodeRef::<html::Section>::new();
     let is_target = RwSignal::new(false);
     let may_change = Memo::new(move |_| store.may_change_boards());
-    let floating =
-        Memo::new(move |_| desk.floating.get().filter(|it| it.0 == index).map(|it| it.1));
+    let has_menu = Memo::new(move |_| desk.menu.get() == Some(index));
     let is_outdated = Memo::new(move |_| {
-        // A live log is a moment ahead of a large view all the time.
-        let is_live = store.goes_on()
-            && store.is_following()
-            && desk.contents.with(|it| it.problem.is_none());
-        slot.content.with(|it| it.as_ref().is_none_or(|it| it.is_outdated && !is_live))
+        desk.contents.with(|it| it.problem.is_some())
+            || slot.content.with(|it| it.as_ref().is_none_or(|it| it.is_outdated))
     });
     let class = move || {
         let size = match slot.tile.with(|tile| tile.size) {
@@ -123,7 +119,10 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
             Size::Full => "full",
         };
         let dragged = if desk.dragged.get() == Some(index) { " tile-dragged" } else { "" };
-        format!("tile tile-{size}{dragged}{}", if is_target.get() { " tile-target" } else { "" })
+        format!(
+            "tile tile-{size}{dragged}{}",
+            if is_target.get() || desk.is_draft(index) { " tile-target" } else { "" }
+        )
     };
     let begin = move |event: DragEvent| {
         if let (Some(data), Some(frame)) = (event.data_transfer(), frame.get_untracked()) {
@@ -131,7 +130,7 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
             let _ = data.set_data("application/x-everview-tile", "");
             data.set_drag_image(&frame, 24, 24);
         }
-        desk.floating.set(None);
+        desk.open_menu(None);
         desk.dragged.set(Some(index));
     };
     let over = move |event: DragEvent| {
@@ -146,10 +145,15 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
             desk.shift(from, index);
         }
     };
+    let covered = Signal::derive(move || {
+        slot.content
+            .with(|it| it.as_ref().map(|it| caption(desk, &slot.tile.get(), it)))
+            .unwrap_or_default()
+    });
     let side = RwSignal::new("");
     react(move || {
         let _ = slot.tile.with(|tile| tile.size);
-        let (Some(_), Some(frame)) = (floating.get(), frame.get()) else { return };
+        let Some(frame) = frame.get().filter(|_| has_menu.get()) else { return };
         let (own, width) = (frame.get_bounding_client_rect(), window().inner_width().ok());
         side.set(match width.and_then(|width| width.as_f64()).unwrap_or_default() - own.right() {
             room if FLOATING <= room => "floating floating-after",
@@ -160,15 +164,11 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
         });
     });
     let float = move || {
-        let (label, inner) = match floating.get()? {
-            Floating::Menu => ("Menu of the tile", view! { <TileMenu slot_of=slot /> }.into_any()),
-            Floating::Why(asked) => ("Why", view! { <WhyBox slot_of=slot asked /> }.into_any()),
-        };
-        request_animation_frame(|| focus("floating"));
-        show_later("floating".to_owned());
-        Some(
-            view! { <div id="floating" class=side role="dialog" aria-label=label tabindex="-1">{inner}</div> },
-        )
+        has_menu.get().then(|| {
+            request_animation_frame(|| focus("floating"));
+            show_later("floating".to_owned());
+            view! { <div id="floating" class=side role="dialog" aria-label="Menu of the tile" tabindex="-1"><TileMenu slot_of=slot /></div> }
+        })
     };
     let opens = Memo::new(move |_| {
         slot.tile.with(|tile| {
@@ -181,23 +181,24 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
             opens.get().map(|view| store.address.with(|it| it.on(Page::View(view)).to_string()));
         href.map(|href| view! { <a class="button button-quiet tile-open" href=href title="Open as a view">"Open"</a> })
     };
-    let menu = move || {
-        may_change.get().then(|| view! {
+    let menu =
+        move || {
+            may_change.get().then(|| view! {
             <button
                 type="button"
                 id=format!("tile-menu-{index}")
                 class="icon tile-menu"
                 aria-label=Signal::derive(move || format!("Menu of {}", slot.title.get()))
-                aria-expanded=Signal::derive(move || (floating.get() == Some(Floating::Menu)).to_string())
+                aria-expanded=Signal::derive(move || has_menu.get().to_string())
                 aria-keyshortcuts="Alt+ArrowLeft Alt+ArrowRight Delete"
                 title="Change this tile. Alt and an arrow key move it, Delete removes it."
-                on:click=move |_| desk.toggle(index, Floating::Menu)
+                on:click=move |_| desk.open_menu((!has_menu.get_untracked()).then_some(index))
                 on:keydown=move |event| slot.press(&event)
             >
                 {Icon::More.draw()}
             </button>
         })
-    };
+        };
     view! {
         <section
             node_ref=frame
@@ -209,7 +210,7 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
         >
             <div class="tile-head" draggable=Signal::derive(move || may_change.get().to_string()) on:dragstart=begin on:dragend=move |_| desk.dragged.set(None)>
                 <h2 title=Signal::derive(move || slot.title.get())>{Signal::derive(move || slot.title.get())}</h2>
-                <span class="tile-caption">{Signal::derive(move || slot.caption())}</span>
+                <span class="tile-caption" title=covered>{covered}</span>
                 {part(menu)}
                 {part(open)}
             </div>

@@ -1,220 +1,119 @@
-//! Explains a number of a tile, and goes on doing so while the playhead moves.
+//! Shows Why for a figure of a tile, and goes on doing so while the playhead moves.
 
-use everview_protocol::board::{
-    BoardAnswer, Contributor, Divisor, Explanation, Figure, Question, Tile, TileContent, Unit,
-};
+use everview_protocol::board::{TileAnswer, TileFigure, TileQuestion, Unit};
+use everview_protocol::session::WhyPage;
 use leptos::prelude::*;
 
-use super::tile::Slot;
+use super::Desk;
+use super::content::code;
+use super::tile::{caption, heading};
 use crate::component::icon::Icon;
-use crate::dom::copy;
-use crate::model::address::Page;
-use crate::model::board::unit_of;
-use crate::model::format::{counted, grouped};
-use crate::model::unit::{amount, change, words};
-use crate::reactive::{part, react};
-use crate::store::Turn;
+use crate::component::why::Why;
+use crate::model::board::{period_name, unit_of};
+use crate::reactive::{When, part, react};
+use crate::store::{AskedFigure, Store, Turn};
 
-/// The number of a tile that is to be explained.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Explained {
-    /// The number for a group, or for all rows.
-    Group(Option<String>),
-    /// The column that begins at a time.
-    Column(i64),
-    /// The cell of a query, by the index of its row and the name of its column.
-    Cell(u32, String),
-}
-
-impl Explained {
-    fn figure(&self, shown: &TileContent) -> Option<Figure> {
-        let of_group = |figure: &&Figure| *self == Self::Group(figure.group.clone());
-        match shown {
-            TileContent::Number { line, .. } => Some(&line.figure),
-            TileContent::Lines { lines, .. } => {
-                lines.iter().map(|line| &line.figure).find(of_group)
+impl Desk {
+    /// Tells the drawer which figure is asked for, and again whenever its tile has changed.
+    pub(super) fn keep_asking(self) {
+        let why = self.store().boards().why;
+        let asked = Memo::new(move |_| {
+            let (index, figure) = self.asked.get()?;
+            let tile = self.board.with(|board| board.as_ref()?.tiles.get(index).cloned())?;
+            Some((self.contents.with(|all| all.of(&tile))?, tile, figure))
+        });
+        react(move || {
+            why.set(asked.get().map(|(shown, tile, figure)| {
+                let mut unit = unit_of(&tile);
+                let covered = caption(self, &tile, &shown);
+                let which = match &figure {
+                    TileFigure::Column(start) => {
+                        period_name(&self.zone().date(*start), shown.period)
+                    }
+                    TileFigure::Group(Some(group)) => format!("{group}, {covered}"),
+                    TileFigure::Cell { row, column } => {
+                        unit = Unit::of_column(column);
+                        format!("{column} in row {}", row + 1)
+                    }
+                    _ => covered,
+                };
+                let title = format!("{} / {which}", heading(&tile, Some(&shown)));
+                AskedFigure {
+                    title,
+                    unit,
+                    question: TileQuestion::Why { tile, range: self.range(), figure },
+                }
+            }));
+        });
+        let is_closed = Memo::new(move |_| why.with(Option::is_none));
+        react(move || {
+            if is_closed.get() && asked.with_untracked(Option::is_some) {
+                self.close();
             }
-            TileContent::Bars { bars, .. } => bars.iter().find(of_group),
-            TileContent::Columns(all) => {
-                all.iter().find(|it| *self == Self::Column(it.0)).map(|it| &it.1)
-            }
-            TileContent::Table(_) | TileContent::Later | TileContent::Problem(_) => None,
-        }
-        .cloned()
+        });
+        on_cleanup(move || why.set(None));
     }
 }
 
-/// A question, and the figure that it is about.
-type WhyQuestion = Option<(Question, Option<Figure>)>;
+/// An answer with the title and the unit that belong to it.
+type Found = Option<(String, Unit, TileAnswer)>;
 
-fn ask(
-    slot: Slot,
-    wanted: Memo<WhyQuestion>,
-    turn: StoredValue<Turn>,
-    found: RwSignal<Option<(BoardAnswer, Option<Figure>)>>,
-) {
+fn ask(store: Store, turn: StoredValue<Turn>, found: RwSignal<Found>) {
+    let Some(AskedFigure { title, unit, question }) = store.boards().why.get() else {
+        return found.set(None);
+    };
     if turn.get_value() != Turn::Free {
         return turn.set_value(Turn::AskAgain);
     }
-    let Some((question, figure)) = wanted.get_untracked() else {
-        return found
-            .set(Some((BoardAnswer::Problem("It is not there at this moment.".into()), None)));
-    };
     turn.set_value(Turn::Asked);
-    let answer = move |answer| {
-        found.try_set(Some((answer, figure)));
-        if turn.try_update_value(std::mem::take) == Some(Turn::AskAgain) {
-            ask(slot, wanted, turn, found);
+    let answer = move |mut answer: TileAnswer| {
+        // Other events leave the drawer alone, and with it the focus.
+        if let TileAnswer::Why { why: WhyPage { position, .. }, .. } = &mut answer {
+            *position = 0;
+        }
+        let is_complete = answer.is_complete();
+        if is_complete {
+            found.try_set(Some((title, unit, answer)));
+        }
+        if turn
+            .try_update_value(std::mem::take)
+            .is_some_and(|it| it == Turn::AskAgain || !is_complete)
+        {
+            untrack(|| ask(store, turn, found));
         }
     };
-    slot.desk.store().ask_board(question, Box::new(answer));
+    store.ask_tiles(&question, Box::new(answer));
 }
 
-/// Returns the sentence that says how a figure is computed.
-fn sentence(slot: Slot, tile: &Tile, figure: &Figure, explanation: &Explanation) -> String {
-    let (measure, unit) = (&tile.measure, unit_of(tile));
-    let name = measure.column.as_deref().map_or_else(|| "rows".to_owned(), words);
-    let group = figure.group.as_ref().map(|group| format!(" of {group}")).unwrap_or_default();
-    let what = match figure.since_ms.map(|time| slot.desk.zone().date(time)) {
-        Some(date) => format!("the {name}{group} gained since {}, {}", date.short(), date.minute()),
-        None => format!("all {name}{group}"),
-    };
-    let what = format!("{what}, in the view {}", measure.view);
-    let value = figure.value.map_or_else(|| "Nothing".to_owned(), |value| amount(value, unit));
-    match (explanation.sum, explanation.divisor) {
-        (Some(sum), Some(divisor)) => {
-            let things = if let Divisor::Column(name) = &measure.per {
-                words(name)
-            } else {
-                "rows".to_owned()
-            };
-            format!(
-                "{value} is {} divided by {} {things}: {what}.",
-                amount(sum, unit),
-                amount(divisor, Unit::Plain)
-            )
-        }
-        _ => format!("{value} is {what}."),
-    }
-}
-
-/// A line of the explanation: when, what and how much.
-struct Reason {
-    texts: [String; 3],
-    part: Option<Contributor>,
-}
-
-fn reasons(slot: Slot, explanation: &Explanation, unit: Unit) -> Vec<Reason> {
-    let zone = slot.desk.zone();
-    let today =
-        slot.content.with_untracked(|it| it.as_ref()?.time_ms).map(|now| zone.date(now).long());
-    let reason = |part: &Contributor| {
-        let when = part.time_ms.map(|time| zone.date(time)).map(|date| {
-            if Some(date.long()) == today {
-                date.clock
-            } else {
-                format!("{}, {}", date.short(), date.minute())
-            }
-        });
-        let when = when.or(part.position.map(|at| format!("#{}", grouped(at)))).unwrap_or_default();
-        let amount = part.amount.map(|by| change(by, unit)).unwrap_or_default();
-        Reason { texts: [when, part.name.clone(), amount], part: Some(part.clone()) }
-    };
-    let mut all: Vec<Reason> = explanation.parts.iter().map(reason).collect();
-    let listed: f64 = explanation.parts.iter().filter_map(|part| part.amount).sum();
-    let earlier = explanation.sum.map(|sum| sum - listed).filter(|rest| 1e-6 < rest.abs());
-    let rest = earlier.map(|rest| ["earlier events".to_owned(), change(rest, unit)]);
-    let others =
-        (0 < explanation.rest).then(|| [counted(explanation.rest, "other row"), String::new()]);
-    all.extend(
-        rest.or(others)
-            .map(|[what, amount]| Reason { texts: [String::new(), what, amount], part: None }),
-    );
-    all
-}
-
+/// The drawer of the figure that is asked for.
 #[component]
-pub(super) fn WhyBox(slot_of: Slot, asked: Explained) -> impl IntoView {
-    let (slot, store) = (slot_of, slot_of.desk.store());
-    let column = if let Explained::Cell(_, column) = &asked { Some(column.clone()) } else { None };
-    let wanted = Memo::new(move |_| {
-        let tile = slot.tile.get();
-        if let Explained::Cell(row, column) = asked.clone() {
-            return Some((Question::Sources { sql: tile.sql, row, column }, None));
+pub(crate) fn FigureDrawer() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let asked = store.boards().why;
+    let turn = StoredValue::new(Turn::Free);
+    let found = RwSignal::new(None);
+    react(move || ask(store, turn, found));
+    let title = Memo::new(move |_| asked.with(|it| it.as_ref().map(|it| it.title.clone())));
+    let found = Memo::new(move |_| found.get().filter(|it| Some(&it.0) == title.get().as_ref()));
+    let by_size = RwSignal::new(false);
+    let body = move || match found.get() {
+        Some((_, unit, TileAnswer::Why { sql, why })) => {
+            view! { <Why why unit by_size>{code(&sql)}</Why> }.into_any()
         }
-        let figure = slot.content.with(|content| asked.figure(&content.as_ref()?.shown))?;
-        let (group, positions) = (figure.group.clone(), figure.positions);
-        Some((Question::Changes { measure: tile.measure, group, positions }, Some(figure)))
-    });
-    let (turn, found) = (StoredValue::new(Turn::Free), RwSignal::new(None));
-    let is_cell = column.is_some();
-    react(move || {
-        wanted.with(|_| is_cell.then(|| slot.content.with(|_| ())));
-        ask(slot, wanted, turn, found);
-    });
-    let is_copied = RwSignal::new(false);
-    let body = move || {
-        let (answer, figure) = found.get()?;
-        let explanation = match answer {
-            BoardAnswer::Explanation(explanation) => explanation,
-            BoardAnswer::Problem(problem) => return Some(view! { <p>{problem}</p> }.into_any()),
-            BoardAnswer::Outline(_) | BoardAnswer::Reading(_) => return None,
-        };
-        let tile = slot.tile.get();
-        let unit = column.as_deref().map_or(unit_of(&tile), Unit::of_column);
-        let said = figure.map_or_else(
-            || {
-                format!(
-                    "It is computed from {}.",
-                    counted(explanation.parts.len() as u64 + explanation.rest, "row")
-                )
-            },
-            |figure| sentence(slot, &tile, &figure, &explanation),
-        );
-        let reasons = reasons(slot, &explanation, unit);
-        let lines = reasons.iter().map(|reason| reason.texts.join("\t"));
-        let text = [said.clone()].into_iter().chain(lines).collect::<Vec<_>>().join("\n");
-        let at = store.session.with_untracked(|open| open.as_ref().map(|open| open.position));
-        let line = |Reason { texts: [when, what, amount], part }| {
-            let is_last =
-                part.as_ref().is_some_and(|part| part.position.is_some() && part.position == at);
-            let is_plain =
-                part.as_ref().is_none_or(|part| part.position.is_none() && part.cell.is_none());
-            let open = move |_| match &part {
-                Some(Contributor { cell: Some((view, column)), name, .. }) => {
-                    store.go(&store
-                        .address
-                        .with_untracked(|it| it.on_cell(view, name, column.as_deref())));
-                }
-                Some(Contributor { position, .. }) => {
-                    store.address.update(|address| address.event = *position);
-                }
-                None => {}
-            };
-            view! {
-                <li class:changed=is_last>
-                    <button type="button" disabled=is_plain on:click=open><span>{when}</span><span>{what}</span><span>{amount}</span></button>
-                </li>
-            }
-        };
-        let href =
-            store.address.with(|it| it.on(Page::View(tile.measure.view.clone())).to_string());
-        Some(view! {
-            <p>{said}</p>
-            <ol class="reasons">{reasons.into_iter().map(line).collect_view()}</ol>
-            <div class="row">
-                {(!is_cell).then(|| view! { <a class="button" href=href>"Show the rows"</a> })}
-                <button type="button" class="button button-quiet" on:click=move |_| copy(&text, is_copied)>
-                    {if is_copied.get() { "Copied" } else { "Copy as text" }}
-                </button>
-            </div>
-        }.into_any())
+        Some((.., TileAnswer::Problem(problem))) => {
+            view! { <p class="empty">{problem}</p> }.into_any()
+        }
+        _ => view! { <p class="empty">"Reading the rows…"</p> }.into_any(),
     };
     view! {
-        <div class="floating-head">
-            <h3>"Why?"</h3>
-            <button type="button" class="icon" aria-label="Close" on:click=move |_| slot.desk.close()>{Icon::Close.draw()}</button>
-        </div>
-        {part(body)}
+        <When is_true=move || title.with(Option::is_some)>
+            <aside class="drawer" id="drawer" tabindex="-1" aria-label="Why">
+                <header class="drawer-head">
+                    <h2 class="drawer-about">{part(move || title.get())}</h2>
+                    <button type="button" class="icon" aria-label="Close" title="Close (Esc)" on:click=move |_| asked.set(None)>{Icon::Close.draw()}</button>
+                </header>
+                {part(body)}
+            </aside>
+        </When>
     }
 }

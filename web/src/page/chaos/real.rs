@@ -41,7 +41,7 @@ impl Lab {
 #[component]
 pub(super) fn RealFaults() -> impl IntoView {
     let (store, lab) = (expect_context::<Store>(), expect_context::<Lab>());
-    let report = store.report::<ClusterReport>(("/cluster", PAUSE_MS), Signal::stored(true));
+    let report = store.report::<ClusterReport>("/cluster", PAUSE_MS, Signal::stored(true));
     let said = RwSignal::new(String::new());
     let is_known = Signal::derive(move || report.with(|report| report.faults.is_some()));
     let inject = move |path: &'static str| {

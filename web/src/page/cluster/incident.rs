@@ -166,8 +166,8 @@ fn draw(
             })
         })
         .collect();
-    let oldest = (0 < lanes.oldest_ms)
-        .then(|| format!("{} old at most; reading never stopped", duration(lanes.oldest_ms)));
+    let oldest =
+        (0 < lanes.oldest_ms).then(|| format!("{} old at most", duration(lanes.oldest_ms)));
     view! {
         <div class="lanes">
             <span class="lane-name">"Who leads"</span>

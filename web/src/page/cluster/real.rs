@@ -3,25 +3,22 @@
 mod followers;
 mod hour;
 mod map;
-mod reactions;
 mod uptime;
 
 use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, HistoryReport, StatusReport};
 use leptos::prelude::*;
 
 use super::server_conflicts::ServerConflicts;
-use super::{Failovers, NodeCard, tab};
+use super::{Failovers, NodeCard, TABS, tab};
 use crate::component::health::HealthFacts;
-use crate::dom::show_later;
 use crate::model::address::{Page, Section};
 use crate::model::health::Contact;
-use crate::reactive::{When, part, react};
+use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
 use followers::Followers;
 use hour::LastHour;
 use map::NodeMap;
-use reactions::Reactions;
 use uptime::UptimePart;
 
 /// The milliseconds between two requests for a report that changes slowly, and for one that does not.
@@ -39,13 +36,8 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
     };
     let has_regions = Memo::new(move |_| status.with(|status| status.region.is_some()));
     let tabs = move || {
-        let all = [
-            (Section::Map, "Nodes"),
-            (Section::Failovers, "Failovers"),
-            (Section::Availability, "Uptime"),
-        ];
         let conflicts = has_regions.get().then_some((Section::Conflicts, "Conflicts"));
-        all.into_iter().chain(conflicts).map(|one| tab(one, chosen, store)).collect_view()
+        TABS.into_iter().chain(conflicts).map(|one| tab(one, chosen, store)).collect_view()
     };
     let closed = move |what: &'static str| {
         move || {
@@ -60,7 +52,7 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
     let is_open = Signal::derive(move || reads_all(status));
     let content = match section {
         Section::Failovers => {
-            let report = store.report(("/cluster", QUICKLY), Signal::stored(true));
+            let report = store.report("/cluster", QUICKLY, Signal::stored(true));
             view! { <Failovers cluster=store.shown_cluster() report /> }.into_any()
         }
         Section::Conflicts => view! { <ServerConflicts has_regions /> }.into_any(),
@@ -81,7 +73,7 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
             </When>
         }
         .into_any(),
-        _ => return view! { {sections(tabs)} <Nodes status section /> }.into_any(),
+        _ => return view! { {sections(tabs)} <Nodes status /> }.into_any(),
     };
     view! { <h1 class="visually-hidden">"Cluster"</h1> {sections(tabs)} {content} }.into_any()
 }
@@ -116,8 +108,8 @@ fn slow_reports(
 ) -> (RwSignal<HistoryReport>, RwSignal<ClusterReport>) {
     let is_wanted = Signal::derive(move || reads_all(status));
     (
-        store.report(("/status/history", SLOWLY), is_wanted),
-        store.report(("/cluster", SLOWLY), is_wanted),
+        store.report("/status/history", SLOWLY, is_wanted),
+        store.report("/cluster", SLOWLY, is_wanted),
     )
 }
 
@@ -148,15 +140,10 @@ fn Moment(status: Memo<StatusReport>) -> impl IntoView {
 
 /// Everything on one screen.
 #[component]
-fn Nodes(status: Memo<StatusReport>, section: Section) -> impl IntoView {
+fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
     let store = expect_context::<Store>();
     let (history, cluster) = slow_reports(store, status);
     let is_open = Memo::new(move |_| reads_all(status));
-    react(move || {
-        if is_open.get() && section == Section::Reactions {
-            show_later("reactions".into());
-        }
-    });
     view! {
         <HealthFacts />
         <Moment status />
@@ -167,7 +154,6 @@ fn Nodes(status: Memo<StatusReport>, section: Section) -> impl IntoView {
         <When is_true=is_open>
             <div class="call-lower">
                 <Followers status is_whole=false />
-                <Reactions status />
                 <UptimePart history cluster is_whole=false />
             </div>
         </When>

@@ -17,7 +17,7 @@ const PAUSE_MS: u32 = 500;
 #[component]
 pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
     let (store, zone) = (expect_context::<Store>(), Zone::of_page());
-    let latest = store.report::<RegionReport>(("/conflicts", PAUSE_MS), has_regions.into());
+    let latest = store.report::<RegionReport>("/conflicts", PAUSE_MS, has_regions.into());
     let report = Memo::new(move |_| latest.get());
     let says = move || {
         let RegionReport { region, problem, conflicts, .. } = report.get();

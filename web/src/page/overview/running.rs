@@ -8,10 +8,10 @@ use leptos::prelude::*;
 use crate::component::badge::{Badge, Tone};
 use crate::model::address::{Page, Section};
 use crate::model::chart::name;
-use crate::model::figure::figure;
 use crate::model::format::{counted, duration, grouped};
 use crate::model::quorum::Quorum;
 use crate::model::regions::{accepting, agreement, conflicts};
+use crate::model::unit::in_column;
 use crate::reactive::{part, react};
 use crate::store::{Store, Turn};
 
@@ -208,7 +208,7 @@ fn Sums() -> impl IntoView {
                     length(
                         name(bar, page.unit_ms),
                         (bar.value / longest).max(0.0),
-                        figure(&bar.text, 0),
+                        in_column(&bar.text, &page.column, 0),
                     )
                 };
                 bars.map(row).collect_view()

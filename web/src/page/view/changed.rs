@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use everview_protocol::board::Unit;
 use everview_protocol::session::{Column, DiffQuery, DiffRow, Reply, Request, RowChange};
 use leptos::prelude::*;
 
-use crate::model::figure::difference;
+use crate::model::unit::cell_change;
 use crate::reactive::react;
 use crate::store::{Store, Turn};
 
@@ -54,7 +55,8 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> RwSignal<Chang
                 let cells = cells.filter_map(|(column, cell)| {
                     let by = match &cell.before {
                         Some(before) => {
-                            difference(before, &cell.text).unwrap_or_else(|| format!("{before} ▸"))
+                            cell_change(before, &cell.text, Unit::of_column(&column.name))
+                                .unwrap_or_else(|| format!("{before} ▸"))
                         }
                         None if is_new => String::new(),
                         None => return None,

@@ -69,7 +69,7 @@ pub(in crate::page) fn ChartPane(
         let last =
             store.travel().moments.with(|moments| moments.iter().map(|one| one.time_ms).max())?;
         let shown = chart.with(|page| page.as_ref()?.bars.last()?.time_ms)?;
-        (shown <= last).then_some(last)
+        (shown <= last && !store.is_finished()).then_some(last)
     });
     let drawn = Memo::new(move |_| {
         let selected =

@@ -8,8 +8,8 @@ use leptos::prelude::*;
 use super::selection::{VisibleRows, cursor};
 use super::{grid_columns, widen};
 use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
-use crate::model::figure::figure;
 use crate::model::format::{fork_name, grouped, position};
+use crate::model::unit::in_column;
 use crate::reactive::{When, react};
 use crate::store::Store;
 
@@ -158,7 +158,7 @@ fn grid_rows(page: &DiffPage) -> GridRows {
 
 fn cell_text(cell: &DiffCell, column: &Column) -> String {
     let shown = |text: &str| match column.kind {
-        CellKind::Number => figure(text, 0),
+        CellKind::Number => in_column(text, &column.name, 0),
         CellKind::Text => text.to_owned(),
     };
     match &cell.before {

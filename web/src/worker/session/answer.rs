@@ -107,17 +107,17 @@ impl Session {
                 return self.reply_when_built(id, reply);
             }
             Request::Refused => Reply::Refused(self.refused()),
-            Request::Noticed => Reply::Noticed(noticed(self.futures.engine())),
+            Request::Noticed => Reply::Noticed(noticed(self.futures.engine(), &self.mode)),
             Request::Misspelt => Reply::Misspelt(misspelt(self.futures.engine())),
             Request::OrderByTime => self.order_by_time(),
             Request::Capsule(place) => self.capsule(place),
             Request::Memory => Reply::Memory(self.budget.state(self.futures.root())),
             Request::Budget { bytes } => Reply::Memory(self.set_budget(bytes)),
             Request::Inject { text } => self.inject(&text),
-            Request::Script => Reply::Script(self.cluster.as_ref().map(Cluster::script)),
+            Request::Script => Reply::Script(self.mode.cluster().map(Cluster::script)),
             Request::ClusterAt { position, at_ms } => self.cluster_at(position, at_ms),
             Request::Incident { at_ms } => {
-                Reply::Incident(self.cluster.as_ref().and_then(|cluster| cluster.incident(at_ms)))
+                Reply::Incident(self.mode.cluster().and_then(|cluster| cluster.incident(at_ms)))
             }
             Request::Regions(request) => self.change_regions(request),
             Request::Study { years } => {

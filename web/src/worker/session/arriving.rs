@@ -2,14 +2,14 @@
 
 use everview_protocol::session::OpeningState;
 
-use super::Session;
+use super::{Mode, Session};
 use crate::worker::opening::{Opened, Opening, OpeningError, Step};
 
 impl Session {
     /// Shows the part of a file that was read.
     pub(in crate::worker) fn open_early(&mut self, opened: Opened) {
         self.open(opened);
-        self.is_arriving = true;
+        self.mode = Mode::Arriving;
     }
 
     /// Reads on, into the engine that is shown or, before that, into one of its own.
@@ -52,7 +52,9 @@ impl Session {
     }
 
     /// Records that nothing more is read, so that the browser may keep the session.
-    pub(in crate::worker) const fn end_arriving(&mut self) {
-        self.is_arriving = false;
+    pub(in crate::worker) fn end_arriving(&mut self) {
+        if matches!(self.mode, Mode::Arriving) {
+            self.mode = Mode::File { was_sorted: false };
+        }
     }
 }

@@ -107,7 +107,7 @@ impl Session {
         self.keep_budget();
         self.generation += 1;
         self.diff.clear();
-        if let Some(cluster) = &mut self.cluster {
+        if let Some(cluster) = self.mode.cluster_mut() {
             cluster.define(self.futures.root().definitions());
             cluster.compare(self.futures.root());
         }

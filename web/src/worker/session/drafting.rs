@@ -60,7 +60,7 @@ impl Session {
         let wrong = |mistake| Box::new(Reply::DryRun(Err(mistake)));
         let engine = self.futures.root_mut();
         let draft = check(engine, &text).map_err(wrong)?;
-        if self.server.is_some() {
+        if self.mode.server().is_some() {
             check_keeps_hidden(in_use, &text)
                 .and_then(|()| check_keeps_rules(in_use, &text))
                 .map_err(|it| wrong(Mistake::of_reading(&text, &it)))?;

@@ -16,6 +16,7 @@ use everview_protocol::session::{
 use everview_protocol::wire::{Link, Pulse};
 
 use super::Session;
+use super::mode::Mode;
 use super::remote::Remote;
 use crate::worker::cluster::News;
 use crate::worker::opening::{LIMITS, Opened, OpeningError};
@@ -51,6 +52,8 @@ pub(super) struct Followed {
     definitions: String,
     /// True if the node answers in place of the engine when it is asked to.
     can_inquire: bool,
+    /// The node's state, while it does so.
+    pub(super) remote: Option<Remote>,
     copy: LogCopy,
 }
 
@@ -104,7 +107,7 @@ impl Session {
             forks: Vec::new(),
             is_stored: false,
         });
-        self.remote = head.map(|(node, head)| Remote::new(node, head, now));
+        let remote = head.map(|(node, head)| Remote::new(node, head, now));
         let state = ConnectionState {
             url: url.into(),
             moved_from: None,
@@ -121,7 +124,7 @@ impl Session {
             nodes: Vec::new(),
             absence: None,
         };
-        self.server = Some(Followed {
+        self.mode = Mode::Server(Box::new(Followed {
             opening,
             state,
             told: None,
@@ -131,15 +134,16 @@ impl Session {
             position: 0,
             sent: BTreeMap::new(),
             definitions,
-            can_inquire: self.remote.is_some(),
-            copy: LogCopy::new(self.remote.as_ref().map(|remote| remote.end().get()), now),
-        });
+            can_inquire: remote.is_some(),
+            copy: LogCopy::new(remote.as_ref().map(|remote| remote.end().get()), now),
+            remote,
+        }));
         Ok(())
     }
 
     /// Returns true if the server's log from this opening is still open.
     pub(in crate::worker) fn is_following_server(&self, opening: u32) -> bool {
-        self.server.as_ref().is_some_and(|server| server.opening == opening)
+        self.mode.server().is_some_and(|server| server.opening == opening)
     }
 
     /// Takes over the news of a client after a step at `now`. `date` is the time since 1970.
@@ -163,7 +167,7 @@ impl Session {
                     let before = if has_moved { (before.0, engine.position()) } else { before };
                     self.hand_back(client, now);
                     let kept = self.follow_log(before, news);
-                    if kept.is_err() && self.remote.is_some() {
+                    if kept.is_err() && self.mode.remote().is_some() {
                         self.overflow(client);
                         break;
                     }
@@ -180,14 +184,15 @@ impl Session {
         self.tend_copy(client, rewound, now);
         self.poll_node(now);
         let absence = self.absence();
-        let Some(server) = &mut self.server else { return };
+        let Some(server) = self.mode.server_mut() else { return };
         server.state.absence = absence;
         if let Some(link) = client.link().filter(|link| link.addresses() != server.state.nodes) {
             server.state.nodes = link.addresses().to_vec();
         }
         server.note_rewind(rewound);
-        if let Some(remote) = &self.remote {
-            server.note_remote(remote, now, date);
+        if let Some(remote) = server.remote.take() {
+            server.note_remote(&remote, now, date);
+            server.remote = Some(remote);
         } else {
             server.note_state(client, now, date);
             server.note_interruption(client, self.futures.root().head(), now);
@@ -202,14 +207,14 @@ impl Session {
         match output {
             // If they cannot be built here, the client notices that the views differ.
             ClientOutput::Redefined(text) => {
-                if let Some(server) = &mut self.server {
+                if let Some(server) = self.mode.server_mut() {
                     server.definitions.clone_from(&text);
                 }
                 self.define(text);
             }
             ClientOutput::Decided { ticket, outcome } => {
                 let Ok(id) = u32::try_from(ticket) else { return };
-                let head = self.server.as_mut().and_then(|server| server.sent.remove(&id));
+                let head = self.mode.server_mut().and_then(|server| server.sent.remove(&id));
                 let result = result(outcome, head.unwrap_or_default());
                 self.reply(id, Reply::Command(CommandOutcome { node: None, result }));
             }
@@ -219,7 +224,7 @@ impl Session {
 
     /// Sends the state of the connection to the page if it has changed.
     pub(super) fn tell_connection(&mut self) {
-        let Some(server) = &mut self.server else { return };
+        let Some(server) = self.mode.server_mut() else { return };
         if server.told.as_ref() != Some(&server.state) {
             self.outbox.push(Told::Update(Update::Connection(Box::new(server.state.clone()))));
             server.told = Some(server.state.clone());

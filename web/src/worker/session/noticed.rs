@@ -3,18 +3,27 @@
 use everview_core::Engine;
 use everview_protocol::session::{Keeping, Noticed, Reply};
 
-use super::{REFUSED, Session, Unkept};
+use super::{Mode, REFUSED, Session, Unkept};
 
 /// The reason why the events cannot be reordered.
 const IN_USE: &str =
     "the events are still read, their views built, or other futures made of the order they have";
 
+const SORTED: &str = "the events were sorted by time. To keep the order of the file, open it again without “Sort by time”";
+
 impl Session {
+    /// Sorts a file that was just read, if it needs that. If that fails, the notice about its order stays.
+    pub(in crate::worker) fn sort_file(&mut self) {
+        if self.futures.root().log().disorder().is_some() && self.order_by_time() == Reply::Done {
+            self.mode = Mode::File { was_sorted: true };
+        }
+    }
+
     /// Puts the events into the order of their times, unless something depends on their current
     /// order.
     pub(super) fn order_by_time(&mut self) -> Reply {
         let is_free = self.futures.plans().is_empty() && self.building.is_none();
-        if self.is_arriving || self.cluster.is_some() || self.server.is_some() || !is_free {
+        if !matches!(self.mode, Mode::File { .. }) || !is_free {
             return Reply::Impossible(IN_USE.into());
         }
         if let Err(error) = self.futures.root_mut().order_by_time() {
@@ -29,8 +38,9 @@ impl Session {
 }
 
 /// Returns notices about the events. The refused records are listed separately.
-pub(super) fn noticed(engine: &Engine) -> Noticed {
-    let notices = engine.notices().iter().map(ToString::to_string);
+pub(super) fn noticed(engine: &Engine, mode: &Mode) -> Noticed {
+    let sorted = matches!(mode, Mode::File { was_sorted: true }).then(|| SORTED.to_owned());
+    let notices = engine.notices().iter().map(ToString::to_string).chain(sorted);
     let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
     let in_streams = engine.log().out_of_order().map(|found| found.to_string());
     let in_log = engine.log().disorder().map(|found| found.to_string());

@@ -167,9 +167,9 @@ impl Session {
     }
 
     fn ask(&mut self, question: Question, at: Option<u64>, asker: Asker) {
-        let Some(node) = self.remote.as_ref().map(|remote| remote.node.clone()) else { return };
+        let Some(node) = self.mode.remote().map(|remote| remote.node.clone()) else { return };
         let number = self.inquire(node, question.clone(), at);
-        if let Some(remote) = &mut self.remote {
+        if let Some(remote) = self.mode.remote_mut() {
             remote.pending.insert(number, Pending { question, at, asker, is_lost: false });
         }
     }
@@ -177,13 +177,13 @@ impl Session {
     /// Asks for the head when its time has come, and goes on with the search of the list.
     pub(super) fn poll_node(&mut self, now: Timestamp) {
         self.search_remotely();
-        let Some(remote) = self.remote.as_ref().filter(|it| it.polling.is_none() && it.due <= now)
+        let Some(remote) = self.mode.remote().filter(|it| it.polling.is_none() && it.due <= now)
         else {
             return;
         };
         let after = remote.problem.is_none().then(|| remote.end().get());
         let number = self.inquire(remote.next.clone(), Question::Head { after }, None);
-        if let Some(remote) = &mut self.remote {
+        if let Some(remote) = self.mode.remote_mut() {
             remote.polling = Some((number, now));
         }
     }
@@ -195,7 +195,7 @@ impl Session {
         found: Result<Finding, InquiryError>,
         (now, took_ms): (Timestamp, i64),
     ) {
-        let Some(remote) = &mut self.remote else { return };
+        let Some(remote) = self.mode.remote_mut() else { return };
         if remote.polling.take_if(|(polled, _)| *polled == number).is_some() {
             return match found {
                 Ok(Finding::Head(head)) => self.hear_head(*head, now),
@@ -214,7 +214,7 @@ impl Session {
     }
 
     fn hear_head(&mut self, mut head: LogHead, now: Timestamp) {
-        let Some(remote) = &mut self.remote else { return };
+        let Some(remote) = self.mode.remote_mut() else { return };
         if let Some(problem) = head.problem.take() {
             return self.lose_node(problem, now);
         }
@@ -249,12 +249,12 @@ impl Session {
 
     /// Notes that the node that was asked has no current head, and turns to the next one.
     fn lose_node(&mut self, problem: String, now: Timestamp) {
-        let (Some(remote), Some(server)) = (&mut self.remote, &self.server) else { return };
+        let nodes = self.mode.server().map(|it| it.nodes().to_vec()).unwrap_or_default();
+        let Some(remote) = self.mode.remote_mut() else { return };
         if remote.next == remote.node || remote.problem.is_none() {
             remote.problem = Some(problem);
         }
         remote.due = now.plus_millis(RETRY_MS);
-        let nodes = server.nodes();
         let after = nodes.iter().position(|node| *node == remote.next).map_or(0, |at| at + 1);
         if let Some(next) = nodes.get(after).or(nodes.first()) {
             remote.next.clone_from(next);
@@ -263,7 +263,9 @@ impl Session {
 
     /// Lets the engine answer from now on, at the same position, and gives it the open requests.
     pub(super) fn take_over(&mut self) {
-        let Some(Remote { wanted, pending, deferred, .. }) = self.remote.take() else { return };
+        let Some(Remote { wanted, pending, deferred, .. }) = self.mode.take_remote() else {
+            return;
+        };
         let engine = self.futures.root_mut();
         engine.seek(wanted.map_or(engine.head(), Position::new));
         (self.is_following, self.previous) = (wanted.is_none(), None);
@@ -275,7 +277,7 @@ impl Session {
 
     /// Ends the open requests, since another log was opened.
     pub(super) fn leave_node(&mut self) {
-        if let Some(Remote { pending, deferred, .. }) = self.remote.take() {
+        if let Some(Remote { pending, deferred, .. }) = self.mode.take_remote() {
             let asked = pending.into_values().filter_map(|pending| match pending.asker {
                 Asker::Page(id, _) | Asker::Move(Some((id, _))) => Some(id),
                 Asker::Move(None) | Asker::Search => None,
@@ -288,7 +290,7 @@ impl Session {
 
     /// Handles the requests again that wait for the log, since it will not come.
     pub(super) fn end_deferring(&mut self) {
-        let deferred = self.remote.as_mut().map(|remote| std::mem::take(&mut remote.deferred));
+        let deferred = self.mode.remote_mut().map(|remote| std::mem::take(&mut remote.deferred));
         self.answer_open(BTreeMap::new(), deferred.unwrap_or_default());
     }
 

@@ -7,7 +7,7 @@ use everview_protocol::session::{
     Onsets, RegionsRequest, Reply, Source, StepState, StudyQuery, Told, Update,
 };
 
-use super::Session;
+use super::{Mode, Session};
 use crate::worker::cluster::Cluster;
 use crate::worker::opening::Opened;
 use crate::worker::proposal::{REGIONS, proposal};
@@ -29,7 +29,7 @@ pub(super) struct RegionsPage {
 impl Session {
     /// Returns the positions of conflicts between regions, after a position of the log itself.
     pub(super) fn conflicts_after(&self, after: u64) -> Onsets {
-        let cluster = self.cluster.as_ref().filter(|_| self.futures.current().is_none());
+        let cluster = self.mode.cluster().filter(|_| self.futures.current().is_none());
         let positions = cluster.map(|cluster| cluster.conflicts_after(after)).unwrap_or_default();
         Onsets { positions, reached: self.futures.engine().head().get() }
     }
@@ -78,19 +78,19 @@ impl Session {
             forks: Vec::new(),
             is_stored: false,
         });
-        self.cluster = Some(cluster);
+        self.mode = Mode::Simulation(cluster.into());
     }
 
     /// Simulates some milliseconds of the cluster that is the source.
     pub(super) fn advance_cluster(&mut self, milliseconds: i64) {
-        let Some(cluster) = &mut self.cluster else { return };
+        let Some(cluster) = self.mode.cluster_mut() else { return };
         cluster.advance(milliseconds);
         let engine = self.futures.root_mut();
         let before = (engine.log().base(), engine.position());
         let news = cluster.feed(engine);
         // A simulation does not run long enough to fill the memory.
         let _ = self.follow_log(before, news);
-        let Some(cluster) = &mut self.cluster else { return };
+        let Some(cluster) = self.mode.cluster_mut() else { return };
         cluster.compare(self.futures.root());
         let decided = cluster.decided();
         self.outbox.push(Told::Update(Update::Cluster(Box::new(cluster.state()))));
@@ -138,19 +138,19 @@ impl Session {
 
     /// Returns the simulated cluster as it was when its client had an event as the last one.
     pub(super) fn cluster_at(&self, position: u64, at_ms: Option<u64>) -> Reply {
-        let cluster = self.cluster.as_ref();
+        let cluster = self.mode.cluster();
         let past = cluster.and_then(|cluster| cluster.state_at(position, at_ms));
         Reply::Cluster(past.map(Box::new))
     }
 
     /// Returns true if regions with a log each are the source.
     pub(super) fn is_regional(&self) -> bool {
-        self.cluster.as_ref().is_some_and(Cluster::is_regional)
+        self.mode.cluster().is_some_and(Cluster::is_regional)
     }
 
     /// Returns the regions that are the source, or else those beside it.
     pub(super) fn regions_shown(&mut self) -> &mut Cluster {
-        let source = self.cluster.as_mut().filter(|cluster| cluster.is_regional());
+        let source = self.mode.cluster_mut().filter(|cluster| cluster.is_regional());
         source.unwrap_or_else(|| self.regions.beside.get_or_insert_with(Cluster::beside))
     }
 
@@ -161,7 +161,7 @@ impl Session {
     }
 
     pub(super) fn inject(&mut self, text: &str) -> Reply {
-        let Some(cluster) = &mut self.cluster else {
+        let Some(cluster) = self.mode.cluster_mut() else {
             return Reply::Impossible("a file has no cluster".into());
         };
         if let Err(problem) = cluster.inject(text) {

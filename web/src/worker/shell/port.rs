@@ -1,10 +1,17 @@
 //! The worker's end of the connection to the page.
 
+use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Told};
 use gloo::events::EventListener;
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, File, MessageEvent};
+
+/// The things that come beside a request, whose type is public and gets no further fields.
+pub(super) struct Attached {
+    pub(super) file: Option<File>,
+    pub(super) keeps_order: bool,
+}
 
 /// Sends messages to the page and receives its own.
 #[derive(Debug, Clone)]
@@ -18,14 +25,32 @@ impl Port {
         Self { scope: js_sys::global().unchecked_into() }
     }
 
-    /// Calls `hear` with each message of the page, until the worker ends.
-    pub(super) fn listen(&self, hear: impl Fn(Asked, Option<File>) + 'static) {
+    /// Calls `hear` with each request of the page and `answer` with each question about tiles, until the worker ends.
+    pub(super) fn listen(
+        &self,
+        hear: impl Fn(Asked, Attached) + 'static,
+        answer: impl Fn(TileQuestion) -> TileAnswer + 'static,
+    ) {
+        let scope = self.scope.clone();
         EventListener::new(&self.scope, "message", move |event| {
-            let parts = Array::from(&event.unchecked_ref::<MessageEvent>().data());
+            let data = event.unchecked_ref::<MessageEvent>().data();
+            let Some(parts) = data.dyn_ref::<Array>() else {
+                let question = serde_wasm_bindgen::from_value(data);
+                let found = question.map_or_else(|it| TileAnswer::Problem(it.to_string()), &answer);
+                return drop(
+                    scope.post_message(&serde_wasm_bindgen::to_value(&found).unwrap_or_default()),
+                );
+            };
             if let Ok(asked) =
                 postcard::from_bytes(&parts.get(0).unchecked_into::<Uint8Array>().to_vec())
             {
-                hear(asked, parts.get(1).dyn_into().ok());
+                hear(
+                    asked,
+                    Attached {
+                        file: parts.get(1).dyn_into().ok(),
+                        keeps_order: parts.get(2).is_truthy(),
+                    },
+                );
             }
         })
         .forget();

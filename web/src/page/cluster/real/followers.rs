@@ -24,7 +24,7 @@ const PAUSE_MS: u32 = 1_000;
 pub(super) fn Followers(status: Memo<StatusReport>, is_whole: bool) -> impl IntoView {
     let store = expect_context::<Store>();
     let report =
-        store.report::<FollowersReport>(("/status/followers", PAUSE_MS), Signal::stored(true));
+        store.report::<FollowersReport>("/status/followers", PAUSE_MS, Signal::stored(true));
     let head = move || {
         if is_whole {
             let words = status.with(|status| report.with(|report| affected(status, report)));

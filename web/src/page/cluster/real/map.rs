@@ -158,9 +158,11 @@ fn card(
     let followed =
         || store.connection().with_untracked(|now| now.as_ref().map(|now| now.url.clone()));
     let address = node.address.clone().or_else(followed).unwrap_or_default();
+    // Of a member that only the log lists, nothing else is known.
+    let has_figures = !status.is_limited && (is_own || node.address.is_some());
     let about = match node.state {
         Liveness::Running => host(address.trim_end_matches('/')).to_owned(),
-        _ if status.is_limited => format!("silent for {}", age(node.silent_ms)),
+        _ if !has_figures => format!("silent for {} at least", age(node.silent_ms)),
         _ => format!(
             "silent since {}",
             zone.date(status.now_ms.saturating_sub(node.silent_ms).cast_signed()).clock
@@ -168,7 +170,7 @@ fn card(
     };
     let trouble = node.write_trouble.as_ref().or(node.trouble.as_ref());
     let said = match (node.state, trouble) {
-        (Liveness::Down, _) if !status.is_limited => Some(
+        (Liveness::Down, _) if has_figures => Some(
             view! { <a href=link(store, Section::Followers)>{moved_text(node)}</a> }.into_any(),
         ),
         (Liveness::Running, Some(trouble)) => Some(format!("It says: {trouble}.").into_any()),
@@ -181,6 +183,10 @@ fn card(
         let words = format!("Hand over to {to}");
         view! { <button type="button" class="button" on:click=move |_| heir.set(Some(to.clone()))>{words}</button> }
     });
+    let path = format!("/cluster/remove?node={}", js_sys::encode_uri_component(&name));
+    let remove = (node.state == Liveness::Down && store.may_operate()).then(|| {
+        view! { <button type="button" class="button" title="For a node that is gone for good. It joins again if it starts." on:click=move |_| store.order(path.clone())>{format!("Remove {name}")}</button> }
+    });
     let letters: String = if status.store.is_some() { initials(&name) } else { "1".into() };
     view! {
         <li>
@@ -190,8 +196,8 @@ fn card(
                     <span class="call-disc" aria-hidden="true">{letters}{mark(tone)}</span>
                     <div><h2>{format!("{name} {does}")}</h2><small>{about}</small></div>
                 </div>
-                {(!status.is_limited).then(|| figures(node, status))}
-                <div class="call-do">{said.map(|said| view! { <p>{said}</p> })}{button}</div>
+                {has_figures.then(|| figures(node, status))}
+                <div class="call-do">{said.map(|said| view! { <p>{said}</p> })}{button}{remove}</div>
             </div>
         </li>
     }

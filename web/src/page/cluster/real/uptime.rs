@@ -73,10 +73,10 @@ fn down_text(ms: u64) -> String {
 
 fn verdict(month: Uptime) -> AnyView {
     let so_far = if month.observed_ms() < month.unknown_ms() { " so far" } else { "" };
-    let (tone, words) = match month.share() {
-        None => (Tone::Idle, "not measured yet".into()),
-        Some(_) if month.is_met() => (Tone::Ok, format!("meets 99.99 %{so_far}")),
-        Some(_) => (Tone::Warn, format!("below 99.99 %{so_far}")),
+    let (tone, words) = match month.is_met() {
+        None => (Tone::Idle, "too early to judge".into()),
+        Some(true) => (Tone::Ok, format!("meets 99.99 %{so_far}")),
+        Some(false) => (Tone::Warn, format!("below 99.99 %{so_far}")),
     };
     view! { <span class="call-verdict">{mark(tone)}{words}</span> }.into_any()
 }

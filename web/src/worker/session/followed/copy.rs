@@ -64,7 +64,7 @@ impl LogCopy {
 impl Session {
     /// Returns the reason why the tab lacks the log, if it does.
     pub(in crate::worker::session) fn absence(&self) -> Option<Absence> {
-        let (remote, server) = (self.remote.as_ref()?, self.server.as_ref()?);
+        let (remote, server) = (self.mode.remote()?, self.mode.server()?);
         let engine = self.futures.root();
         let loaded = engine.building().map_or(engine.head().get(), |built| built.done);
         Some(match server.copy.stage {
@@ -84,7 +84,7 @@ impl Session {
         now: Timestamp,
     ) {
         let (absence, is_building) = (self.absence(), self.is_building());
-        let Some(server) = &mut self.server else { return };
+        let Some(server) = self.mode.server_mut() else { return };
         let (copy, opening) = (&mut server.copy, server.opening);
         if rewound.is_some_and(|to| to.get() < copy.kept.0) {
             copy.discard();
@@ -109,13 +109,13 @@ impl Session {
             (CopyStage::Loading, None) => self.keep_log(client, now),
             _ => {}
         }
-        let stage = self.server.as_ref().map(|server| server.copy.stage);
+        let stage = self.mode.server().map(|server| server.copy.stage);
         client.hold_events(stage != Some(CopyStage::Loading));
     }
 
     /// Returns true if the engine would show what the node does.
     fn has_log(&self, client: &Client) -> bool {
-        let Some(remote) = &self.remote else { return true };
+        let Some(remote) = self.mode.remote() else { return true };
         let own = Digest::of(self.definitions.as_bytes()).to_string();
         (client.phase(), client.status()) == (Phase::Following, Status::Live)
             && client.progress().is_none()
@@ -127,22 +127,25 @@ impl Session {
     /// Lets the node answer again if the tab has fallen far behind, as after an erasure. Forks and
     /// the user's own views exist only here, so they stay.
     pub(super) fn hand_back(&mut self, client: &Client, now: Timestamp) {
-        let (Some(server), Some((shown, _))) = (&self.server, &self.told) else { return };
+        let (Some(server), Some((shown, _))) = (self.mode.server(), &self.told) else { return };
         let missing = client.progress().map_or(0, |it| it.total.get() - it.loaded.get());
-        if self.remote.is_none()
+        if self.mode.remote().is_none()
             && FEW_EVENTS < missing
             && server.can_inquire
             && !client.is_partial()
             && server.definitions == self.definitions()
             && shown.forks.is_empty()
         {
-            self.remote = Some(Remote::after(shown, &server.state, now));
+            let remote = Remote::after(shown, &server.state, now);
+            if let Some(server) = self.mode.server_mut() {
+                server.remote = Some(remote);
+            }
         }
     }
 
     /// Drops a log that has outgrown the tab while it was loaded.
     pub(super) fn overflow(&mut self, client: &mut Client) {
-        if let Some(server) = &mut self.server {
+        if let Some(server) = self.mode.server_mut() {
             server.copy.stage = CopyStage::Overflowed;
         }
         client.hold_events(true);
@@ -155,7 +158,7 @@ impl Session {
         client: &mut Client,
         kept: Option<(Vec<u8>, Vec<u8>)>,
     ) {
-        let Some(server) = &mut self.server else { return };
+        let Some(server) = self.mode.server_mut() else { return };
         server.copy.stage = CopyStage::Folding;
         let Some((about, events)) = kept else { return };
         let mut engine = blank_engine();
@@ -171,7 +174,7 @@ impl Session {
     }
 
     fn keep_log(&mut self, client: &mut Client, now: Timestamp) {
-        let (Some(server), Source::Server { url }) = (&mut self.server, &self.source) else {
+        let (Some(server), Source::Server { url }) = (self.mode.server_mut(), &self.source) else {
             return;
         };
         let (engine, (count, since)) = (self.futures.root(), server.copy.kept);
@@ -199,7 +202,7 @@ impl Session {
     /// Returns the name of a kept log that the browser has to delete.
     pub(in crate::worker) fn outdated_log(&mut self) -> Option<String> {
         let Source::Server { url } = &self.source else { return None };
-        let is_outdated = std::mem::take(&mut self.server.as_mut()?.copy.is_outdated);
+        let is_outdated = std::mem::take(&mut self.mode.server_mut()?.copy.is_outdated);
         if is_outdated && matches!(self.keeping, Keeping::Writing | Keeping::Kept) {
             self.keeping = Keeping::Never;
         }
@@ -208,6 +211,6 @@ impl Session {
 
     /// Returns the log that the browser has yet to keep.
     pub(in crate::worker::session) fn log_parcel(&mut self) -> Option<Parcel> {
-        self.server.as_mut()?.copy.parcel.take()
+        self.mode.server_mut()?.copy.parcel.take()
     }
 }

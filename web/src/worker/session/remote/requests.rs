@@ -34,7 +34,7 @@ impl Session {
         id: u32,
         request: Request,
     ) -> Option<Request> {
-        let Some(remote) = &mut self.remote else { return Some(request) };
+        let Some(remote) = self.mode.remote_mut() else { return Some(request) };
         let (end, at) = (remote.end(), remote.past.as_ref().map(|past| past.position));
         // JSON has no exact numbers of 64 bits.
         let within = |position: u64| position.min(end.get());
@@ -89,7 +89,7 @@ impl Session {
 
     /// Handles a request for which the node has no question of its own.
     fn answer_here(&mut self, id: u32, request: Request) -> Option<Request> {
-        let Some(remote) = &mut self.remote else { return Some(request) };
+        let Some(remote) = self.mode.remote_mut() else { return Some(request) };
         let (end, origin) = (remote.end(), remote.origin());
         match request {
             Request::Seek { position } => {
@@ -136,7 +136,7 @@ impl Session {
 
     /// Lets a request wait for the log, or says why that will not come.
     fn lack_log(&mut self, id: u32, request: Request) {
-        let reason = match (self.absence(), &mut self.remote) {
+        let reason = match (self.absence(), self.mode.remote_mut()) {
             (Some(Absence::Loading { .. }), Some(remote)) => {
                 return remote.deferred.push((id, request));
             }
@@ -154,7 +154,7 @@ impl Session {
     }
 
     fn step_remotely(&mut self, id: u32, place: Option<u64>) {
-        let shown = self.remote.as_ref().map(|it| (it.wanted, it.playhead().position));
+        let shown = self.mode.remote().map(|it| (it.wanted, it.playhead().position));
         match place {
             Some(position) if shown != Some((place, position)) => {
                 self.move_remotely(position, Some((id, Reply::Place(place))));
@@ -165,14 +165,14 @@ impl Session {
 
     /// Moves the playhead once the node has the views there. So the page asks for one position at a time.
     pub(super) fn move_remotely(&mut self, position: u64, then: Option<(u32, Reply)>) {
-        if let Some(remote) = &mut self.remote {
+        if let Some(remote) = self.mode.remote_mut() {
             remote.wanted = Some(position);
         }
         self.ask(Question::Playhead, Some(position), Asker::Move(then));
     }
 
     pub(super) fn search_remotely(&mut self) {
-        let Some(remote) = self.remote.as_ref().filter(|it| !it.is_limited()) else { return };
+        let Some(remote) = self.mode.remote().filter(|it| !it.is_limited()) else { return };
         let is_searching = remote.pending.values().any(|it| matches!(it.asker, Asker::Search));
         if !is_searching && self.list.is_busy(&remote.end()) {
             let (filter, after) = self.list.rest();
@@ -186,7 +186,7 @@ impl Session {
         asker: Asker,
         found: Result<Finding, String>,
     ) {
-        let Some(remote) = &mut self.remote else { return };
+        let Some(remote) = self.mode.remote_mut() else { return };
         match (asker, found) {
             (Asker::Page(id, request), Ok(found)) => self.reply_with(id, request, &question, found),
             (Asker::Page(id, _), Err(reason)) => self.reply(id, Reply::Impossible(reason)),
@@ -239,7 +239,7 @@ impl Session {
                 Reply::Density(density_by(&time, &edges))
             }
             (Finding::Times(times), request, Question::Times(asked)) => {
-                if let Some(remote) = &mut self.remote {
+                if let Some(remote) = self.mode.remote_mut() {
                     remote.times = (asked.first().copied().unwrap_or_default(), times);
                 }
                 return drop(self.answer_here(id, request));

@@ -1,0 +1,86 @@
+// Three questions of whoever supports an application, each answered in at most three choices.
+
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { AxeBuilder } from "@axe-core/playwright";
+import { expect, type Page } from "@playwright/test";
+
+import { Disk } from "../cluster/stores.mjs";
+import { Shop, token, VIEWS } from "../cluster/users.mjs";
+import { go, logIn, test } from "./dashboard.js";
+
+let shop: Shop;
+
+/** Opens a shop in which änn is in the group upland, and its dashboard as an operator. */
+async function open(page: Page, ...options: string[]) {
+  shop = new Shop();
+  const [node] = (await shop.open(new Disk(), { options })).nodes;
+  await shop.write(
+    ["1", "Joined", "upland", { user: "änn" }],
+    ["2", "OrderPlaced", "o-1", { customer: "ada", region: "upland" }],
+    ["3", "OrderPlaced", "o-2", { customer: "bo", region: "coast" }],
+  );
+  await logIn(page, node.url, token("otto", { role: "operator" }));
+  return node;
+}
+
+async function expectAccessible(page: Page): Promise<void> {
+  expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
+  await page.setViewportSize({ width: 390, height: 800 });
+  await expect.poll(() => page.getByRole("main").evaluate((main) => main.scrollWidth - main.clientWidth)).toBe(0);
+}
+
+test.afterEach(() => shop.end());
+
+test("why was this command rejected", { tag: "@quick" }, async ({ page }) => {
+  const node = await open(page);
+  const headers = { authorization: `Bearer ${token("änn")}` };
+  const { reason } = await node.ask("/commands/PayOrder?stream=o-1", { body: { method: "card" }, headers });
+  await node.ask("/commands/AddItem?stream=o-1", { body: { sku: "tea", quantity: 1, price_cents: 1 }, headers });
+
+  await go(page, "Application");
+  await page.getByLabel("User, stream or command").fill("ÄNN");
+
+  const rows = page.locator(".application-commands tbody tr");
+  await expect(rows).toContainText(["ännAddItemo-1accepted", `ännPayOrdero-1rejected by the rules${reason}`]);
+  await rows.getByRole("button", { name: /^event/ }).first().click();
+  await expect(page.getByRole("complementary")).toContainText("caused byänn");
+  await page.keyboard.press("Escape");
+  await expectAccessible(page);
+});
+
+test("why can this user not see that order", async ({ page }) => {
+  const node = await open(page);
+
+  await go(page, "Application");
+  await page.getByLabel("User", { exact: true }).fill("änn");
+  await page.getByLabel("Stream, if any").pressSequentially("o-2\n");
+
+  const found = page.locator("#view-as");
+  await expect(found).toContainText("änn does not see o-2.o-2 is in the group coast, and änn is not");
+  await found.getByText("orders: 1 row").click();
+  await expect(found.getByRole("group", { name: "orders" }).locator("tbody tr")).toHaveText([/^o-1upland/]);
+  expect((await node.ask("/streams/$audit/events")).text).toContain('{"by":"otto","user":"änn"}');
+  await expectAccessible(page);
+});
+
+test("which webhook fails", async ({ page }) => {
+  let status = 500;
+  const receiver = createServer((_, response) => response.writeHead(status).end()).unref();
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  const host = `127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+  await open(page, "--allow-webhook", host, "--reaction-attempts", "1");
+  await shop.define(`${VIEWS}[reactions.welcome]\nview = "members"\nold = true\npost = "http://${host}/hello"`, "who");
+
+  await page.getByRole("link", { name: "1 call of a reaction failed" }).click();
+
+  const reactions = page.locator("#reactions");
+  await expect(reactions).toContainText(`welcome failscalls http://${host}/hello`);
+  await expect(reactions.locator("tbody td")).toHaveText([/"user":"änn"/, "failed", "1", "Try now", /500/]);
+  await expectAccessible(page);
+  status = 200;
+  await reactions.getByRole("button", { name: "Try now" }).click();
+  await expect(reactions).toContainText("welcome works");
+  receiver.close();
+});

@@ -1,0 +1,129 @@
+//! The reactions, and for operators their receivers and their open work.
+
+use everview_core::Timestamp;
+use everview_protocol::wire::ReactionStatus;
+use js_sys::{JSON, encode_uri_component};
+use leptos::prelude::*;
+use serde::{Deserialize, Deserializer};
+use wasm_bindgen::JsValue;
+
+use super::{PAUSE_MS, table};
+use crate::component::badge::Tone;
+use crate::component::health::mark;
+use crate::model::format::grouped;
+use crate::reactive::part;
+use crate::store::Store;
+use crate::zone::Zone;
+
+/// The parts of `GET /reactions` that the status lacks.
+#[derive(Default, Deserialize)]
+struct ReactionList {
+    reactions: Vec<ListedReaction>,
+}
+
+#[derive(Clone, Default, Deserialize)]
+struct ListedReaction {
+    name: String,
+    problem: Option<String>,
+    post: Option<String>,
+    command: Option<String>,
+    work: Vec<ListedWork>,
+}
+
+#[derive(Clone, Deserialize)]
+struct ListedWork {
+    id: String,
+    state: String,
+    #[serde(default, deserialize_with = "as_json")]
+    row: String,
+    reason: Option<String>,
+    attempts: Option<u64>,
+    next_attempt: Option<String>,
+    due: Option<String>,
+}
+
+fn as_json<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    let value: JsValue = serde_wasm_bindgen::preserve::deserialize(from)?;
+    Ok(JSON::stringify(&value).map(String::from).unwrap_or_default())
+}
+
+/// The reactions, those that fail first.
+#[component]
+pub(super) fn Reactions() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let statuses = Memo::new(move |_| store.with_status(|status| status.reactions.clone()));
+    let is_wanted = Signal::derive(move || store.may_operate());
+    let list = store.report::<ReactionList>("/reactions?limit=10", PAUSE_MS, is_wanted);
+    let all = move || {
+        let Some(mut all) = statuses.get() else { return "The node has not told them.".into_any() };
+        all.sort_by_key(|it| !it.is_stopped && it.failed + it.retrying == 0);
+        let listed = |name: &str| {
+            list.with(|list| list.reactions.iter().find(|it| it.name == name).cloned())
+        };
+        let drawn: Vec<_> = all
+            .iter()
+            .map(|it| reaction(it, listed(&it.name).unwrap_or_default(), store))
+            .collect();
+        if drawn.is_empty() {
+            "The definitions have no reactions.".into_any()
+        } else {
+            drawn.into_any()
+        }
+    };
+    view! { <section id="reactions" aria-label="Reactions"><h2>"Reactions"</h2>{part(all)}</section> }
+}
+
+fn retry_button(label: String, query: String, store: Store) -> AnyView {
+    let retry = move |_| store.order(format!("/reactions/retry?{query}"));
+    view! { <button type="button" class="button" on:click=retry>{label}</button> }.into_any()
+}
+
+fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> AnyView {
+    let failed = status.failed + status.retrying;
+    let (tone, state) = match failed {
+        _ if status.is_stopped => (Tone::Crit, "has stopped"),
+        0 => (Tone::Ok, "works"),
+        _ => (Tone::Warn, "fails"),
+    };
+    let receiver = listed
+        .post
+        .map(|url| format!("calls {url}"))
+        .or(listed.command.map(|it| format!("sends {it}")));
+    let counts = format!("{} waiting, {} failed", grouped(status.waiting), grouped(failed));
+    let facts: Vec<String> = receiver.into_iter().chain([counts]).chain(listed.problem).collect();
+    let query = format!("reaction={}", encode_uri_component(&status.name));
+    let retry = (store.may_operate() && 0 < failed)
+        .then(|| retry_button(format!("Retry {}", status.name), query.clone(), store));
+    let rows: Vec<_> = listed.work.into_iter().map(|work| work_row(work, &query, store)).collect();
+    let columns = ["Row", "State", "Attempts", "Next", "Reason"];
+    view! {
+        <div class="row">
+            <h3>{mark(tone)}{format!("{} {state}", status.name)}</h3>
+            <span class="hint">{facts.join(" · ")}</span>
+            {retry}
+        </div>
+        {(!rows.is_empty()).then(|| table(format!("First work of {}", status.name), &columns, rows.into_any()))}
+    }
+    .into_any()
+}
+
+fn work_row(work: ListedWork, query: &str, store: Store) -> AnyView {
+    let next = work.next_attempt.or(work.due).filter(|_| work.state != "failed");
+    let next = next
+        .and_then(|time| time.parse::<Timestamp>().ok())
+        .map(|it| Zone::of_page().date(it.millis()));
+    let has_failed = matches!(&*work.state, "failed" | "retrying");
+    view! {
+        <tr>
+            <td><code>{work.row}</code></td>
+            <td>{work.state}</td>
+            <td>{grouped(work.attempts.unwrap_or(0))}</td>
+            <td>
+                {next.map(|date| format!("{}, {} ", date.with_year(), date.clock))}
+                {has_failed.then(|| retry_button("Try now".into(), format!("{query}&work={}", work.id), store))}
+            </td>
+            <td>{work.reason}</td>
+        </tr>
+    }
+    .into_any()
+}
