@@ -86,7 +86,7 @@ test("the range says which period, and the time bar as of when", { tag: "@quick"
   await page.goto(`${page.url()}&at=${(3 * 24 + 6) * 5}`);
 
   await expect(page.locator(".board-past")).toContainText("Thu 5 Mar 2026, 05:00");
-  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 from €40\.00 a day earlier/);
+  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 from €40\.00 at this time a day earlier/);
 });
 
 test("tiles are moved and removed by keys and by the pointer", async ({ page }) => {

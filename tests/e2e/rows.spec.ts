@@ -91,6 +91,7 @@ test("a sum lists its source rows, with links to their events", async ({ page })
 test("a long list says that only some of its rows are traced, and leaves room for them", async ({ page }) => {
   await pick(page, "many.ndjson", manyEvents(900));
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "900");
+  await expect(page).toHaveURL(/many\.ndjson/);
   await page.evaluate(() => location.assign(location.hash.replace(/^#[^?]*/, "#/definitions")));
   await editor(page).fill(
     `[views.a]\nkey = "subject"\non."*".set.kind = "type"\n[views.lists]\nsql = "SELECT kind, json_group_array(subject) AS streams FROM a GROUP BY kind"\n`,

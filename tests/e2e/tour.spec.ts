@@ -13,7 +13,7 @@ const places = [
   ["cluster/beliefs", "definitions"],
   ["cluster/failovers", "build"],
   ["cluster/conflicts", "commands"],
-  ["cluster/study", "chaos"],
+  ["cluster/study", "views", "chaos", "streams", "application", "views"],
   ["cluster/sla", "settings"],
   ["cluster/balancer"],
 ].flat();

@@ -78,7 +78,8 @@ pub use reading::{
 };
 pub use rng::Rng;
 pub use sql::{
-    EvaluateError, Rollup, RollupColumn, RollupKind, SqlError, SqlProblem, sql_literal, sql_name,
+    EvaluateError, Rollup, RollupColumn, RollupKind, SqlError, SqlProblem, sql_enclosed,
+    sql_literal, sql_name,
 };
 pub use stale::{Stale, StaleRow};
 pub use table::Delta;

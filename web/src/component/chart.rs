@@ -21,7 +21,7 @@ pub(crate) fn draw(chart: &Chart) -> AnyView {
     view! {
         <div class="chart-drawn" aria-hidden="true">
             {chart.not_yet.map(|at| view! {
-                <span class="chart-not-yet" style:--at=format!("{at}%")><span>"not yet"</span></span>
+                <span class="chart-not-yet" style:--at=format!("{at}%")>{(at < 80.0).then(|| view! { <span>"not yet"</span> })}</span>
             })}
             {chart.values.iter().map(value).collect_view()}
             <svg viewBox="0 0 100 100" preserveAspectRatio="none">

@@ -1,12 +1,13 @@
 //! Alerts: a view with a row for each period and group beyond a limit, and a reaction that calls a webhook for it.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use everview_core::json::quote;
 use everview_core::{
     Clause, Decimal, Definitions, Engine, Retain, TableDefinition, ViewDefinition, quote_name,
-    sql_literal, sql_name,
+    sql_enclosed, sql_literal, sql_name,
 };
 
 use super::calendar::{Grain, moment};
@@ -163,9 +164,18 @@ fn sums_by_period(
     let on = original.on.iter().filter_map(|(types, clause)| {
         let (_, amount) = clause.add.iter().find(|(name, _)| name == column)?;
         let add = vec![(plan.value_name.clone(), amount.clone())];
+        // The original refuses an event without a key.
+        let has_key = original.key.iter().map(|part| format!("({part}) IS NOT NULL"));
+        let all: Vec<_> =
+            clause.when.iter().filter_map(|it| sql_enclosed(it)).chain(has_key).collect();
         Some((
             types.clone(),
-            Clause { when: clause.when.clone(), set: set.clone(), add, ..Clause::default() },
+            Clause {
+                when: (!all.is_empty()).then(|| all.join(" AND ")),
+                set: set.clone(),
+                add,
+                ..Clause::default()
+            },
         ))
     });
     let sums = TableDefinition {

@@ -15,12 +15,16 @@ pub(super) enum TileError {
     View(String),
     #[error("The view `{view}` has no column `{column}` any more.")]
     Column { view: String, column: String },
-    #[error("`{0}` has averages or shares, whose sum means nothing. Choose its average or median.")]
+    #[error(
+        "`{0}` has averages, shares or the like, whose sum means nothing. Choose its average or median."
+    )]
     NoSum(String),
     #[error(
         "The filter names `{0}`, which is only known for whole groups. Filter by the other columns."
     )]
     FilterOfGroups(String),
+    #[error("The filter has a `)` without a `(` before it.")]
+    Parenthesis,
     #[error("No event so far has a time.")]
     Undated,
     #[error(

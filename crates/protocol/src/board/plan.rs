@@ -11,8 +11,8 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use everview_core::{
-    Clause, Engine, Rollup, RollupKind, TableDefinition, Value, View, ViewDefinition, sql_literal,
-    sql_name,
+    Clause, Engine, Rollup, RollupKind, TableDefinition, Value, View, ViewDefinition, sql_enclosed,
+    sql_literal, sql_name,
 };
 
 use super::calendar::{Span, moment};
@@ -145,7 +145,9 @@ impl TilePlan {
         } else if let Divisor::Column(other) = &measure.per {
             plan.formula = Formula::Ratio("1".into(), column(view, other)?);
         }
-        plan.conditions.extend((!filter.is_empty()).then(|| enclosed(&filter)));
+        if !filter.is_empty() {
+            plan.conditions.push(sql_enclosed(&filter).ok_or(TileError::Parenthesis)?);
+        }
         Ok(plan)
     }
 
@@ -274,10 +276,19 @@ fn total(engine: &Engine, tile: &TileSpec, name: &str) -> Result<Formula, TileEr
     }
     let lower = name.to_lowercase();
     let is_ratio = lower.split(|sign: char| !sign.is_alphanumeric()).any(|it| RATIOS.contains(&it));
-    if is_ratio && !has_one_row_each(view(engine, &tile.measure.view)?, tile) {
-        return Err(TileError::NoSum(name.into()));
+    let has_no_sum = |view| match definition(engine, view) {
+        Some(ViewDefinition::Query(sql)) => {
+            Rollup::columns_without_sum(sql).iter().any(|it| it == name)
+        }
+        _ => false,
+    };
+    if !is_ratio && !engine.basis(&[&tile.measure.view]).names().any(has_no_sum) {
+        Ok(Formula::Sum(sql))
+    } else if has_one_row_each(view(engine, &tile.measure.view)?, tile) {
+        Ok(Formula::Other(format!("MAX({sql})")))
+    } else {
+        Err(TileError::NoSum(name.into()))
     }
-    Ok(Formula::Sum(sql))
 }
 
 /// Returns true if each figure of a tile is that of a single row.

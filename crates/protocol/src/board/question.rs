@@ -171,4 +171,7 @@ pub struct TileReading {
     pub time: Option<TileTime>,
     /// The times by which it could group.
     pub times: Vec<TileTime>,
+    /// Sentences about what its figures leave out.
+    #[serde(default)]
+    pub caveats: Vec<String>,
 }

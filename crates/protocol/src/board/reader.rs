@@ -5,6 +5,7 @@ mod selects;
 mod table;
 mod why;
 
+use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
@@ -71,6 +72,8 @@ pub(super) struct Pass<'a> {
     is_complete: bool,
     /// The `SELECT` to show for the tile that is being read.
     shown_sql: String,
+    /// What the figures of that tile leave out.
+    caveats: Vec<String>,
 }
 
 impl TileReader {
@@ -164,6 +167,7 @@ impl<'a> Pass<'a> {
             times,
             is_complete: true,
             shown_sql: String::new(),
+            caveats: Vec::new(),
         })
     }
 
@@ -206,6 +210,32 @@ impl<'a> Pass<'a> {
             TileError::Later => TileContent::Later,
             error => TileContent::Problem(error.to_string()),
         });
-        TileReading { content, sql: core::mem::take(&mut self.shown_sql), time: chosen, times }
+        self.note_refused(tile);
+        let caveats = core::mem::take(&mut self.caveats);
+        TileReading {
+            content,
+            sql: core::mem::take(&mut self.shown_sql),
+            time: chosen,
+            times,
+            caveats,
+        }
+    }
+
+    /// Notes the events up to the playhead that the views of a tile have in quarantine.
+    fn note_refused(&mut self, tile: &TileSpec) {
+        let views: Vec<&str> = if tile.kind == Kind::Query {
+            tile.sql.split(|sign: char| !sign.is_alphanumeric() && sign != '_').collect()
+        } else {
+            [&*tile.measure.view].into()
+        };
+        for (view, positions) in self.engine.basis(&views).quarantine() {
+            match positions.partition_point(|position| *position <= self.engine.position()) {
+                0 => {}
+                1 => self.caveats.push(format!("Without 1 event that {view} has refused.")),
+                count => {
+                    self.caveats.push(format!("Without {count} events that {view} has refused."));
+                }
+            }
+        }
     }
 }

@@ -117,8 +117,8 @@ impl ViewsFile {
     /// Records that the definitions of the file are stored.
     async fn record(self, node: &Node) {
         remember(&self.folder, &self.text);
-        if self.replaced.is_some() {
-            logging::info!("{} has replaced the definitions", self.path.display());
+        if let Some(replaced) = &self.replaced {
+            log_replacement(&self.path, replaced, &self.text);
             let by = self.publication(node).by;
             let (definitions, app) = (digest(&self.text), module_of(&self.text));
             node.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
@@ -177,6 +177,15 @@ pub(super) async fn read_again(path: PathBuf, node: Arc<Node>, mut reloads: watc
     }
 }
 
+/// Names what a file removes, since its author may not know the alerts that were added on the dashboard.
+fn log_replacement(path: &Path, before: &str, after: &str) {
+    logging::info!("{} has replaced the definitions", path.display());
+    let removed = everview_protocol::release::removed_parts(before, after);
+    if !removed.is_empty() {
+        logging::warn!("{} has removed {}", path.display(), printable(&removed.join(", ")));
+    }
+}
+
 async fn replace(
     path: &Path,
     node: &Node,
@@ -184,11 +193,12 @@ async fn replace(
 ) -> Result<(), Box<dyn Error + Send + Sync>> {
     let text = DefinitionsText::of_file(path, node.keys.as_deref())?;
     let is_known = fs::read_to_string(folder.join(LAST_READ)).is_ok_and(|it| it == digest(&text));
-    if !is_known && node.definitions().await != text {
+    let replaced = node.definitions().await;
+    if !is_known && replaced != text {
         let publication = publication(path, false, node);
         node.begin_define(&text, &publication).await?;
         node.finish_define(text.clone(), publication).await?;
-        logging::info!("{} has replaced the definitions", path.display());
+        log_replacement(path, &replaced, &text);
     }
     remember(folder, &text);
     Ok(())

@@ -146,6 +146,7 @@ fn RangeChooser(desk: Desk) -> impl IntoView {
                 {go("Previous period", Icon::Back, from - 1)}
                 <b>{period_name(&desk.zone().date(from), period)}</b>
                 {go("Next period", Icon::Forward, to)}
+                <button type="button" class="link" title="Switch between UTC and local time" on:click=move |_| desk.zone().turn()>{format!("{} time", desk.zone().name())}</button>
                 {desk.within_ms.get().map(|_| view! { <button type="button" class="link" on:click=move |_| desk.within_ms.set(None)>"To the present"</button> })}
             </div>
         })

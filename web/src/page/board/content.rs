@@ -32,7 +32,8 @@ pub(super) fn content(slot: Slot) -> AnyView {
     let Some(Shown { reading, now_ms, period, .. }) = slot.content.get() else {
         return note("…");
     };
-    match reading.content {
+    let caveats = reading.caveats.join(" ");
+    let figures = match reading.content {
         TileContent::Later => note("…"),
         TileContent::Problem(problem) => {
             let word = Signal::stored("Nothing to show".to_owned());
@@ -49,7 +50,8 @@ pub(super) fn content(slot: Slot) -> AnyView {
         TileContent::Bars { bars, .. } if bars.is_empty() => note("No rows at this moment."),
         TileContent::Bars { bars: all, rest, whole } => bars(slot, &tile, all, rest, whole),
         TileContent::Table(rows) => table(slot, &tile, rows),
-    }
+    };
+    view! { {figures} {(!caveats.is_empty()).then(|| view! { <p class="tile-caveat">{caveats}</p> })} }.into_any()
 }
 
 impl Slot {
@@ -65,7 +67,7 @@ impl Slot {
     }
 
     fn look(self, tile: &TileSpec, now: i64) -> Lettering {
-        let apart = if matches!(tile.size, Size::Small | Size::Medium) { 26.0 } else { 12.0 };
+        let apart = if matches!(tile.size, Size::Small | Size::Medium) { 36.0 } else { 12.0 };
         Lettering { unit: unit_of(tile), apart, ahead: self.desk.zone().ahead(now) }
     }
 }
@@ -91,13 +93,18 @@ fn number(
     let (most, rest) =
         line.figure.value.map_or(("–".to_owned(), String::new()), |it| parts(it, unit));
     let is_open = slot.desk.asked.with(|it| matches!(it, Some((at, _)) if *at == slot.index));
+    let is_over = slot
+        .desk
+        .contents
+        .with_untracked(|it| it.last.range_ms.map(|(_, to)| to) <= it.last.now_ms);
+    let until = if is_over { "" } else { "at this time " };
     let delta = line.figure.value.zip(then.0).map(|(now, before)| {
         let icon = now.partial_cmp(&before).filter(|order| order.is_ne());
         view! {
             <p class="tile-change">
                 {icon.map(|order| if order.is_gt() { Icon::Rise } else { Icon::Fall }.draw())}
                 <b>{difference(tile, now, before)}</b>
-                <span>{format!(" from {} {}", amount(before, unit), earlier(period))}</span>
+                <span>{format!(" from {} {until}{}", amount(before, unit), earlier(period))}</span>
             </p>
         }
     });
@@ -129,7 +136,10 @@ fn number(
 fn key(slot: Slot, tile: &TileSpec, lines: &[Series], rest: u64) -> AnyView {
     let entry = |(index, Series { figure, .. }): (usize, &Series)| {
         let group = figure.group.clone();
-        let name = group.clone().unwrap_or_else(|| "in all".to_owned());
+        let name = group
+            .as_deref()
+            .map_or("in all", |it| if it.is_empty() { "(empty)" } else { it })
+            .to_owned();
         view! {
             <button type="button" class=format!("ask series-{index}") title="Over the whole chart. Why?" on:click=move |_| slot.explain(TileFigure::Group(group.clone()))>
                 <span>{name}</span>" "<b>{figure.value.map_or_else(|| "–".to_owned(), |value| rounded(value, unit_of(tile)))}</b>

@@ -79,7 +79,11 @@ impl Desk {
         range.period = own.or(self.outline.with(|outline| outline.as_ref()?.proposed.period));
         range.within_ms = self.within_ms.get();
         range.zone = self.zone().iana_name();
-        range.clock_ms = untrack(|| self.clock_ms().filter(|_| self.store().is_following()));
+        // An event that is dated ahead must not move the past beyond the clock.
+        let shown = self.store().session.with_untracked(|open| open.as_ref()?.time_ms);
+        range.clock_ms = untrack(|| {
+            self.clock_ms().filter(|now| self.store().is_following() || Some(*now) < shown)
+        });
         range
     }
 

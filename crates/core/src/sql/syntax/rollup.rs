@@ -90,6 +90,27 @@ impl Rollup {
         Some(Self { view: view.clone(), alias: select.from.qualifier.clone(), filter, columns })
     }
 
+    /// Returns the names of the columns in any `SELECT` whose sum over groups means nothing, such as averages, maxima,
+    /// distinct counts and ratios of sums.
+    pub fn columns_without_sum(sql: &str) -> Vec<String> {
+        let all = parse_select(sql).unwrap_or_default();
+        let items = all.iter().flat_map(|it| &it.statement.selects).flat_map(|it| &it.items);
+        let has_no_sum = |item: &SelectItem| {
+            let SelectItem::Column { name, offset, .. } = item else { return None };
+            let (expr, text) = expression(sql.get(*offset..)?)?;
+            let mut are_sums = Vec::new();
+            let _ = expr.try_map(&mut |node| {
+                if let Expr::Leaf(Leaf::Aggregate(kind, ..)) = node {
+                    are_sums.push(matches!(kind, Aggregation::Count | Aggregation::Sum));
+                }
+                Ok::<_, crate::SqlError>(matches!(node, Expr::Leaf(_)).then(|| node.clone()))
+            });
+            (are_sums.contains(&false) || 1 < are_sums.len() && text.contains('/'))
+                .then(|| name.clone())
+        };
+        items.filter_map(has_no_sum).collect()
+    }
+
     /// Returns the column with a name, in any case.
     pub fn column(&self, name: &str) -> Option<&RollupColumn> {
         self.columns.iter().find(|column| column.name.eq_ignore_ascii_case(name))

@@ -35,6 +35,21 @@ pub fn sql_literal(value: &Value) -> String {
     }
 }
 
+/// Returns SQL in parentheses, unless a `)` of its own would close them.
+///
+/// ```
+/// assert_eq!(everview_core::sql_enclosed("a OR b = ')'").unwrap(), "(a OR b = ')')");
+/// assert_eq!(everview_core::sql_enclosed("a) OR (b"), None);
+/// ```
+pub fn sql_enclosed(sql: &str) -> Option<String> {
+    tokens(sql).unwrap_or_default().iter().try_fold(0_usize, |depth, token| match token.kind {
+        TokenKind::Symbol("(") => Some(depth + 1),
+        TokenKind::Symbol(")") => depth.checked_sub(1),
+        _ => Some(depth),
+    })?;
+    Some(format!("({sql}{})", if sql.contains("--") { "\n" } else { "" }))
+}
+
 /// Replaces each `:name` outside of texts and comments. Invalid SQL stays as it is, for the parser to refuse.
 pub(crate) fn bind_parameter(sql: &str, name: &str, value: &Value) -> String {
     let mut bound = String::from(sql);

@@ -26,6 +26,9 @@ const PERIODS: i64 = 400;
 /// The most rows that are read for the points of a chart.
 const MAX_POINTS: usize = 20_000;
 
+/// The time by which the clock of a writer may be ahead, without its rows counting as future ones.
+const CLOCK_SKEW_MS: i64 = 60_000;
+
 /// The values of one group, by the starts of their periods.
 type Values = BTreeMap<i64, Option<f64>>;
 
@@ -162,10 +165,17 @@ impl Pass<'_> {
             previous.to = (then - then.rem_euclid(step) + step).clamp(previous.from, previous.to);
         }
         // The number stands also without its comparison and its curves.
-        let earlier = self.value(&plan.within(previous)).ok().flatten();
+        let mut earlier = self.value(&plan.within(previous)).ok().flatten();
         let sql = self.periods_sql(&both, grain, tile.reach);
         let values =
             sql.and_then(|sql| self.periods(&both, &sql)).unwrap_or_default().remove(&Value::Null);
+        let last_start = values.as_ref().and_then(|values| values.keys().next_back());
+        if last_start.is_some_and(|start| now + CLOCK_SKEW_MS < *start) {
+            self.caveats
+                .push("Not compared, since it counts rows that are dated later than now.".into());
+            earlier = None;
+            previous.to = previous.from;
+        }
         let curve = |span, last| Some(self.curve(&plan, values.as_ref()?, span, last));
         let value = value?;
         let points = curve(Span { from: range.from, to: now }, value).unwrap_or_default();
@@ -199,6 +209,7 @@ impl Pass<'_> {
         let mut plan = self.plan_in(tile, Some(span))?;
         let grain = self.grain(tile);
         self.shown_sql = self.periods_sql(&plan, grain, tile.reach)?;
+        self.note_undated(tile)?;
         let Found { mut rows, matching, .. } = self.ranking(&plan)?;
         rows.truncate(LINES);
         // By their names, so that a line keeps its colour while others overtake it.
@@ -231,6 +242,17 @@ impl Pass<'_> {
         })
     }
 
+    /// Notes it if a running total does not end at the total, because a part of that has no time.
+    fn note_undated(&mut self, tile: &TileSpec) -> Result<(), TileError> {
+        if tile.reach == Reach::Total {
+            let undated = self.value(&self.plan(tile)?.bounded("IS", "NULL"));
+            if undated.is_ok_and(|sum| sum != Some(0.0)) {
+                self.caveats.push("Without the part that has no time.".into());
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the time that each point, column or figure of a tile covers.
     pub(in crate::board) fn grain(&self, tile: &TileSpec) -> Grain {
         let is_within = tile.kind == Kind::Lines && tile.reach == Reach::Period;
@@ -243,6 +265,7 @@ impl Pass<'_> {
         let grain = self.grain(tile);
         let sql = self.periods_sql(&plan, grain, tile.reach)?;
         self.shown_sql.clone_from(&sql);
+        self.note_undated(tile)?;
         let values = self.periods(&plan, &sql)?.remove(&Value::Null).unwrap_or_default();
         span.from = values.keys().next().map_or(span.from, |first| span.from.max(*first));
         let starts: Vec<i64> = self.calendar.starts(grain, span).collect();

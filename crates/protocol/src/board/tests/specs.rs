@@ -17,6 +17,12 @@ on.Sold = { add = { cents = "data.cents" }, max = { best = "data.cents" } }
 sql = """SELECT upper(s.till) AS till, ROUND(AVG(cents), 1) AS average, SUM(cents) AS cents
 FROM sales s WHERE cents > 0 -- no refunds
 GROUP BY 1"""
+[views.busy]
+sql = """SELECT till, AVG(cents) a, MAX(cents) hi, COUNT(DISTINCT day) d, SUM(cents) / COUNT(*) r, COUNT(*) n
+FROM sales GROUP BY 1 HAVING n > 1"""
+[views.inverse]
+key = "id"
+on.Sold.set.n = "1 / (data.cents - 1)"
 [views.best]
 sql = "SELECT till, AVG(cents) AS average FROM sales GROUP BY 1 LIMIT 5"
 "#;
@@ -87,7 +93,14 @@ fn tile(view: &str, column: &str, mut choices: Value) -> Value {
 fn a_day_is_that_of_the_zone_by_rows_and_by_events_in_any_order() {
     for view in ["sales", "tills"] {
         let of = |kind, reach| tile(view, "cents", json!({ "kind": kind, "reach": reach }));
-        assert_eq!(shown(&of("number", "period"), &berlin()), "433 5000");
+        assert_eq!(
+            shown(&of("number", "period"), &berlin()),
+            "433",
+            "a sale is dated later that day"
+        );
+        let mut late = berlin();
+        late["clock_ms"] = time("10-25T22:45").into();
+        assert_eq!(shown(&of("number", "period"), &late), "433 4993");
         assert_eq!(shown(&of("columns", "period"), &berlin()), "4993 433");
         assert_eq!(shown(&of("columns", "total"), &berlin()), "4993 5426");
         assert_eq!(
@@ -114,7 +127,7 @@ fn averages_and_extremes_are_computed_anew_and_never_added_up() {
         (tile("by_till", "average", json!({})), "1086.6"),
         (tile("by_till", "average", json!({ "filter": "till = 'A' OR till = 'C'" })), "11"),
         (tile("by_till", "cents", json!({ "reach": "period", "kind": "columns" })), "5000 433"),
-        (tile("by_till", "cents", json!({ "reach": "period", "time": "events" })), "433 5000"),
+        (tile("by_till", "cents", json!({ "reach": "period", "time": "events" })), "433"),
         (tile("tills", "best", json!({})), "5000"),
         (tile("sales", "cents", json!({ "is_median": true })), "16"),
         (
@@ -213,4 +226,29 @@ fn an_alert_has_a_row_for_each_period_beyond_its_limit_from_the_present_one_on()
             [format!("{TODAY} a 33"), format!("{TOMORROW} a 0"), format!("{TOMORROW} b 0")]
         );
     }
+}
+
+#[test]
+fn only_sums_and_counts_of_some_groups_have_a_total_whatever_their_names() {
+    for column in ["a", "hi", "d", "r"] {
+        let shown = shown(&tile("busy", column, json!({})), &berlin());
+        assert!(shown.contains("sum means nothing"), "{column}: {shown}");
+    }
+    assert_eq!(shown(&tile("busy", "n", json!({})), &berlin()), "6");
+}
+
+#[test]
+fn a_filter_cannot_leave_its_period() {
+    let tile = tile("sales", "cents", json!({ "reach": "period", "filter": "1=1) OR (1=1" }));
+    assert!(shown(&tile, &berlin()).contains("without a `(`"));
+}
+
+#[test]
+fn a_tile_names_the_events_that_its_views_have_refused() {
+    let query = json!({ "kind": "query", "sql": "SELECT SUM(n) FROM inverse" });
+    let tiles = [tile("inverse", "n", json!({})), query, tile("sales", "cents", json!({}))];
+    let answer = ask(json!({ "read": { "tiles": tiles, "range": berlin() } }));
+    let refused = json!(["Without 1 event that inverse has refused."]);
+    let caveats = [0, 1, 2].map(|index| &answer["reading"]["tiles"][index]["caveats"]);
+    assert_eq!(caveats, [&refused, &refused, &json!([])]);
 }

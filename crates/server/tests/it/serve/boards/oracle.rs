@@ -172,6 +172,15 @@ impl Oracle {
         assert_eq!(rounded(shown), rounded(expected), "{tile:?} {name} {times:?}");
     }
 
+    /// Checks the small curve of a number. Its values are from so many milliseconds before their points.
+    fn check_curve(&self, tile: &TileSpec, figure: &Figure, points: &[(i64, f64)], back: i64) {
+        for &(time, value) in points.iter().filter(|point| point.0 < NOW) {
+            let is_sum = tile.measure.per == Divisor::One;
+            let times = if is_sum { [self.midnight, time] } else { [time, time + HOUR] };
+            self.check_value(tile, figure, Some(times.map(|it| it - back)), Some(value));
+        }
+    }
+
     fn check(&self, tile: &TileSpec, content: &TileContent) {
         let midnight = self.midnight;
         let range = (tile.reach != Reach::Total).then_some([midnight, midnight + DAY]);
@@ -186,21 +195,8 @@ impl Oracle {
                         *earlier,
                     );
                 }
-                for (points, back) in [(&line.points, 0), (before, DAY)] {
-                    for (time, value) in points.iter().filter(|point| point.0 < NOW) {
-                        let times = if tile.measure.per == Divisor::One {
-                            [midnight, *time]
-                        } else {
-                            [*time, time + HOUR]
-                        };
-                        self.check_value(
-                            tile,
-                            &line.figure,
-                            Some(times.map(|it| it - back)),
-                            Some(*value),
-                        );
-                    }
-                }
+                self.check_curve(tile, &line.figure, &line.points, 0);
+                self.check_curve(tile, &line.figure, before, DAY);
             }
             TileContent::Lines { times, window_ms, lines, .. } => {
                 let mut largest = self.groups(tile, Some([times.0, midnight + DAY]));
