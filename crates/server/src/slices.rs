@@ -38,7 +38,7 @@ const ALL_USERS: &str = "";
 const WRITER_PATIENCE: Duration = Duration::from_millis(100);
 
 /// The sources of a slice, as a key or token has them.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Reach {
     /// The name of an end user. Other roles have no groups.
     pub(crate) user: Option<String>,

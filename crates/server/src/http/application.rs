@@ -101,6 +101,7 @@ pub(super) fn note_refused(node: &Node, url: &Uri, user: &str, reason: String) {
     responses(
         (status = 200, description = "Their groups and rows", body = UserView),
         (status = 409, description = "The node is one of two regions"),
+        (status = 503, description = "The audit cannot record it"),
     )
 )]
 pub(super) async fn view_as(
@@ -118,8 +119,20 @@ pub(super) async fn view_as(
             user.len()
         )));
     }
-    node.audit.record(&Action::ViewedAs { by, user: user.clone() }).await;
+    if !node.audit.record_first(&Action::ViewedAs { by, user: user.clone() }).await {
+        let detail = "the log takes no writes, so the audit cannot record this: try again later";
+        return Err(Problem::new(
+            axum::http::StatusCode::SERVICE_UNAVAILABLE,
+            "audit-unavailable",
+            detail,
+        ));
+    }
+    let last_login = node.views.slices.last_login(&user);
     let key = guard.access.as_ref().and_then(|access| access.key_named(&user));
+    // A token may have the name of a key.
+    let is_ambiguous =
+        key.as_ref().is_some_and(|key| last_login.is_some() && last_login != key.reach());
+    let key = key.filter(|_| !is_ambiguous);
     if let Some(key) = key.as_ref().filter(|key| !key.is_limited()) {
         let mut view = UserView::default();
         view.sees_stream = stream.map(|_| true);
@@ -129,15 +142,13 @@ pub(super) async fn view_as(
         ));
         return Ok(Json(view));
     }
-    let known = key
-        .map(|key| key.reach().unwrap_or_default())
-        .or_else(|| node.views.slices.last_login(&user));
+    let known = key.map(|key| key.reach().unwrap_or_default()).or(last_login);
     let caveat = match (&guard.access, &known) {
         (None, _) => Some("This node asks for no keys, so everybody reads everything. This is what a user would see.".into()),
         (_, None) => Some(format!(
             "This node has not seen {user} lately. Check the spelling. A role, groups or streams in their token are not counted."
         )),
-        _ => None,
+        _ => is_ambiguous.then(|| format!("These are the rights of {user}’s last request. The key of that name has others.")),
     };
     let slice = slice::of(&node, known.unwrap_or(Reach { user: Some(user), ..Reach::default() }))?;
     slice::wait_for_rights(&node).await?;

@@ -114,6 +114,13 @@ impl Audit {
         self.record_all(std::slice::from_ref(action)).await;
     }
 
+    /// Appends an action that must not happen without its record. Returns false if the log refuses it for now.
+    pub(crate) async fn record_first(&self, action: &Action) -> bool {
+        let mut events = vec![event(action)];
+        self.write(&mut events).await;
+        events.is_empty()
+    }
+
     /// Appends several actions in one write.
     pub(super) async fn record_all(&self, actions: &[Action]) {
         let mut waiting = self.waiting.lock().await;

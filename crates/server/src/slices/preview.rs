@@ -73,6 +73,10 @@ pub(crate) async fn preview(
             view.caveats.push("Views and upcasters that are written in Rust are left out.".into());
         }
         let followed = is_small.then(|| slice.add_follower(&Held::UpTo(Position::START))).flatten();
+        if followed.as_ref().is_some_and(|(follower, _)| follower.is_closed()) {
+            view.caveats
+                .push("A part of their data is closed until the views are repaired.".into());
+        }
         (view, followed.map(|(_, whole)| whole), engine.definitions().clone())
     };
     let (mut view, whole, definitions) = views.run_on_latest(look).await?;
