@@ -4,7 +4,9 @@ mod choices;
 mod filters;
 
 use everview_core::Timestamp;
-use everview_protocol::session::{CellKind, Reply, Request, Sort, TypeFields, ViewPage, ViewQuery};
+use everview_protocol::session::{
+    CellKind, Moment, Reply, Request, Sort, TypeFields, ViewPage, ViewQuery,
+};
 use leptos::prelude::*;
 
 use crate::component::editor::Editor;
@@ -215,14 +217,25 @@ fn sentence(words: Vec<(String, bool)>) -> AnyView {
 /// Loads the fields and the other views, and begins with what is likeliest to be of use.
 fn begin(building: Building) {
     let store = building.store();
+    // One after the other, since a node answers in any order.
     store.ask(Request::Definitions, move |reply| {
         if let Reply::Definitions(text) = reply {
             building.base.try_update_value(|base| *base = Some(text));
         }
+        store.ask(Request::Moments { closer: None }, move |reply| {
+            propose(
+                building,
+                store,
+                if let Reply::Moments(moments) = reply { span_of(&moments) } else { None },
+            );
+        });
     });
+}
+
+fn propose(building: Building, store: Store, span_ms: Option<i64>) {
     store.ask(Request::Fields, move |reply| {
         let Reply::Fields(types) = reply else { return };
-        let proposed = ViewDraft::proposed(&types, span(store));
+        let proposed = ViewDraft::proposed(&types, span_ms);
         building.types.try_set(types);
         if let (Some(first), Some(None)) =
             (proposed.into_iter().next(), building.draft.try_get_untracked())
@@ -234,10 +247,12 @@ fn begin(building: Building) {
 
 /// Returns the time from the first event to the last, if they have times.
 fn span(store: Store) -> Option<i64> {
-    store.travel().moments.with_untracked(|moments| {
-        let times = || moments.iter().map(|moment| moment.time_ms);
-        Some(times().max()? - times().min()?)
-    })
+    store.travel().moments.with_untracked(|moments| span_of(moments))
+}
+
+fn span_of(moments: &[Moment]) -> Option<i64> {
+    let times = || moments.iter().map(|moment| moment.time_ms);
+    Some(times().max()? - times().min()?)
 }
 
 /// The view as a chart and as a table, while one chooses.
