@@ -4,6 +4,7 @@ pub(crate) mod aggregate;
 mod context;
 mod decider;
 mod desk;
+mod local;
 mod message;
 mod middleware;
 mod needs;

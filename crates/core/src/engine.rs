@@ -1,5 +1,6 @@
 //! The engine: the event log, its views and the playhead.
 
+mod absent;
 mod basis;
 mod build;
 mod capsule;
@@ -21,6 +22,7 @@ mod halves;
 mod history;
 mod image;
 mod intake;
+mod interpreter;
 mod kinds;
 mod late;
 mod lookup;
@@ -75,6 +77,7 @@ pub use halves::{LogEnd, LogHalf, ViewsHalf};
 pub use history::{RowHistory, Written};
 pub use image::{ImageReader, ImageWriter};
 pub use intake::Intake;
+use interpreter::{INTERPRETER, Interpreter};
 use kinds::Kinds;
 pub use late::{InsertError, Inserted};
 pub use memory::{Checkpointed, Memory};
@@ -175,6 +178,10 @@ struct Program {
     /// The beginning of the names of streams that a window does not forget.
     kept_streams: Option<String>,
     streams: Option<Rc<dyn StreamReader>>,
+    /// The views that a server's definitions read without declaring them.
+    server_views: Vec<String>,
+    /// None until the engine is given definitions.
+    interpreter: Option<&'static Interpreter>,
 }
 
 /// The views of one set of definitions.
@@ -185,6 +192,10 @@ struct Views {
     all: Vec<ViewState>,
     /// The indexes of the derived views, each after those of its sources.
     derived: Vec<usize>,
+    /// The views that are left out, because they need a view that only the server has.
+    absent: Vec<String>,
+    /// None if all views are written in Rust.
+    interpreter: Option<&'static Interpreter>,
     /// The paths in the data that the declared views use.
     paths: Paths,
     /// The batch of events that is being folded.
@@ -329,6 +340,26 @@ impl Engine {
         self.append_by(epoch, event, None)
     }
 
+    /// Appends events, all or none, and returns their positions. An event that the log has is not
+    /// appended again.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the log does not accept an event. Nothing is changed then.
+    pub fn append_missing(
+        &mut self,
+        epoch: Epoch,
+        events: &[NewEvent],
+    ) -> Result<Vec<Position>, AppendError> {
+        let head = self.head();
+        let append = |event: &NewEvent| {
+            let known = self.log.recognised(&event.source, &event.id);
+            known.map_or_else(|| self.append(epoch, event), Ok)
+        };
+        let positions: Result<_, _> = events.iter().map(append).collect();
+        positions.inspect_err(|_| self.rewind(head))
+    }
+
     /// Appends an event with the name of the user who caused it.
     pub(crate) fn append_by(
         &mut self,
@@ -408,6 +439,16 @@ impl Engine {
     /// Returns the view with this name.
     pub fn view(&self, name: &str) -> Option<View<'_>> {
         self.views().find(|view| view.name() == name)
+    }
+
+    /// Returns the view with this name, if its rows can be read.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error that lists the views if there is none of this name, and one if it has failed.
+    pub fn readable_view(&self, name: &str) -> Result<View<'_>, crate::ReadError> {
+        let Views { all, dictionary, .. } = &self.views;
+        Ok(View { state: &all[self.views.number(name)?], all, dictionary })
     }
 
     /// Returns the current definitions.

@@ -11,6 +11,7 @@ pub mod command;
 mod decimal;
 mod definition;
 mod digest;
+mod domain;
 mod engine;
 mod event;
 mod hashed;
@@ -53,6 +54,7 @@ pub use definition::{
     IndexDefinition, Retain, Split, TableDefinition, Upcaster, UpcasterProblem, ViewDefinition,
 };
 pub use digest::Digest;
+pub use domain::Domain;
 pub use engine::{
     Basis, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
     Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks, ImageReader, ImageWriter,

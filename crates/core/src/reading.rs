@@ -156,6 +156,12 @@ pub enum ReadError {
         /// The names of all views.
         known: String,
     },
+    /// The view is among the [`Engine::absent_views`](crate::Engine::absent_views).
+    #[error("the view `{view}` needs Rust code that only the server has: read its rows from there")]
+    Absent {
+        /// The name of the view.
+        view: String,
+    },
     /// The view has outgrown its budget, and has no rows until it is defined again.
     #[error("the view `{view}` has failed: {reason}")]
     Failed {

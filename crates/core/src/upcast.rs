@@ -108,15 +108,13 @@ struct Lift {
     from: String,
     to: String,
     /// The field with an event's version, and the number that it must have.
-    version: Option<(Expr<Lookup>, i64)>,
-    how: How,
+    version: Option<HasVersion>,
+    convert: Convert,
 }
 
-#[derive(Clone)]
-enum How {
-    Declared(Recipe),
-    Code(Code),
-}
+// These are functions, so that a program without declared upcasters links no SQL.
+type HasVersion = Rc<dyn Fn(&Event<'_>) -> bool>;
+type Convert = Rc<dyn Fn(&Event<'_>) -> Result<String, UpcastProblem>>;
 
 impl fmt::Debug for Lift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -157,18 +155,30 @@ impl Upcasters {
         for (from, definition) in declared {
             let error = |wrong| Unusable { from: from.clone(), wrong };
             let version = definition.version.as_ref().map(|text| version(from, text)).transpose();
+            let version = version.map_err(error)?;
+            let recipe = Recipe::compile(definition).map_err(error)?;
             steps.push(Lift {
                 from: from.clone(),
                 to: definition.to.clone(),
-                version: version.map_err(error)?,
-                how: How::Declared(Recipe::compile(definition).map_err(error)?),
+                version,
+                // Each event gets a dictionary of its own, because the next one has no use for its texts.
+                convert: Rc::new(move |event| recipe.apply(event, &mut Dictionary::default())),
             });
         }
-        steps.extend(coded.iter().map(|Coded { from, to, code }| Lift {
-            from: from.clone(),
-            to: to.clone(),
+        Self::chained(steps, coded)
+    }
+
+    /// Does the same if all upcasters are written in Rust.
+    pub(crate) fn of_code(coded: &[Coded]) -> Result<Self, Unusable> {
+        Self::chained(Vec::new(), coded)
+    }
+
+    fn chained(mut steps: Vec<Lift>, coded: &[Coded]) -> Result<Self, Unusable> {
+        steps.extend(coded.iter().cloned().map(|Coded { from, to, code }| Lift {
+            from,
+            to,
             version: None,
-            how: How::Code(Rc::clone(code)),
+            convert: Rc::new(move |event| by_code(&code, event)),
         }));
         chain::check(&steps)?;
         let mut first: BTreeMap<String, Vec<usize>> = BTreeMap::new();
@@ -218,18 +228,12 @@ impl Upcasters {
         let mut lifted: Option<Lifted> = None;
         // The chain was checked to have an end.
         loop {
-            let Lift { from, to, how, .. } = &self.steps[step];
+            let Lift { from, to, convert, .. } = &self.steps[step];
             let now = match &lifted {
                 None => event.clone(),
                 Some(lifted) => lifted.event(event),
             };
-            let data = match how {
-                // Each event gets a dictionary of its own, because the next one has no use for its
-                // texts.
-                How::Declared(recipe) => recipe.apply(&now, &mut Dictionary::default()),
-                How::Code(code) => by_code(code, &now),
-            };
-            let data = data.map_err(|problem| UpcastError {
+            let data = convert(&now).map_err(|problem| UpcastError {
                 from: from.clone(),
                 to: to.clone(),
                 problem: Box::new(problem),
@@ -247,13 +251,7 @@ impl Upcasters {
         let firsts = self.first.get(event.event_type)?;
         firsts.iter().copied().find(|index| {
             let step = &self.steps[*index];
-            let Some((version, number)) = &step.version else { return true };
-            if step.from == event.event_type {
-                return true;
-            }
-            let mut dictionary = Dictionary::default();
-            let found = version.evaluate(&mut UpcastScope { event, dictionary: &mut dictionary });
-            found.is_ok_and(|cell| dictionary.value(cell) == Value::Int(*number))
+            step.from == event.event_type || step.version.as_ref().is_none_or(|has| has(event))
         })
     }
 }
@@ -264,9 +262,14 @@ fn by_code(code: &Code, event: &Event<'_>) -> Result<String, UpcastProblem> {
     Ok(checked.text().to_string())
 }
 
-fn version(from: &str, text: &str) -> Result<(Expr<Lookup>, i64), Wrong> {
+fn version(from: &str, text: &str) -> Result<HasVersion, Wrong> {
     let (_, number) = chain::numbered(from).ok_or_else(|| wrong(UpcasterProblem::NoNumber))?;
-    Ok((compile(".version", text)?, whole(number)))
+    let version = compile(".version", text)?;
+    Ok(Rc::new(move |event| {
+        let mut dictionary = Dictionary::default();
+        let found = version.evaluate(&mut UpcastScope { event, dictionary: &mut dictionary });
+        found.is_ok_and(|cell| dictionary.value(cell) == Value::Int(whole(number)))
+    }))
 }
 
 /// Returns a problem with an upcaster as a whole.

@@ -137,7 +137,7 @@ impl EventStore for Past<'_> {
     }
 
     fn rows(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
-        self.current_views().map_err(LookupError::Unavailable)?.scan_range(range)
+        (range.scan)(self.current_views().map_err(LookupError::Unavailable)?, range)
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {

@@ -4,10 +4,10 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::FoundRow;
+use super::{FoundRow, LookupError};
 use crate::json::Json;
 use crate::value::amount_of;
-use crate::{Read, Value};
+use crate::{Engine, Read, Value};
 
 /// The most rows of a range.
 pub(crate) const MAX_ROWS: usize = 1_000;
@@ -28,6 +28,8 @@ pub struct RowRange {
     pub(crate) bounds: Vec<ColumnBound>,
     order: Option<String>,
     limit: usize,
+    /// Finds its rows. Stores call it through the range, so that rules without ranges link no SQL.
+    pub(super) scan: fn(&Engine, &Self) -> Result<Vec<FoundRow>, LookupError>,
 }
 
 /// A comparison of a column with a value.
@@ -41,7 +43,13 @@ pub(crate) struct ColumnBound {
 impl RowRange {
     /// Creates a range without comparisons.
     pub fn new(view: impl Into<String>) -> Self {
-        Self { view: view.into(), bounds: Vec::new(), order: None, limit: usize::MAX }
+        Self {
+            view: view.into(),
+            bounds: Vec::new(),
+            order: None,
+            limit: usize::MAX,
+            scan: Engine::scan_range,
+        }
     }
 
     /// Reads a range as rules in TypeScript write it, such as `{"eq":{"room":"attic"},"limit":1}`.

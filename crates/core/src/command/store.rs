@@ -204,7 +204,7 @@ impl EventStore for Engine {
         if self.position() != self.head() {
             return Err(LookupError::Unavailable(IN_THE_PAST));
         }
-        self.scan_range(range)
+        (range.scan)(self, range)
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {

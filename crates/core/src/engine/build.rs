@@ -15,7 +15,9 @@ use alloc::vec::Vec;
 use core::mem::swap;
 
 use super::deriving::Deriving;
-use super::{Engine, EventBatch, Fold, Kinds, Program, Quarantined, Timeline, ViewState, Views};
+use super::{
+    Engine, EventBatch, Fold, INTERPRETER, Kinds, Program, Quarantined, Timeline, ViewState, Views,
+};
 use crate::{DefineError, DefineProblem, Definitions, OverBudget, Position, Upcaster};
 
 /// The work on derived views that takes about as long as folding one event, in compared pairs of
@@ -62,6 +64,7 @@ impl Engine {
     ///
     /// Returns an error if a definition is invalid. Nothing is changed then.
     pub fn begin_define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
+        self.program.interpreter = Some(&INTERPRETER);
         let build = self.prepare(definitions, &self.program.clone())?;
         self.cancel_define();
         (self.building, self.build_error) = (Some(build), None);
@@ -198,7 +201,9 @@ impl Engine {
         let mut is_done = false;
         if is_last && (may_fail || build.views.error().is_none()) {
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
-            is_done = build.deriving.advance(&mut build.views, &self.views.all, work);
+            is_done = build.views.interpreter.is_none_or(|it| {
+                (it.derive)(&mut build.deriving, &mut build.views, &self.views.all, work)
+            });
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
         }
         if !may_fail && let Some(error) = build.views.error() {
@@ -293,6 +298,7 @@ impl Engine {
     /// Returns an error if a definition is invalid.
     pub fn rehearse(&mut self, definitions: &Definitions) -> Result<Rehearsal, DefineError> {
         let mark = self.views.dictionary.mark();
+        self.program.interpreter = Some(&INTERPRETER);
         let rehearsal = self.prepare(definitions, &self.program.clone()).map(|mut build| {
             let Build { views, timeline, .. } = &mut *build;
             let (log, last) = (&self.log, self.timeline.folded);

@@ -140,7 +140,18 @@ impl Views {
         definitions: &Definitions,
         program: &Program,
     ) -> Result<(), DefineError> {
-        let upcasters = Upcasters::compile(&definitions.upcasters, &program.upcasters);
+        if let Some(interpreter) = program.interpreter {
+            return (interpreter.compile)(self, definitions, program);
+        }
+        debug_assert_eq!(*definitions, Definitions::default());
+        self.add_program(program, Upcasters::of_code(&program.upcasters))
+    }
+
+    fn add_program(
+        &mut self,
+        program: &Program,
+        upcasters: Result<Upcasters, Unusable>,
+    ) -> Result<(), DefineError> {
         self.upcasters = upcasters.map_err(|Unusable { from, wrong: (place, problem) }| {
             error("", &format!("upcasters.{from}{place}"), problem)
         })?;
@@ -148,6 +159,16 @@ impl Views {
             let (columns, key_columns, fold) = registered.begin();
             self.add(name, key_columns, Table::new(columns, key_columns), fold)?;
         }
+        Ok(())
+    }
+
+    pub(super) fn compile_definitions(
+        &mut self,
+        definitions: &Definitions,
+        program: &Program,
+    ) -> Result<(), DefineError> {
+        self.add_program(program, Upcasters::compile(&definitions.upcasters, &program.upcasters))?;
+        self.absent = program.absent_views(definitions);
         let mut queries = Vec::new();
         for (name, definition) in &definitions.views {
             match definition {
@@ -159,6 +180,7 @@ impl Views {
                     table.retention = retention;
                     self.add(name, declared.key_columns, table, Fold::Declared(declared))?;
                 }
+                ViewDefinition::Query(_) if self.absent.contains(name) => {}
                 ViewDefinition::Query(sql) => queries.push((name.as_str(), sql.as_str())),
             }
         }
@@ -166,7 +188,9 @@ impl Views {
         let order = |name: &str| definitions.views.iter().position(|(known, _)| known == name);
         self.list_by(|name| order(name).map_or(0, |index| index + 1));
         for index in &definitions.indexes {
-            self.add_index(index)?;
+            if !self.absent.contains(&index.view) {
+                self.add_index(index)?;
+            }
         }
         self.retaining = Retaining::of(&self.all);
         Ok(())
@@ -238,6 +262,7 @@ impl Views {
 
     /// Adds the derived views, each after its sources.
     pub(super) fn add_queries(&mut self, queries: &[(&str, &str)]) -> Result<(), DefineError> {
+        self.interpreter = Some(&super::INTERPRETER);
         let mut waiting = queries
             .iter()
             .map(|&(name, sql)| {

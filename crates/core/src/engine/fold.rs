@@ -102,7 +102,10 @@ impl Views {
         let (mut clock, mut text) = (self.retaining.clock(), EventText::default());
         let mut next = 0;
         while self.all[index].failure.is_none()
-            && let Some(number) = self.fold_flat(index, next, timeline)
+            && next < self.batch.columns().events.len()
+            && let Some(number) = self
+                .interpreter
+                .map_or(Some(next), |it| (it.fold_flat)(self, index, next, timeline))
         {
             let before = self.dictionary.computed();
             self.fold_event((index, number), (log, timeline), (&mut clock, &mut text), refused);
@@ -120,7 +123,12 @@ impl Views {
     ///
     /// Browsers compile a busy function again as a whole, so the rest is in another one.
     #[inline(never)]
-    fn fold_flat(&mut self, index: usize, first: usize, timeline: &Timeline) -> Option<usize> {
+    pub(super) fn fold_flat(
+        &mut self,
+        index: usize,
+        first: usize,
+        timeline: &Timeline,
+    ) -> Option<usize> {
         let Self { all, kinds, paths, batch, changes, .. } = self;
         let (ViewState { fold, table, .. }, columns) = (&mut all[index], batch.columns());
         for (number, event) in (first..).zip(columns.events.get(first..)?) {
@@ -157,9 +165,11 @@ impl Views {
         changes.clear();
         let mut recorder = Recorder { table, changes };
         let result = match (&mut *fold, clauses) {
-            (Fold::Declared(declared), Some(clauses)) => {
+            (Fold::Declared(declared), Some(clauses))
+                if let Some(interpreter) = self.interpreter =>
+            {
                 let mut scope = EventScope { event, number, columns, paths, log, dictionary };
-                declared.fold(clauses, &mut scope, scratch, &mut recorder)
+                (interpreter.fold)(declared, clauses, &mut scope, scratch, &mut recorder)
             }
             (Fold::Projector(projector), Some(_)) => {
                 let Some(stored) = log.read(event.position, text) else { return };
@@ -223,10 +233,11 @@ impl Views {
                 view.table.settle(&self.dictionary);
             }
         }
+        let Some(interpreter) = self.interpreter else { return };
         for number in 0..self.derived.len() {
             let index = self.derived[number];
             if is_among(index) && self.all[index].failure.is_none() {
-                if let Some(bytes) = self.update_derived(index).transpose() {
+                if let Some(bytes) = (interpreter.update_derived)(self, index).transpose() {
                     self.account(index, bytes);
                 }
                 self.all[index].table.settle(&self.dictionary);
@@ -236,7 +247,7 @@ impl Views {
 
     /// Gives a derived view the changes of its sources. If there were any, returns the bytes that it
     /// takes now.
-    fn update_derived(&mut self, index: usize) -> Result<Option<u64>, OverBudget> {
+    pub(super) fn update_derived(&mut self, index: usize) -> Result<Option<u64>, OverBudget> {
         let Self { all, dictionary, budget, .. } = self;
         let (mut has_taken, budget) = (false, budget.bytes());
         for input in 0.. {

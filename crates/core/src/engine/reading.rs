@@ -261,7 +261,7 @@ impl Engine {
         }
         let view = self.views.number(selection.view())?;
         let compiled = self.views.compile_selection(view, selection)?;
-        let Subscriptions { next, all, .. } = &mut self.subscriptions;
+        let Subscriptions { next, all, .. } = self.subscriptions.opening();
         let number = *next;
         *next += 1;
         all.insert(number, Subscription::new(selection.clone(), view, compiled));
@@ -305,7 +305,7 @@ impl Engine {
                 return Vec::new();
             };
             let followed = Subscription::new(all, number, compiled);
-            self.subscriptions.whole.insert(view.to_string(), followed);
+            self.subscriptions.opening().whole.insert(view.to_string(), followed);
         }
         let Some(followed) = self.subscriptions.whole.get_mut(view) else { return Vec::new() };
         self.views.with_source(number, |source, dictionary| followed.poll(source, dictionary))
@@ -355,9 +355,17 @@ pub(super) struct Subscriptions {
     /// The subscriptions of [`Engine::drain_deltas`], by view.
     whole: BTreeMap<String, Subscription>,
     lists: OpenLists,
+    /// None until the first subscription or list.
+    interpreter: Option<&'static super::Interpreter>,
 }
 
 impl Subscriptions {
+    /// Returns itself, ready for a new subscription or list.
+    fn opening(&mut self) -> &mut Self {
+        self.interpreter = Some(&super::INTERPRETER);
+        self
+    }
+
     fn each(&mut self) -> impl Iterator<Item = &mut Subscription> {
         self.all.values_mut().chain(self.whole.values_mut())
     }
@@ -397,6 +405,10 @@ impl Subscriptions {
 
     /// Updates the subscriptions from the changes in the views.
     pub(super) fn follow(&mut self, views: &mut Views) {
+        self.interpreter.inspect(|it| (it.follow)(self, views));
+    }
+
+    pub(super) fn follow_all(&mut self, views: &mut Views) {
         self.lists.follow(views);
         let mark = views.dictionary.mark();
         for followed in self.each() {
@@ -415,6 +427,10 @@ impl Subscriptions {
     /// Detaches the subscriptions from views that are about to be replaced, unless their tables
     /// stay.
     pub(super) fn detach(&mut self, views: &mut Views, stays: impl Fn(&str) -> bool) {
+        self.interpreter.inspect(|it| (it.detach)(self, views, &stays));
+    }
+
+    pub(super) fn detach_all(&mut self, views: &mut Views, stays: &dyn Fn(&str) -> bool) {
         self.lists.detach(views);
         for followed in self.each().filter(|followed| !stays(followed.selection.view())) {
             if let Some((view, _)) = followed.at {
@@ -441,6 +457,10 @@ impl Subscriptions {
 
     /// Attaches the subscriptions to the new views.
     pub(super) fn attach(&mut self, views: &mut Views) {
+        self.interpreter.inspect(|it| (it.attach)(self, views));
+    }
+
+    pub(super) fn attach_all(&mut self, views: &mut Views) {
         for followed in self.each() {
             let view = views.number(followed.selection.view()).ok();
             let at = view.and_then(|view| {
@@ -455,6 +475,9 @@ impl Views {
     /// Returns the index of a view that can be read.
     pub(super) fn number(&self, name: &str) -> Result<usize, ReadError> {
         let view = self.index(name).ok_or_else(|| {
+            if self.absent.iter().any(|absent| absent == name) {
+                return ReadError::Absent { view: name.into() };
+            }
             let known = self.all.iter().filter(|view| view.outer_view.is_none());
             let known: Vec<&str> = known.map(|view| view.name.as_str()).collect();
             let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };

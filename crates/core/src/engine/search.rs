@@ -240,7 +240,8 @@ impl Engine {
         let mark = self.views.dictionary.mark();
         let mut views = Views::new(self.limits);
         let definitions = matching(condition);
-        let compile = |views: &mut Views| views.compile(&definitions, &Program::default());
+        let compile =
+            |views: &mut Views| views.compile_definitions(&definitions, &Program::default());
         let compiled = self.views.lend_to(&mut views, compile);
         let found = compiled.map(|()| {
             let log = &self.log;

@@ -363,13 +363,21 @@ impl Engine {
 
     /// Returns an engine with the same views and no events.
     pub(super) fn emptied(&self) -> Result<Self, DefineError> {
-        self.emptied_for(self.definitions.clone())
+        self.emptied_with(self.definitions.clone(), self.program.clone())
     }
 
     /// Does the same with other definitions.
     pub(super) fn emptied_for(&self, definitions: Definitions) -> Result<Self, DefineError> {
-        let mut engine =
-            Self { definitions, program: self.program.clone(), ..Self::new(self.limits) };
+        let interpreter = Some(&super::INTERPRETER);
+        self.emptied_with(definitions, super::Program { interpreter, ..self.program.clone() })
+    }
+
+    fn emptied_with(
+        &self,
+        definitions: Definitions,
+        program: super::Program,
+    ) -> Result<Self, DefineError> {
+        let mut engine = Self { definitions, program, ..Self::new(self.limits) };
         engine.views.budget = ViewBudget { events: 0, ..self.views.budget };
         engine.views.compile(&engine.definitions, &engine.program)?;
         Ok(engine)

@@ -85,7 +85,9 @@ impl Engine {
                 .everything(troubled.cause(troubled.table.held.keys.first().map(HeldKey::first)));
         }
         let mut rows = Vec::new();
-        if let Fold::Query { sources, query } = &view.fold {
+        if let (Fold::Query { sources, query }, Some(interpreter)) =
+            (&view.fold, self.views.interpreter)
+        {
             let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();
             let questions = query.questions(wanted, &tables);
             let answers = questions
@@ -94,7 +96,7 @@ impl Engine {
                 .map(|(it, source)| self.stale_in(*source, it, search));
             let answers = answers.collect();
             let own = QueryView { name: view.definition(), table: &view.table };
-            rows = query.stale(own, wanted, answers, search);
+            rows = (interpreter.stale)(query, own, wanted, answers, search);
         } else {
             for held in view.held_for(wanted, search.dictionary) {
                 let Some(effect) = held.effect_at(self.position()) else { continue };

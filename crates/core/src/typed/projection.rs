@@ -12,17 +12,18 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{NamedRow, message};
-use crate::command::MessageError;
+use crate::command::{Message, MessageError};
 use crate::json::Json;
 use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Value};
 
-type EventHandler<R> = Box<dyn Fn(&mut R, Json<'_>) -> Result<(), MessageError> + Send>;
+type EventHandler<R> = Box<dyn Fn(&mut R, &str, Json<'_>) -> Result<(), MessageError> + Send>;
 
 /// A view with a row for each stream. Its key is `subject`, and its other columns are the fields of
 /// the struct `R`, whose default is the row before the first event.
 pub struct Projection<R> {
     columns: Arc<[String]>,
-    handlers: Vec<(&'static str, EventHandler<R>)>,
+    /// The functions, each with its types of events.
+    handlers: Vec<(Vec<&'static str>, EventHandler<R>)>,
 }
 
 impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
@@ -40,10 +41,19 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
         event_type: &'static str,
         change: impl Fn(&mut R, T) + Send + 'static,
     ) -> Self {
-        let handler = move |row: &mut R, data: Json<'_>| {
+        let handler = move |row: &mut R, _: &str, data: Json<'_>| {
             message::read(None, &[], data).map(|data| change(row, data))
         };
-        self.handlers.push((event_type, Box::new(handler)));
+        self.handlers.push(([event_type].into(), Box::new(handler)));
+        self
+    }
+
+    /// Adds such a function for all types of a message, such as the enum of a decider's events.
+    pub fn on_event<E: Message>(mut self, change: impl Fn(&mut R, E) + Send + 'static) -> Self {
+        let handler = move |row: &mut R, event_type: &str, data: Json<'_>| {
+            E::read(event_type, data).map(|event| change(row, event))
+        };
+        self.handlers.push((E::TYPES.into(), Box::new(handler)));
         self
     }
 
@@ -51,8 +61,10 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
         let row = cells.map(|cells| NamedRow::new(Arc::clone(&self.columns), cells).to());
         let row = row.transpose().map_err(|error| ProjectError::Refused(error.to_string()))?;
         let mut row: R = row.unwrap_or_default();
-        for (_, handler) in self.handlers.iter().filter(|(name, _)| *name == event.event_type) {
-            handler(&mut row, Json::from_checked(&event.data))?;
+        for (_, handler) in
+            self.handlers.iter().filter(|(types, _)| types.contains(&event.event_type))
+        {
+            handler(&mut row, event.event_type, Json::from_checked(&event.data))?;
         }
         let row = message::write(&row);
         let object = Json::parse(&row).ok().filter(|json| {
@@ -85,7 +97,7 @@ impl<R: Default + Serialize + DeserializeOwned> BatchProjector for Projection<R>
     }
 
     fn reads(&self, event_type: &str) -> bool {
-        self.handlers.iter().any(|(name, _)| *name == event_type)
+        self.handlers.iter().any(|(types, _)| types.contains(&event_type))
     }
 
     fn project(

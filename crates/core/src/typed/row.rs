@@ -12,7 +12,7 @@ use serde_json::Error;
 
 use super::message::problem;
 use crate::json::Json;
-use crate::{Row, Value, View};
+use crate::{Columns, Engine, ReadError, Row, Value, View};
 
 /// A row with the names of its columns.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -101,6 +101,30 @@ impl<'a> View<'a> {
         let nested = self.nested_columns();
         self.rows()
             .map(move |cells| NamedRow::new(Arc::clone(&columns), cells).with_nested(&nested))
+    }
+}
+
+impl Columns {
+    /// Returns a row that has these columns as a struct, like [`NamedRow::to`].
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a field has no column, or if its cell has another type.
+    pub fn deserialize<T: DeserializeOwned>(&self, row: Row) -> Result<T, RowError> {
+        NamedRow::new(Arc::clone(self.names()), row).with_nested(self.nested()).to()
+    }
+}
+
+impl Engine {
+    /// Returns the row of a view with a key, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is no such view, or if it has failed.
+    pub fn named_row(&self, view: &str, key: &[Value]) -> Result<Option<NamedRow>, ReadError> {
+        let view = self.readable_view(view)?;
+        let named = |row| NamedRow::new(view.columns().into(), row);
+        Ok(view.get(key).map(|row| named(row).with_nested(&view.nested_columns())))
     }
 }
 

@@ -116,7 +116,7 @@ impl Engine {
         if selection.read.after.is_some() {
             return Err(ReadError::SubscribeAfter);
         }
-        let lists = &mut self.subscriptions.lists;
+        let lists = &mut self.subscriptions.opening().lists;
         let number = Arc::new(lists.next);
         let mut list = OpenList {
             number: lists.next,

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::cell::{Cell, Dictionary};
 use crate::engine::snapshot::blob::{Blob, Writer};
-use crate::engine::{Fold, RestoreError, ViewState, Views};
+use crate::engine::{Fold, Interpreter, RestoreError, ViewState, Views};
 use crate::projection::{EventScope, HeldEvent};
 use crate::table::{Held, HeldEffect};
 use crate::{Log, Position};
@@ -22,12 +22,12 @@ impl Views {
         if let Some((event_type, ..)) = batch.unlifted().iter().find(|(_, at, _)| *at == position) {
             for end in upcasters.ends(event_type) {
                 if let Some(plan) = view.clauses(end) {
-                    view.hold(held(Some(plan)), None);
+                    view.hold(self.interpreter, held(Some(plan)), None);
                 }
             }
         } else if let Some(event) = columns.events.get(number) {
             let mut values = EventScope { event, number, columns, paths, log, dictionary };
-            view.hold(held(kinds.clauses(event.kind, index)), Some(&mut values));
+            view.hold(self.interpreter, held(kinds.clauses(event.kind, index)), Some(&mut values));
         }
     }
 
@@ -45,12 +45,16 @@ impl Views {
                     let key = view.table.key(key).to_vec();
                     declared.hold_key(event(position, None), &key, None, &mut view.table);
                 } else if view.quarantine.has(position) {
-                    view.hold(event(position, Some(log.subject_name(key))), None);
+                    view.hold(self.interpreter, event(position, Some(log.subject_name(key))), None);
                 }
             }
             for position in view.quarantine.refused(self.kept) {
                 if aside.binary_search_by_key(&position, |(first, _)| *first).is_err() {
-                    view.hold(event(position, log.earlier_stream_at(position)), None);
+                    view.hold(
+                        self.interpreter,
+                        event(position, log.earlier_stream_at(position)),
+                        None,
+                    );
                 }
             }
         }
@@ -62,10 +66,15 @@ fn stream_cell(stream: Option<&str>, dictionary: &mut Dictionary) -> Cell {
 }
 
 impl ViewState {
-    fn hold(&mut self, event: HeldEvent, values: Option<&mut EventScope<'_>>) {
+    fn hold(
+        &mut self,
+        interpreter: Option<&Interpreter>,
+        event: HeldEvent,
+        values: Option<&mut EventScope<'_>>,
+    ) {
         let table = &mut self.table;
-        if let Fold::Declared(declared) = &self.fold {
-            return declared.hold(event, values, table);
+        if let (Fold::Declared(declared), Some(interpreter)) = (&self.fold, interpreter) {
+            return (interpreter.hold)(declared, event, values, table);
         }
         let part = |name| if name == "subject" { event.stream } else { Cell::UNREADABLE };
         let key: Vec<Cell> = table.columns[..table.key_width()].iter().map(part).collect();
