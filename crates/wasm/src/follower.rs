@@ -8,13 +8,13 @@ use everview_protocol::client::{
 };
 use everview_protocol::definitions;
 use everview_protocol::javascript::{Command, Outcome, moment};
-use js_sys::{Array, Date, Math, Uint8Array};
+use js_sys::{Array, ArrayBuffer, Date, Math, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
 
 use crate::argument;
 use crate::decider::ANONYMOUS;
-use crate::engine::{Engine, exact, number};
+use crate::engine::{Engine, exact, number, parse};
 use crate::error::{Code, message, with_code};
 use crate::values::out;
 
@@ -94,7 +94,9 @@ impl Follower {
     pub fn step(&mut self, engine: &mut Engine, now: f64, input: &Array) -> Result<Array, JsValue> {
         let (now, text, value) = (moment(now), input.get(2).as_string(), input.get(3));
         let request = argument::count(input.get(1).as_f64().unwrap_or_default()) as u64;
-        let bytes = value.dyn_ref().map(Uint8Array::to_vec).unwrap_or_default();
+        // In jsdom, the bytes from `fetch` are no instance of the global `Uint8Array`.
+        let bytes = ArrayBuffer::is_view(&value).then(|| Uint8Array::to_vec(value.unchecked_ref()));
+        let bytes = bytes.unwrap_or_default();
         let (text, count, command) =
             (text.as_deref(), value.as_f64().map(|it| moment(it).millis()), &mut None);
         let status = count.and_then(|it| it.try_into().ok()).unwrap_or_default();
@@ -231,11 +233,13 @@ impl Follower {
             }
             ClientOutput::Failed(error) => ("failed", 0, error.code.into(), error.message.into()),
             ClientOutput::Opened { definitions, .. } if !self.has_views => {
+                engine.inner.expect_server_views(&parse(&definitions)?);
                 return engine.define(&definitions).map(|()| None);
             }
             ClientOutput::Redefined(text) => {
                 // If they cannot be built, the client notices that the views differ.
                 let Ok(parsed) = definitions::parse(&text) else { return Ok(None) };
+                engine.inner.expect_server_views(&parsed);
                 self.is_building = engine.ask(|engine| engine.begin_define(&parsed))?.is_ok();
                 return Ok(None);
             }

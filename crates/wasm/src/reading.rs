@@ -124,7 +124,7 @@ pub(crate) fn read(query: &Ts<Query>) -> Result<core::Read, JsValue> {
 
 pub(crate) fn refused(error: ReadError) -> JsValue {
     let code = match error {
-        ReadError::UnknownView { .. } => Code::ViewUnknown,
+        ReadError::UnknownView { .. } | ReadError::Absent { .. } => Code::ViewUnknown,
         ReadError::Failed { .. } | ReadError::SelectFailed(_) => Code::ViewFailed,
         ReadError::Cursor(_) => Code::CursorRefused,
         ReadError::UnknownSubscription { .. } => Code::SubscriptionUnknown,

@@ -271,6 +271,11 @@ impl Session {
     }
 
     fn capsule(&mut self, mut place: SharedPlace) -> Reply {
+        if let Some(view) = self.futures.root().absent_views().first() {
+            return Reply::Impossible(format!(
+                "a capsule cannot hold the Rust code of the view `{view}`"
+            ));
+        }
         place.breakpoints.extend(super::kept::entry_of(&self.boards.text));
         match capsule(&self.source, &self.definitions, &mut self.futures, place) {
             Some(capsule) => Reply::Capsule(capsule),

@@ -10,7 +10,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use everview_core::json::Json;
-use everview_core::{Definitions, Digest, Engine, Position};
+use everview_core::{Definitions, Digest, Engine, Position, ReadError};
 
 use super::exchange::Purpose;
 use super::{Client, ClientOutput, Phase, STALE_MS, Status};
@@ -114,7 +114,8 @@ impl Client {
             .by_ref()
             .take(engine.definitions().views.len())
             .all(|view| view.failure().is_none())
-            && views.next().is_none();
+            && views.next().is_none()
+            && engine.absent_views().is_empty();
         if !is_same || !is_whole || self.filter.is_some() || link.proof().is_some() {
             return agreement.forget_digests();
         }
@@ -150,11 +151,16 @@ impl Client {
     }
 
     /// Returns a sentence for a view of an engine that the server defines otherwise, and for each
-    /// one whose rows differ in a slice, and for a snapshot that was wanted and is not used.
+    /// one that is absent or whose rows differ in a slice, and for a snapshot that was wanted and is not used.
     pub fn notices(&self, engine: &Engine) -> Vec<String> {
         let differs =
             |name| format!("the view `{name}` differs from the server's view of that name");
         let mut notices = Vec::from_iter(self.agreement.differing(engine).map(differs));
+        for view in
+            engine.absent_views().iter().filter(|it| !definitions::slices::is_about_rights(it))
+        {
+            notices.push(format!("{}", ReadError::Absent { view: view.clone() }));
+        }
         if self.needs_slice() {
             notices.append(&mut definitions::slices::notices(engine.definitions()));
         }

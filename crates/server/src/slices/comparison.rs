@@ -26,6 +26,7 @@ pub(super) fn page_engine(mut definitions: Definitions, records: &[Record]) -> O
     definitions.indexes.clear();
     let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
     engine.set_view_budget(VIEW_BYTES);
+    engine.expect_server_views(&definitions);
     engine.define(&definitions).ok()?;
     let mut merger = Merger::new(engine.limits());
     fold(&mut engine, &mut merger, records);

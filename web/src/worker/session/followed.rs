@@ -96,7 +96,9 @@ impl Session {
         let mut engine = blank_engine();
         // A key for some views gets no definitions, and never any events.
         if head.as_ref().is_none_or(|(_, head)| head.node.is_some()) {
-            engine.define(&definitions::parse(&definitions)?)?;
+            let definitions = definitions::parse(&definitions)?;
+            engine.expect_server_views(&definitions);
+            engine.define(&definitions)?;
         }
         let source = Source::Server { url: url.into() };
         self.open(Opened {
@@ -138,6 +140,10 @@ impl Session {
             copy: LogCopy::new(remote.as_ref().map(|remote| remote.end().get()), now),
             remote,
         }));
+        if self.mode.remote().is_none() {
+            let absent = self.futures.root().absent_views().to_vec();
+            self.tell_lacking(&absent);
+        }
         Ok(())
     }
 
@@ -210,7 +216,7 @@ impl Session {
                 if let Some(server) = self.mode.server_mut() {
                     server.definitions.clone_from(&text);
                 }
-                self.define(text);
+                self.define_as_server(text);
             }
             ClientOutput::Decided { ticket, outcome } => {
                 let Ok(id) = u32::try_from(ticket) else { return };
@@ -220,6 +226,14 @@ impl Session {
             }
             _ => {}
         }
+    }
+
+    /// Builds the views of the server's definitions, except those that need its views in Rust.
+    fn define_as_server(&mut self, text: String) {
+        if let Ok(definitions) = definitions::parse(&text) {
+            self.futures.root_mut().expect_server_views(&definitions);
+        }
+        self.define(text);
     }
 
     /// Sends the state of the connection to the page if it has changed.

@@ -2,7 +2,7 @@
 
 use everview_core::{Capsule, Digest, Position, Timestamp};
 use everview_protocol::client::{Client, Phase, Status};
-use everview_protocol::session::{Absence, Keeping, Source};
+use everview_protocol::session::{Absence, Keeping, Source, Told, Update};
 
 use super::{Session, blank_engine};
 use crate::worker::futures::Futures;
@@ -29,6 +29,8 @@ pub(super) struct LogCopy {
     parcel: Option<Parcel>,
     /// True if the browser has yet to delete what it keeps.
     is_outdated: bool,
+    /// The views that only the node can compute, once the tab has the log. With any, the node goes on answering.
+    node_views: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,7 +55,13 @@ impl LogCopy {
         let waiting = |events| CopyStage::Waiting(now.plus_millis(pause(events)));
         let stage = events.map_or(CopyStage::Loading, waiting);
         // Without the node's head, there is a slice or another release, and no use for a kept log.
-        Self { stage, kept: (0, None), parcel: None, is_outdated: events.is_none() }
+        Self {
+            stage,
+            kept: (0, None),
+            parcel: None,
+            is_outdated: events.is_none(),
+            node_views: Vec::new(),
+        }
     }
 
     fn discard(&mut self) {
@@ -72,6 +80,7 @@ impl Session {
             CopyStage::Waiting(_) if !self.budget.has_room(remote.head.bytes) => Absence::TooLarge,
             CopyStage::Overflowed => Absence::TooLarge,
             CopyStage::Failed => Absence::Failed,
+            _ if !server.copy.node_views.is_empty() => return None,
             _ => Absence::Loading { percent: (loaded * 100 / remote.end().get().max(1)).min(99) },
         })
     }
@@ -105,12 +114,38 @@ impl Session {
             (CopyStage::Loading, Some(_)) if client.phase() == Phase::Closed => {
                 copy.stage = CopyStage::Failed;
             }
-            (CopyStage::Loading, Some(_)) if self.has_log(client) => self.take_over(),
+            (CopyStage::Loading, Some(_)) if self.has_log(client) => self.finish_loading(),
             (CopyStage::Loading, None) => self.keep_log(client, now),
             _ => {}
         }
         let stage = self.mode.server().map(|server| server.copy.stage);
         client.hold_events(stage != Some(CopyStage::Loading));
+    }
+
+    /// Lets the engine answer, unless it lacks some of the node's views.
+    fn finish_loading(&mut self) {
+        let Some(server) = self.mode.server_mut() else { return };
+        let views = server.remote.iter().flat_map(|remote| &remote.head.playhead.views);
+        let lacking = views.filter(|view| self.futures.root().view(&view.name).is_none());
+        server.copy.node_views = lacking.map(|view| view.name.clone()).collect();
+        if server.copy.node_views.is_empty() { self.take_over() } else { self.end_deferring() }
+    }
+
+    /// Lets the engine answer although it lacks some views, since forks and the user's own views exist only here.
+    pub(in crate::worker::session) fn take_over_partly(&mut self) {
+        let views = self.mode.server().map(|server| server.copy.node_views.clone());
+        self.tell_lacking(&views.unwrap_or_default());
+        self.take_over();
+    }
+
+    pub(super) fn tell_lacking(&mut self, views: &[String]) {
+        if !views.is_empty() {
+            let text = format!(
+                "This leaves out the views that need the node’s Rust code: {}.",
+                views.join(", ")
+            );
+            self.outbox.push(Told::Update(Update::Notice(text)));
+        }
     }
 
     /// Returns true if the engine would show what the node does.
@@ -124,13 +159,13 @@ impl Session {
             && remote.head.definitions.as_ref().is_none_or(|theirs| *theirs == own)
     }
 
-    /// Lets the node answer again if the tab has fallen far behind, as after an erasure. Forks and
-    /// the user's own views exist only here, so they stay.
+    /// Lets the node answer again if the tab has fallen far behind, as after an erasure, or lacks views.
+    /// Forks and the user's own views exist only here, so they stay.
     pub(super) fn hand_back(&mut self, client: &Client, now: Timestamp) {
         let (Some(server), Some((shown, _))) = (self.mode.server(), &self.told) else { return };
         let missing = client.progress().map_or(0, |it| it.total.get() - it.loaded.get());
         if self.mode.remote().is_none()
-            && FEW_EVENTS < missing
+            && (FEW_EVENTS < missing || !server.copy.node_views.is_empty())
             && server.can_inquire
             && !client.is_partial()
             && server.definitions == self.definitions()
@@ -140,6 +175,11 @@ impl Session {
             if let Some(server) = self.mode.server_mut() {
                 server.remote = Some(remote);
             }
+        }
+        if let Some(server) =
+            self.mode.server_mut().filter(|it| it.remote.is_some() && FEW_EVENTS < missing)
+        {
+            server.copy.node_views.clear();
         }
     }
 
@@ -170,7 +210,7 @@ impl Session {
         self.budget.begin(&engine);
         self.futures = Futures::new(engine);
         // The views are built in slices, so the page is answered meanwhile.
-        self.define(self.definitions.clone());
+        self.define_as_server(self.definitions.clone());
     }
 
     fn keep_log(&mut self, client: &mut Client, now: Timestamp) {

@@ -128,10 +128,25 @@ impl Session {
             | Request::CancelDefine
             | Request::Noticed
             | Request::Misspelt
-            | Request::Capsule(_) => self.lack_log(id, request),
+            | Request::Capsule(_) => {
+                if self.absence().is_none() {
+                    self.prepare_engine(&request, origin);
+                    return Some(request);
+                }
+                self.lack_log(id, request);
+            }
             other => return Some(other),
         }
         None
+    }
+
+    /// Prepares the engine for a request that the node cannot answer. The tab has the log, but not all views.
+    fn prepare_engine(&mut self, request: &Request, position: u64) {
+        if matches!(request, Request::Fork(_) | Request::Define { .. }) {
+            self.take_over_partly();
+        } else {
+            self.futures.root_mut().seek(everview_core::Position::new(position));
+        }
     }
 
     /// Lets a request wait for the log, or says why that will not come.
