@@ -10,7 +10,7 @@ import { Shop, token } from "./users.mjs";
 test("each node lists the commands of all, for operators and until an erasure", async (context) => {
   const shop = new Shop();
   context.after(() => shop.end());
-  await shop.open(new JetStream({ servers: 1 }), { isEncrypted: true, rate: 0 });
+  await shop.open(new JetStream({ servers: 1 }), { isEncrypted: true });
   const [a, b] = shop.nodes;
   const as = (name, claims) => ({ authorization: `Bearer ${token(name, claims)}` });
   const pay = (node, headers) => node.ask("/commands/PayOrder?stream=o-1", { body: { method: "card" }, headers });
