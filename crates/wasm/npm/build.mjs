@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
+import * as esbuild from "esbuild";
 import { build } from "vite";
 
 const [place, ...entries] = process.argv.slice(2);
@@ -30,10 +31,11 @@ for (const [first, last, lanes] of [[0x20, 0x22, [1]], [0x0c, 0x0d, [2]], [0x41,
 split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));
 // Apart from the others, so that no code for pages can use the globals of Node.js.
-const tools = entries.filter((entry) => ["bin.ts", "vite.ts"].includes(entry));
+const tools = entries.filter((entry) => ["bin.ts", "vite.ts", "jest.ts"].includes(entry));
 if (tools.length > 0) compile(tools, { types: ["node"], skipLibCheck: true });
 compile(entries.filter((entry) => !tools.includes(entry)));
 if (existsSync(join(folder, "worker.js"))) await bundleHosts();
+if (entries.includes("jest.ts")) await bundleForJest();
 
 /** Writes the functions that `seldom.json` lists and the time zones to the files of their parts, and the rest to `wasm.js`. */
 function split(module) {
@@ -138,4 +140,19 @@ async function bundleHosts() {
   copyFileSync(join(modules, PARSER, "LICENSE"), join(folder, `LICENSE-${PARSER}`));
   // Only the bundles can import the parser.
   for (const file of ["host.js", "messages.js"]) rmSync(join(folder, file));
+}
+
+/** Makes `jest.cjs`. It reads the file of the module, so it does without the scripts that carry its bytes. */
+async function bundleForJest() {
+  const setup = ({ onLoad }) => onLoad({ filter: /[\\/](wasm|seldom)\.js$/ }, () => ({ contents: "export let part;" }));
+  await esbuild.build({
+    entryPoints: [join(folder, "jest.js")],
+    outfile: join(folder, "jest.cjs"),
+    bundle: true,
+    platform: "node",
+    external: ["react", "vue"],
+    plugins: [{ name: "without-module", setup }],
+    logOverride: { "empty-import-meta": "silent" },
+  });
+  for (const file of ["jest.js", "jest.d.ts"]) rmSync(join(folder, file));
 }

@@ -23,7 +23,7 @@ const MOST_CONFIRMED: usize = 1_000;
 /// The pending commands of an engine, and their deciders.
 #[derive(Debug)]
 pub(crate) struct Commands {
-    bus: CommandBus,
+    pub(crate) bus: CommandBus,
     outbox: Outbox,
     predictions: Predictions,
     /// True if there is a decider.

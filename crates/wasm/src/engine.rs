@@ -47,6 +47,7 @@ impl Engine {
     #[wasm_bindgen(constructor)]
     pub fn new(definitions: Option<String>) -> Result<Engine, JsValue> {
         let mut engine = Self::from(core::Engine::default());
+        crate::domain::add_to(&mut engine)?;
         if let Some(text) = definitions {
             engine.define(&text)?;
         }
@@ -392,13 +393,7 @@ impl Engine {
 }
 
 fn named<'e>(engine: &'e core::Engine, name: &str) -> Result<core::View<'e>, JsValue> {
-    let view = engine.view(name).ok_or_else(|| {
-        let known: Vec<_> = engine.views().map(core::View::name).collect();
-        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-        Code::ViewUnknown.error(format_args!("no view `{name}`; there are {known}"))
-    })?;
-    let failed = |reason| refused(core::ReadError::Failed { view: name.into(), reason });
-    view.failure().map_or(Ok(view), |reason| Err(failed(reason)))
+    engine.readable_view(name).map_err(refused)
 }
 
 fn summary(engine: &core::Engine, view: core::View<'_>) -> ViewSummary {

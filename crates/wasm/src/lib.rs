@@ -10,6 +10,7 @@ mod argument;
 mod building;
 mod commands;
 mod decider;
+mod domain;
 mod engine;
 mod error;
 mod follower;
@@ -27,6 +28,8 @@ mod values;
 mod zones;
 
 pub use decider::DeciderDefinition;
+#[doc(hidden)]
+pub use domain::set_domain;
 pub use engine::Engine;
 pub use follower::Follower;
 pub use lists::{close_list, find_rows, poll_list, spelling_advice};

@@ -10,6 +10,8 @@ type Find = () => Promise<Input> | Input;
 
 export class Compiled {
   module: Promise<Module> | undefined;
+  /** Returns the module to use in place of the one in the package's scripts. */
+  replacement: Find | undefined;
 
   /** Compiles the module that `find` returns, unless one is compiled or compiling already. */
   compile(find: Find): Promise<Module> {

@@ -17,11 +17,13 @@ export interface EventInput {
   [attribute: string]: unknown;
 }
 
-const session = Array.from(crypto.getRandomValues(new Uint32Array(3)), (part) => part.toString(36)).join("");
+// Cloudflare Workers refuse random numbers while modules load.
+let session: string | undefined;
 let last = 0;
 
 /** Returns an id that no other event or command has. */
 export function newId(): string {
+  session ??= Array.from(crypto.getRandomValues(new Uint32Array(3)), (part) => part.toString(36)).join("");
   return `${session}-${(last += 1)}`;
 }
 

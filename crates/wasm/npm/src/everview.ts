@@ -1,6 +1,7 @@
 /** @module everview */
 export * from "./index.js";
 export { connect } from "./connect.js";
+export { setModule } from "./start.js";
 export type { LeftOut } from "./change.js";
 export type { RowPage, RowQuery, SelectQuery } from "./query.js";
 export { Everview, type OpenOptions, type SendOptions, type SentCommand } from "./client.js";

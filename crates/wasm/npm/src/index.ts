@@ -14,5 +14,5 @@ export * from "./exports.js";
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  return loadOnce(() => whole.compile(() => input ?? unpack(wasm, seldom)));
+  return loadOnce(() => whole.compile(() => input ?? whole.replacement?.() ?? unpack(wasm, seldom)));
 }

@@ -16,13 +16,18 @@ export interface Parts {
 
 /** Returns an input in parts that take little time each. */
 export function partsOf(input: EventInput | readonly EventInput[] | Bytes): Parts {
-  if (input instanceof ArrayBuffer) return { first: new Uint8Array(input) };
+  if (isBuffer(input)) return { first: new Uint8Array(input) };
   if (ArrayBuffer.isView(input)) return { first: input as Uint8Array };
   if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input) };
   const events = isList(input) ? input : [input];
   const format = { format: "ndjson" } as const;
   if (events.length <= AT_ONCE) return { first: linesOf(events), format };
   return { first: "", rest: slicesOf(events), format };
+}
+
+/** In jsdom, a buffer from `fetch` or a file is no instance of the global class. */
+function isBuffer(input: unknown): input is ArrayBuffer {
+  return Object.prototype.toString.call(input) === "[object ArrayBuffer]";
 }
 
 function isList(input: EventInput | readonly EventInput[]): input is readonly EventInput[] {

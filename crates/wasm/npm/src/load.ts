@@ -43,9 +43,12 @@ export function giveZones(text: string): void {
 
 async function load(find: Find): Promise<void> {
   const imports = { "./everview_bg.js": bindings as unknown as WebAssembly.ModuleImports };
-  const { exports } = await WebAssembly.instantiate(await find(), imports);
+  const { exports } = await WebAssembly.instantiate(await find(), imports).catch(({ message }) => {
+    throw new Error(`${message}. A module of your own must be built for this version of the package`);
+  });
   bindings.__wbg_set_wasm(exports);
   (exports.__wbindgen_start as () => void)();
+  (exports.registerDomain as (() => void) | undefined)?.();
   current = exports;
   if (zones) giveZones(zones);
 }

@@ -12,7 +12,11 @@ const first = new Promise<MessageEvent>((resolve) => (port.onmessage = resolve))
 /** Runs the engine in this worker, with the deciders of an application and its views that are functions. */
 export function serve(app?: App): void {
   void first.then(async ({ data }) => {
-    await loadOnce(() => data);
+    try {
+      await loadOnce(() => data);
+    } catch (error) {
+      return port.postMessage({ problem: (error as Error).message });
+    }
     serveCalls(
       port,
       (changed) => Object.assign(new Host(changed), { app }),

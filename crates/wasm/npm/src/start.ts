@@ -1,14 +1,28 @@
 // Starts the engine of an `Everview`: in a worker, or where there is none, beside the page.
 
 import { coded } from "./border.js";
-import { Compiled, notLoaded, whole } from "./compile.js";
+import { Compiled, type Input, notLoaded, whole } from "./compile.js";
 import type { Host, News } from "./host.js";
 import { loadZones, parts } from "./parts.js";
 import { type Port, type Remote, connected, remote, serve } from "./port.js";
 import { unpack } from "./unpack.js";
 
 const common = new Compiled();
-const compiled = () => whole.module ?? common.compile(async () => unpack(await parts.wasm()));
+const compiled = () => whole.module ?? common.compile(async () => whole.replacement?.() ?? unpack(await parts.wasm()));
+
+/**
+ * Lets all engines use another module: one with deciders and projectors in Rust, from `export_domain!`. Call it once,
+ * before `Everview.open`.
+ *
+ * Throws `not-loaded` if an engine has been started already.
+ *
+ * @example
+ * setModule(new URL("./pkg/everview_bg.wasm", import.meta.url));
+ */
+export function setModule(input: Input | Promise<Input>): void {
+  if (whole.module ?? common.module) throw notLoaded("another module is in use: call `setModule` first, and once");
+  whole.replacement = () => input;
+}
 
 /** A running engine. */
 export interface Running {
@@ -67,7 +81,7 @@ async function startWorker(): Promise<Worker | undefined> {
 /** Gives a worker the compiled module, and returns it when it is ready. */
 async function prepared(worker: Worker): Promise<Worker> {
   const ready = new Promise((resolve, reject) => {
-    worker.onmessage = resolve;
+    worker.onmessage = ({ data }) => (data.problem ? reject(coded("not-loaded", data.problem)) : resolve(data));
     worker.onerror = ({ message }) => reject(coded("worker-failed", `the worker of everview cannot start: ${message}`));
   });
   const module = compiled().then((ready) => worker.postMessage(ready));

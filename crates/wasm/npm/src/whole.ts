@@ -5,17 +5,6 @@
 // `@(whole).js`, a pattern that only Rollup's matcher knows, and the others drop it as unused. Vite has that matcher too,
 // and drops the branch below, with the condition of `parts.ts`.
 
-import * as beside from "./beside.js";
-import { parts, zonePart } from "./parts.js";
-import * as script from "./script.js";
-import * as wasm from "./wasm.js";
-import * as zones from "./zonedata.js";
+import { inlineParts } from "./inline.js";
 
-if (!(import.meta.env?.SSR === false && import.meta.env?.MODE !== "test" && !import.meta.hot)) {
-  Object.assign(parts, {
-    wasm: async () => wasm,
-    script: async () => script,
-    beside: async () => beside,
-  });
-  zonePart.load = async () => zones;
-}
+if (!(import.meta.env?.SSR === false && import.meta.env?.MODE !== "test" && !import.meta.hot)) inlineParts();

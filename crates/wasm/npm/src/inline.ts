@@ -1,0 +1,17 @@
+// The parts of the engine as static imports.
+
+import * as beside from "./beside.js";
+import { parts, zonePart } from "./parts.js";
+import * as script from "./script.js";
+import * as wasm from "./wasm.js";
+import * as zones from "./zonedata.js";
+
+/** Lets every `Everview` use these, and import nothing dynamically. */
+export function inlineParts(): void {
+  Object.assign(parts, {
+    wasm: async () => wasm,
+    script: async () => script,
+    beside: async () => beside,
+  });
+  zonePart.load = async () => zones;
+}
