@@ -18,11 +18,12 @@ const OF_THIS_BUILD: [&str; 5] = [
 ];
 
 /// The sources of the dashboard.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "index.html",
     "web",
     "crates/core",
     "crates/cluster",
+    "crates/driver",
     "crates/heap",
     "crates/protocol",
     "crates/thread",

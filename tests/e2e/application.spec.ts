@@ -44,7 +44,10 @@ test("why was this command rejected", { tag: "@quick" }, async ({ page }) => {
 
   const rows = page.locator(".application-commands tbody tr");
   await expect(rows).toContainText(["ännAddItemo-1accepted", `ännPayOrdero-1rejected by the rules${reason}`]);
-  await rows.getByRole("button", { name: /^event/ }).first().click();
+  await rows
+    .getByRole("button", { name: /^event/ })
+    .first()
+    .click();
   await expect(page.getByRole("complementary")).toContainText("caused byänn");
   await page.keyboard.press("Escape");
   await expectAccessible(page);

@@ -1,10 +1,16 @@
 #![doc = include_str!("../README.md")]
 #![no_std]
 
+#[cfg(feature = "follow")]
+pub use everview_client::follow;
+#[cfg(feature = "leptos")]
+pub use everview_client::leptos;
+#[cfg(any(not(feature = "server"), target_family = "wasm"))]
+pub use everview_client::{Error, Everview, NamedView, Result};
 pub use everview_core::*;
 pub use everview_derive::Message;
 pub use everview_protocol::definitions;
-#[cfg(feature = "server")]
+#[cfg(all(feature = "server", not(target_family = "wasm")))]
 pub use everview_server::{Error, Everview, NamedView, Result, Running, ServeError, Server, log};
 
 /// The names that most programs need.
@@ -13,9 +19,11 @@ pub mod prelude {
         Aggregate, Command, Context, Decided, Decider, Draft, Message, RowRange,
     };
     pub use everview_core::typed::{NamedRow, Projection};
-    pub use everview_core::{Date, Decimal, NewEvent, Position, Read, Timestamp, Value};
+    pub use everview_core::{Date, Decimal, Domain, NewEvent, Position, Read, Timestamp, Value};
     pub use everview_derive::Message;
-    #[cfg(feature = "server")]
-    pub use everview_server::{Error, Everview, Result, Server};
+    #[cfg(all(feature = "server", not(target_family = "wasm")))]
+    pub use everview_server::Server;
     pub use serde::{Deserialize, Serialize};
+
+    pub use crate::{Error, Everview, Result};
 }

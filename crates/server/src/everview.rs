@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
-use everview_core::typed::{NamedRow, handler};
+use everview_core::typed::handler;
 use everview_core::{
     AtTime, BatchProjector, Definitions, Engine, Found, NewEvent, Position, Read, Timestamp,
 };
@@ -63,6 +63,12 @@ impl Everview {
         Self::with_log(MemoryLog::default()).unwrap_or_else(|error| panic!("{error}"))
     }
 
+    /// Returns the settings for following the node at a URL.
+    #[cfg(not(feature = "demo"))]
+    pub fn follow(url: impl Into<String>) -> everview_client::follow::Follow {
+        everview_client::Everview::follow(url)
+    }
+
     /// Uses a log of the program's own.
     ///
     /// # Errors
@@ -79,7 +85,7 @@ impl Everview {
     ) -> Result<Self> {
         let setup = NodeSetup {
             register_commands: Box::new(|_| {}),
-            make_engine: new_engine(Box::new(|_| {}), definitions, false, None),
+            make_engine: new_engine(Box::new(|_| Ok(())), definitions, false, None),
             definitions: text,
             module: None,
             keys: None,
@@ -198,10 +204,7 @@ impl Everview {
     pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
         let found = wait(reads::find(&self.node().views, read.into(), self.point(), None));
         let (Found { columns, rows, .. }, _) = self.unless_failed(found)??;
-        let named =
-            |row| NamedRow::new(Arc::clone(columns.names()), row).with_nested(columns.nested());
-        let rows = rows.into_iter().map(|row| named(row).to());
-        Ok(rows.collect::<Result<_, _>>()?)
+        Ok(rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?)
     }
 
     /// Returns the position of the last event.

@@ -14,9 +14,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use everview_core::Engine;
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
+use everview_core::{Domain, Engine};
 
 use crate::access::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
@@ -32,8 +32,8 @@ use crate::writer::NodeLog;
 use crate::{example, machine};
 use app_file::AppFile;
 pub(crate) use check::Checked;
-use engine::checking_reactions;
 pub(crate) use engine::new_engine;
+use engine::{RegisterViews, checking_reactions};
 pub use error::ServeError;
 use running::Entrance;
 pub use running::Running;
@@ -58,7 +58,7 @@ pub struct Server {
     app: Option<PathBuf>,
     first_definitions: Option<String>,
     register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
-    register_views: Box<dyn FnOnce(&mut Engine) + Send>,
+    register_views: RegisterViews,
     allowed: Allowed,
     example: Option<f64>,
     example_days: Option<u16>,
@@ -97,7 +97,7 @@ impl Server {
             app: None,
             first_definitions: None,
             register_commands: Box::new(|_| {}),
-            register_views: Box::new(|_| {}),
+            register_views: Box::new(|_| Ok(())),
             allowed: Allowed::default(),
             example: None,
             example_days: None,
@@ -288,7 +288,25 @@ impl Server {
 
     /// Registers views that are written in Rust. `register` runs on the thread of the engine.
     pub fn views(mut self, register: impl FnOnce(&mut Engine) + Send + 'static) -> Self {
-        self.register_views = Box::new(register);
+        self.register_views = Box::new(|engine| {
+            register(engine);
+            Ok(())
+        });
+        self
+    }
+
+    /// Sets the deciders and the views in Rust, in place of [`Server::commands`] and [`Server::views`].
+    pub fn domain(mut self, mut domain: Domain) -> Self {
+        let taken = domain
+            .take_bus()
+            .map(|new_bus| self.register_commands = Box::new(|bus| *bus = new_bus()));
+        // The engine is made first, so it reports the errors of both.
+        self.register_views = Box::new(|engine| {
+            taken?;
+            let refused =
+                |error| ServeError::Define { file: "the domain".into(), error: Box::new(error) };
+            domain.add_views(engine).map_err(refused)
+        });
         self
     }
 
@@ -376,7 +394,7 @@ impl Server {
             let register = self.register_views;
             self.register_views = Box::new(move |engine| {
                 engine.set_view_budget(bytes);
-                register(engine);
+                register(engine)
             });
         }
         self

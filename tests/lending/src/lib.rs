@@ -2,13 +2,18 @@
 //! other crates beside it, and the examples of both READMEs run here.
 #![cfg_attr(doctest, doc = include_str!("../../../README.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../crates/everview/README.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/following-in-rust.md"))]
 
 #[cfg(test)]
 mod comparison;
 #[cfg(test)]
+mod following;
+#[cfg(test)]
 mod library;
 #[cfg(test)]
 mod messages;
+#[cfg(test)]
+mod portable;
 #[cfg(test)]
 mod with_cqrs_es;
 #[cfg(test)]

@@ -80,6 +80,9 @@ pub enum Error {
     /// A text is not a decimal.
     #[error(transparent)]
     Decimal(#[from] DecimalError),
+    /// A call of a follower did not succeed.
+    #[error(transparent)]
+    Follow(everview_client::Error),
     /// The operating system refused something.
     #[error(transparent)]
     System(#[from] io::Error),
@@ -89,6 +92,16 @@ pub enum Error {
 impl fmt::Debug for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
+    }
+}
+
+impl From<everview_client::Error> for Error {
+    fn from(error: everview_client::Error) -> Self {
+        match error {
+            everview_client::Error::Rejected(reason) => Self::Rejected(reason),
+            everview_client::Error::NoRow { view, key, hint } => Self::NoRow { view, key, hint },
+            other => Self::Follow(other),
+        }
     }
 }
 

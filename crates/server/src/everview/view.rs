@@ -1,10 +1,11 @@
 //! A view of an [`Everview`], whose rows are read by name and type.
 
+use everview_client::missing_row;
 use everview_core::typed::{IntoKey, NamedRow};
-use everview_core::{Engine, Read, ReadError, Value, Why};
+use everview_core::{Engine, Read, Value, Why};
 use serde::de::DeserializeOwned;
 
-use super::{Error, Everview, Result};
+use super::{Everview, Result};
 
 /// The most source rows that explain a cell of a derived view.
 const CONTRIBUTIONS: usize = 1_000;
@@ -44,14 +45,7 @@ impl NamedView {
     pub fn get(&self, key: impl IntoKey) -> Result<NamedRow> {
         let (view, key) = (self.name.clone(), key.into_key());
         self.everview.read(move |engine| {
-            row(engine, &view, &key)?.ok_or_else(|| {
-                let refused = engine.quarantine().find(|refused| *refused.view == *view);
-                let hint = refused.map(|refused| {
-                    format!(". It refused event {}: {}", refused.position, refused.error)
-                });
-                let key = key.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
-                Error::NoRow { view, key, hint: hint.unwrap_or_default() }
-            })
+            row(engine, &view, &key)?.ok_or_else(|| missing_row(engine, &view, &key).into())
         })?
     }
 
@@ -76,11 +70,5 @@ impl NamedView {
 }
 
 fn row(engine: &Engine, name: &str, key: &[Value]) -> Result<Option<NamedRow>> {
-    let Some(view) = engine.view(name) else { return Ok(None) };
-    if let Some(reason) = view.failure() {
-        return Err(ReadError::Failed { view: name.into(), reason }.into());
-    }
-    Ok(view
-        .get(key)
-        .map(|row| NamedRow::new(view.columns().into(), row).with_nested(&view.nested_columns())))
+    Ok(if engine.view(name).is_some() { engine.named_row(name, key)? } else { None })
 }

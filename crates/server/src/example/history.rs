@@ -38,7 +38,8 @@ fn paid_soon(mut all: OrderStream) -> impl Iterator<Item = Generated> + Send {
     std::iter::from_fn(move || {
         waiting.extend(all.by_ref().take(LOOKAHEAD - waiting.len()));
         let step: Generated = waiting.remove(next)?;
-        let is_unpaid = matches!(step.event, OrderEvent::OrderPlaced { .. } | OrderEvent::ItemAdded { .. });
+        let is_unpaid =
+            matches!(step.event, OrderEvent::OrderPlaced { .. } | OrderEvent::ItemAdded { .. });
         let following = || waiting.iter().position(|later| later.stream == step.stream);
         next = is_unpaid.then(following).flatten().unwrap_or(0);
         Some(step)

@@ -11,8 +11,10 @@ use crate::reactions::{self, ReactionSettings};
 /// Creates the engine on the thread of the views.
 pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
 
+pub(crate) type RegisterViews = Box<dyn FnOnce(&mut Engine) -> Result<(), ServeError> + Send>;
+
 pub(crate) fn new_engine(
-    register_views: Box<dyn FnOnce(&mut Engine) + Send>,
+    register_views: RegisterViews,
     definitions: Definitions,
     are_proposed: bool,
     given: Option<PathBuf>,
@@ -20,7 +22,7 @@ pub(crate) fn new_engine(
     Box::new(move || {
         // The log drops repeated events, so the engine need not remember their ids.
         let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
-        register_views(&mut engine);
+        register_views(&mut engine)?;
         match engine.define(&definitions) {
             // Only chosen definitions must fit the views written in Rust.
             Err(error) if !are_proposed => {

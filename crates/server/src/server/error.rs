@@ -20,6 +20,9 @@ pub enum ServeError {
     /// The log could not be opened or written.
     #[error(transparent)]
     Log(#[from] LogError),
+    /// A type of command has two deciders.
+    #[error(transparent)]
+    Register(#[from] everview_core::command::RegisterError),
     /// The address is in use, or the process may not listen on it.
     #[error("cannot listen at {address}: {error}. Choose another address with --listen")]
     Listen {

@@ -9,8 +9,10 @@ use anyhow::{Context as _, Result, ensure};
 use crate::{folder, project, shell, tool};
 
 /// The folders of the crates that are published.
-const CRATES: [&str; 8] =
-    ["thread", "core", "cluster", "protocol", "heap", "derive", "server", "everview"];
+const CRATES: [&str; 10] = [
+    "thread", "core", "cluster", "protocol", "driver", "client", "heap", "derive", "server",
+    "everview",
+];
 
 /// Returns the folder with the installed command.
 pub(super) fn install() -> Result<PathBuf> {

@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
+use everview_driver::now;
 use everview_protocol::inquiry::question::{Finding, Question};
-use js_sys::{Date, JSON, Reflect};
+use js_sys::{JSON, Reflect};
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{AbortSignal, RequestCache, RequestInit};
 
-use super::server::{millis, now};
 use super::{Shell, flush, stream, with};
 use crate::worker::session::{Inquiry, InquiryError};
 
@@ -21,9 +21,9 @@ pub(super) fn send(shell: &Rc<Shell>) {
     for Inquiry { number, node, question, at } in inquiries {
         let shell = Rc::clone(shell);
         spawn_local(async move {
-            let begun = Date::now();
+            let begun = now();
             let found = inquire(&node, &question, at).await;
-            let times = (now(), millis(Date::now() - begun).millis());
+            let times = (now(), now().millis_since(begun));
             with(&shell, |session| session.hear_finding(number, found, times));
             send(&shell);
             flush(&shell);

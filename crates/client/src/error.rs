@@ -1,0 +1,105 @@
+//! The error of all calls.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use core::fmt;
+
+use everview_core::command::{DispatchError, RegisterError};
+use everview_core::typed::RowError;
+use everview_core::{
+    AppendError, DateError, DecimalError, DefineError, ReadError, TimestampError, WhyError,
+};
+use everview_protocol::client::ClientError;
+use everview_protocol::definitions::DefinitionsError;
+
+/// A result whose error is [`Error`], unless another one is named.
+pub type Result<T, E = Error> = core::result::Result<T, E>;
+
+/// Why a call did not succeed.
+#[derive(Clone, PartialEq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The rules do not allow a command, for this reason.
+    #[error("{0}")]
+    Rejected(String),
+    /// A view has no row with a key.
+    #[error("the view `{view}` has no row with the key `{key}`{hint}")]
+    NoRow {
+        /// The view.
+        view: String,
+        /// The values of the key.
+        key: String,
+        /// A likely reason after a full stop, or nothing.
+        hint: String,
+    },
+    /// The views cannot follow the log.
+    #[error("{0}")]
+    Views(String),
+    /// A follower does not have the events of its node yet.
+    #[error("the events are still being loaded: await `ready()` first")]
+    Loading,
+    /// A node has refused a follower or its command. The error has the code of its response.
+    #[error(transparent)]
+    Node(#[from] ClientError),
+    /// The idempotency key of a command does not fit into a header.
+    #[error("expected an idempotency key of visible ASCII characters, found `{0}`")]
+    Key(String),
+    /// The stream of a command does not fit into a URL.
+    #[error("expected a stream and a type of at most {limit} bytes, found {found}")]
+    LongStream {
+        /// The most bytes.
+        limit: usize,
+        /// Their bytes.
+        found: usize,
+    },
+    /// A command needs the time, and this target has no clock.
+    #[error("this target has no clock: call `set_clock`, or turn on the feature `follow`")]
+    NoClock,
+    /// The log refused an event.
+    #[error(transparent)]
+    Append(#[from] AppendError),
+    /// A command could not be decided.
+    #[error(transparent)]
+    Dispatch(#[from] DispatchError),
+    /// A type of command has a decider already.
+    #[error(transparent)]
+    Register(#[from] RegisterError),
+    /// A definitions file cannot be parsed.
+    #[error(transparent)]
+    Definitions(#[from] DefinitionsError),
+    /// A view cannot be defined.
+    #[error(transparent)]
+    Define(#[from] Box<DefineError>),
+    /// A view is unknown, or a read is invalid.
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    /// A row is not what the program expects.
+    #[error(transparent)]
+    Row(#[from] RowError),
+    /// A cell cannot be explained.
+    #[error(transparent)]
+    Why(#[from] WhyError),
+    /// A text is not a date.
+    #[error(transparent)]
+    Date(#[from] DateError),
+    /// A text is not a time.
+    #[error(transparent)]
+    Time(#[from] TimestampError),
+    /// A text is not a decimal.
+    #[error(transparent)]
+    Decimal(#[from] DecimalError),
+}
+
+/// Shows the message, since that is what `main` and `unwrap` print.
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+#[cfg(feature = "follow")]
+impl Error {
+    pub(crate) fn stopped() -> Self {
+        Self::Views("the views have stopped: they were dropped, or a function has panicked".into())
+    }
+}

@@ -1,0 +1,188 @@
+//! A log in memory with its commands and views.
+
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
+use everview_core::typed::handler;
+use everview_core::{
+    AtTime, BatchProjector, Engine, Epoch, Found, NewEvent, Position, Read, Selection, Timestamp,
+};
+use everview_protocol::definitions;
+use serde::de::DeserializeOwned;
+
+use crate::handle::Handle;
+use crate::state::State;
+use crate::{Error, NamedView, Result};
+
+/// A log in memory has one writer for good.
+const EPOCH: Epoch = Epoch::new(1);
+
+/// A log in memory with its commands and views. It has the calls of the server's `Everview`, except those
+/// for disks and ports.
+///
+/// Clones share the log, and each seeks on its own.
+#[derive(Clone)]
+pub struct Everview {
+    pub(crate) handle: Handle,
+    /// The position at which views are read; none for that of the engine.
+    playhead: Option<Position>,
+}
+
+impl Everview {
+    /// Creates a log that ends with the program.
+    pub fn in_memory() -> Self {
+        Self { handle: Handle::default(), playhead: None }
+    }
+
+    /// Returns the settings for following the node at a URL.
+    #[cfg(feature = "follow")]
+    pub fn follow(url: impl Into<String>) -> crate::follow::Follow {
+        crate::follow::Follow::new(url.into())
+    }
+
+    /// Sets the clock that dates commands, for targets that have none.
+    pub fn set_clock(&mut self, clock: impl Fn() -> Timestamp + Send + 'static) -> Result<()> {
+        self.with(|state| {
+            state.clock = Some(Box::new(clock));
+            Ok(())
+        })
+    }
+
+    /// Replaces the declared views by those of a definitions file, and folds the log into them.
+    pub fn define_toml(&mut self, text: &str) -> Result<()> {
+        let definitions = definitions::parse(text)?;
+        self.with(move |state| Ok(state.engine.define(&definitions).map_err(Box::new)?))
+    }
+
+    /// Adds a view that is written in Rust, such as a [`Projection`](everview_core::typed::Projection).
+    pub fn project(
+        &mut self,
+        name: &str,
+        projector: impl BatchProjector + Send + 'static,
+    ) -> Result<()> {
+        let name = String::from(name);
+        self.with(move |state| {
+            Ok(state.engine.register_batched(&name, projector).map_err(Box::new)?)
+        })
+    }
+
+    /// Registers a decider for all its types of commands.
+    pub fn register(&mut self, decider: impl AnyDecider + Send + 'static) -> Result<()> {
+        self.with(|state| Ok(state.bus.register(decider)?))
+    }
+
+    /// Registers a function that decides one type of command from its data.
+    pub fn on<T: DeserializeOwned + 'static>(
+        &mut self,
+        command_type: &'static str,
+        decide: impl Fn(&Context<'_>, T) -> Decision + Send + 'static,
+    ) -> Result<()> {
+        self.register(handler(command_type, decide))
+    }
+
+    /// Decides a command, and returns the positions of its events.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Rejected`] when the rules do not allow it, others when it could not be decided.
+    pub fn dispatch(&self, command: impl Into<Envelope>) -> Result<Vec<Position>> {
+        let envelope = command.into();
+        self.with(move |state| {
+            let now = state.now()?;
+            positions(state.bus.dispatch_checked(&mut state.engine, EPOCH, now, &envelope)?)
+        })
+    }
+
+    /// Appends events that need no decision, all or none. Returns their positions. An event that
+    /// the log has is not appended again.
+    pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
+        let events = Vec::from_iter(events);
+        self.with(move |state| Ok(state.engine.append_missing(EPOCH, &events)?))
+    }
+
+    /// Returns a view.
+    pub fn view(&self, name: &str) -> Result<NamedView> {
+        NamedView::new(self.clone(), name)
+    }
+
+    /// Returns the rows that a read selects, each as a `T`.
+    pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
+        self.find(read.into())
+    }
+
+    pub(crate) fn find<T: DeserializeOwned>(&self, selection: Selection) -> Result<Vec<T>> {
+        let Found { columns, rows, .. } =
+            self.ask(move |engine| engine.find(&selection, None))??;
+        Ok(rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?)
+    }
+
+    /// Returns the position of the last event.
+    pub fn head(&self) -> Position {
+        self.with(|state| Ok(state.engine.head())).unwrap_or_default()
+    }
+
+    /// Shows the views as they were after the event at a position. Commands are still decided from
+    /// all events.
+    pub const fn seek(&mut self, position: Position) {
+        self.playhead = Some(position);
+    }
+
+    /// Shows the views as they were at a time, without any event from after it. Returns their
+    /// position, and the number of earlier events that they lack because these came late.
+    pub fn seek_time(&mut self, time: Timestamp) -> Result<AtTime> {
+        let at = self.at_time(time)?;
+        self.seek(at.position);
+        Ok(at)
+    }
+
+    pub(crate) fn at_time(&self, time: Timestamp) -> Result<AtTime> {
+        let at = self.ask(move |engine| engine.log().at_time(time))?;
+        at.ok_or_else(|| Error::Views(format!("the events up to {time} are not kept")))
+    }
+
+    /// Shows the latest rows again.
+    pub const fn seek_live(&mut self) {
+        self.playhead = None;
+    }
+
+    /// Runs a function with the engine, for diffs, histories, the quarantine and the like. The function
+    /// must not add or remove events, nor use an `Everview`.
+    pub fn ask<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T> {
+        let playhead = self.playhead;
+        self.with(move |State { engine, unready, .. }| {
+            unready.clone().map_or(Ok(()), Err)?;
+            let before = engine.position();
+            engine.seek(playhead.unwrap_or(before));
+            let answer = task(engine);
+            engine.seek(before);
+            Ok(answer)
+        })
+    }
+
+    fn with<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut State) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.handle.run(|state| task(&mut state.borrow_mut()))
+    }
+}
+
+impl fmt::Debug for Everview {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Everview").field("head", &self.head()).finish_non_exhaustive()
+    }
+}
+
+pub(crate) fn positions(outcome: Outcome) -> Result<Vec<Position>> {
+    match outcome {
+        Outcome::Accepted { positions, .. } => Ok(positions),
+        Outcome::Rejected(reason) => Err(Error::Rejected(reason)),
+    }
+}

@@ -1,0 +1,179 @@
+//! A program that follows a node: on tokio, or in a browser.
+
+mod list;
+mod live;
+mod session;
+
+use std::fmt::Display;
+
+use everview_core::{AtTime, Command, Domain, Engine, Position, Selection, Timestamp};
+use everview_driver::Token;
+pub use everview_protocol::client::{ClientError, Progress, Status};
+use serde::de::DeserializeOwned;
+use tokio::sync::watch;
+
+use crate::Everview;
+use crate::state::SharedState;
+pub use crate::{Error, NamedView, Result};
+use list::TypedList;
+pub use list::{LiveRow, LiveRows};
+pub use live::{Connection, Live};
+pub(crate) use session::Session;
+
+/// The settings of a [`Follower`] that has not started yet, from `Everview::follow`.
+#[derive(Debug)]
+pub struct Follow {
+    urls: Vec<String>,
+    token: Token,
+    domain: Domain,
+}
+
+impl Follow {
+    pub(crate) fn new(url: String) -> Self {
+        Self { urls: vec![url], token: Token::None, domain: Domain::new() }
+    }
+
+    /// Adds another node, in case the first is down at the start. A node names the others of its cluster.
+    pub fn or(mut self, url: impl Into<String>) -> Self {
+        self.urls.push(url.into());
+        self
+    }
+
+    /// Sets the key or token. With that of a user, only their slice is followed.
+    pub fn token(self, token: impl Into<String>) -> Self {
+        Self { token: Token::Fixed(token.into()), ..self }
+    }
+
+    /// Sets a function that returns a valid token. It is called before each request.
+    pub fn token_with<E: Display, F: Future<Output = Result<String, E>> + 'static>(
+        self,
+        token: impl Fn() -> F + Send + 'static,
+    ) -> Self {
+        let token = Token::Renewed(Box::new(move || {
+            let token = token();
+            Box::pin(async { token.await.map_err(|error| error.to_string()) })
+        }));
+        Self { token, ..self }
+    }
+
+    /// Sets the deciders that predict commands, and the views in Rust. Declared views come from the node.
+    pub fn domain(self, domain: Domain) -> Self {
+        Self { domain, ..self }
+    }
+
+    /// Begins to follow, and returns at once. The follower keeps trying until a node answers or refuses.
+    ///
+    /// # Errors
+    ///
+    /// When the domain has a view or a type of command twice.
+    pub fn start(self) -> Result<Follower> {
+        let everview = Everview::in_memory();
+        let connection = everview.handle.run(|state| Session::start(state, self))?;
+        Ok(Follower { everview, connection })
+    }
+}
+
+/// A copy of a node's log, or of a user's slice, with its views.
+///
+/// Clones share it, with its playhead. The connection ends with the last one.
+#[derive(Debug, Clone)]
+pub struct Follower {
+    everview: Everview,
+    connection: Live<Connection>,
+}
+
+impl Follower {
+    /// Waits until it has the events that the node had at the start.
+    ///
+    /// # Errors
+    ///
+    /// When the node refuses it, or its views cannot be defined.
+    pub async fn ready(&self) -> Result<()> {
+        let mut connection = self.connection();
+        let now = connection.wait_for(|now| now.is_ready || now.error.is_some()).await?;
+        now.error.map_or(Ok(()), Err)
+    }
+
+    /// Returns the state of the connection.
+    pub fn connection(&self) -> Live<Connection> {
+        self.connection.clone()
+    }
+
+    /// Queues a command, and shows the events that its decider predicts. It is sent after the earlier ones,
+    /// until a node decides it, also if the future is dropped. The future gives the positions of its events
+    /// in the node's log, once the views have them.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Rejected`] when the node's rules do not allow it, [`Error::Node`] when it is refused.
+    pub fn dispatch(
+        &self,
+        command: Command,
+    ) -> impl Future<Output = Result<Vec<Position>>> + Send + use<> {
+        let outcome = self.everview.handle.run(|state| Session::dispatch(state, command));
+        async { outcome?.await.map_err(|_| Error::stopped())? }
+    }
+
+    /// Returns the rows of a selection, each as a `T`, and keeps them current until the result is dropped.
+    pub fn live<T: DeserializeOwned + Send + Sync + 'static>(
+        &self,
+        selection: impl Into<Selection>,
+    ) -> Live<LiveRows<T>> {
+        let (sender, receiver) = watch::channel(LiveRows::default());
+        let list = TypedList::new(selection.into(), sender.clone());
+        if let Err(error) = self.change(|session, _| session.lists.push(Box::new(list))) {
+            sender.send_replace(LiveRows::failed(error));
+        }
+        Live(receiver)
+    }
+
+    /// Returns a view.
+    pub fn view(&self, name: &str) -> Result<NamedView> {
+        self.everview.view(name)
+    }
+
+    /// Returns the rows of a selection, each as a `T`.
+    pub fn query<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<Vec<T>> {
+        self.everview.find(selection.into())
+    }
+
+    /// Runs a function with the engine, for diffs, histories, digests and the like. The function must not
+    /// add or remove events, nor use the follower.
+    pub fn ask<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T> {
+        self.everview.ask(task)
+    }
+
+    /// Returns the position of the last event here, with the predicted ones. A slice counts only its own.
+    pub fn head(&self) -> Position {
+        self.everview.head()
+    }
+
+    /// Shows the views and the live rows as they were after the event at a position.
+    pub fn seek(&self, position: Position) -> Result<()> {
+        self.change(move |session, engine| {
+            session.is_in_past = true;
+            engine.seek(position);
+        })
+    }
+
+    /// Shows them as they were at a time, and returns their position.
+    pub fn seek_time(&self, time: Timestamp) -> Result<AtTime> {
+        let at = self.everview.at_time(time)?;
+        self.seek(at.position).map(|()| at)
+    }
+
+    /// Shows the latest rows again.
+    pub fn seek_live(&self) -> Result<()> {
+        self.change(|session, _| session.is_in_past = false)
+    }
+
+    fn change(
+        &self,
+        change: impl FnOnce(&mut Session, &mut Engine) + Send + 'static,
+    ) -> Result<()> {
+        self.everview.handle.run(|state: &SharedState| Session::change(state, change))
+    }
+}

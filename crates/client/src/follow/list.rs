@@ -1,0 +1,147 @@
+//! Live lists of typed rows.
+
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use everview_core::typed::RowError;
+use everview_core::{Engine, LeftOut, ListEdit, ListUpdate, LiveList, Selection};
+use serde::de::DeserializeOwned;
+use tokio::sync::watch;
+
+use crate::{Error, Result};
+
+/// The rows of a live query.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct LiveRows<T> {
+    /// The rows in order; none after an error.
+    pub rows: Vec<LiveRow<T>>,
+    /// True while the follower loads its events. The rows are then none, or the earlier ones.
+    pub is_loading: bool,
+    /// The reason why there are no rows, such as an unknown view or a row that is no `T`.
+    pub error: Option<Error>,
+    /// The number of all rows that match, if the selection is counted.
+    pub matching: Option<usize>,
+    /// Present if rows may be missing, because they could not be computed.
+    pub left_out: Option<LeftOut>,
+}
+
+/// A row of a live query. It derefs to `T`.
+#[derive(Debug)]
+pub struct LiveRow<T> {
+    version: u64,
+    row: Arc<T>,
+}
+
+impl<T> LiveRow<T> {
+    fn new(row: T) -> Self {
+        // One count for all lists, since a keyed list on a page outlives a change of its query.
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        Self { version: NEXT.fetch_add(1, Ordering::Relaxed), row: Arc::new(row) }
+    }
+
+    /// Returns a number that no other row has, and that stays until the row changes. With it as its key, a
+    /// keyed list such as Leptos's `<For>` draws only the rows that have changed.
+    pub const fn version(&self) -> u64 {
+        self.version
+    }
+}
+
+impl<T> Deref for LiveRow<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.row
+    }
+}
+
+impl<T> Clone for LiveRow<T> {
+    fn clone(&self) -> Self {
+        Self { version: self.version, row: Arc::clone(&self.row) }
+    }
+}
+
+impl<T> LiveRows<T> {
+    pub(super) fn failed(error: Error) -> Self {
+        Self { is_loading: false, error: Some(error), ..Self::default() }
+    }
+}
+
+/// The rows while they are loading.
+impl<T> Default for LiveRows<T> {
+    fn default() -> Self {
+        Self { rows: Vec::new(), is_loading: true, error: None, matching: None, left_out: None }
+    }
+}
+
+impl<T> Clone for LiveRows<T> {
+    fn clone(&self) -> Self {
+        Self {
+            rows: self.rows.clone(),
+            error: self.error.clone(),
+            left_out: self.left_out.clone(),
+            ..*self
+        }
+    }
+}
+
+/// A list, whatever the type of its rows.
+pub(crate) trait AnyList {
+    /// Tells its reader what has changed in the engine, or why that cannot be read. Returns false if the reader
+    /// is gone.
+    fn refresh(&mut self, engine: Result<&mut Engine>) -> bool;
+}
+
+pub(super) struct TypedList<T> {
+    selection: Selection,
+    /// None until the views exist.
+    list: Option<LiveList>,
+    /// A row that is no `T` keeps its place, since later edits count it.
+    rows: Vec<Result<LiveRow<T>, RowError>>,
+    reader: watch::Sender<LiveRows<T>>,
+}
+
+impl<T: DeserializeOwned> TypedList<T> {
+    pub(super) const fn new(selection: Selection, reader: watch::Sender<LiveRows<T>>) -> Self {
+        Self { selection, list: None, rows: Vec::new(), reader }
+    }
+
+    fn poll(&mut self, engine: &mut Engine) -> Result<Option<LiveRows<T>>> {
+        let list = self.list.take().map_or_else(|| engine.open_list(&self.selection), Ok)?;
+        let update = engine.poll_list(self.list.insert(list))?;
+        let Some(ListUpdate { columns, edits, matching, left_out, .. }) = update else {
+            return Ok(None);
+        };
+        let before = std::mem::take(&mut self.rows);
+        for edit in edits {
+            match edit {
+                ListEdit::Keep(range) => self.rows.extend_from_slice(&before[range]),
+                ListEdit::Insert(row) => self.rows.push(columns.deserialize(row).map(LiveRow::new)),
+            }
+        }
+        let rows = self.rows.iter().cloned().collect::<Result<_, _>>()?;
+        Ok(Some(LiveRows { rows, is_loading: false, error: None, matching, left_out }))
+    }
+}
+
+impl<T: DeserializeOwned> AnyList for TypedList<T> {
+    fn refresh(&mut self, engine: Result<&mut Engine>) -> bool {
+        match engine.and_then(|engine| self.poll(engine)) {
+            Ok(None) => {}
+            Ok(Some(rows)) => drop(self.reader.send_replace(rows)),
+            Err(Error::Loading) => {
+                self.list = None;
+                self.reader.send_if_modified(|rows| !std::mem::replace(&mut rows.is_loading, true));
+            }
+            Err(error) => {
+                self.reader.send_if_modified(|rows| {
+                    let is_new = rows.is_loading || rows.error.as_ref() != Some(&error);
+                    *rows = LiveRows::failed(error);
+                    is_new
+                });
+            }
+        }
+        !self.reader.is_closed()
+    }
+}

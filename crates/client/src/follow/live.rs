@@ -1,0 +1,84 @@
+//! Values that a follower keeps current.
+
+use everview_core::Position;
+use everview_protocol::client::{Progress, Status};
+use tokio::sync::watch;
+
+use crate::{Error, Result};
+
+/// A value that a follower keeps current. A slow reader skips to the latest one.
+#[derive(Debug, Clone)]
+pub struct Live<T>(pub(super) watch::Receiver<T>);
+
+impl<T: Clone> Live<T> {
+    /// Returns the value as it is now.
+    pub fn get(&self) -> T {
+        self.0.borrow().clone()
+    }
+
+    /// Waits for a value that this has not waited for before. Returns none when the follower has been dropped.
+    pub async fn changed(&mut self) -> Option<T> {
+        self.0.changed().await.ok()?;
+        Some(self.0.borrow_and_update().clone())
+    }
+
+    /// Waits until the value meets a condition, and returns it.
+    ///
+    /// # Errors
+    ///
+    /// When the follower has been dropped.
+    pub async fn wait_for(&mut self, mut condition: impl FnMut(&T) -> bool) -> Result<T> {
+        // The condition gets a copy: it may use the follower, which would wait for a borrowed value.
+        let mut value = self.0.borrow_and_update().clone();
+        while !condition(&value) {
+            value = self.changed().await.ok_or_else(Error::stopped)?;
+        }
+        Ok(value)
+    }
+}
+
+/// The state of a follower.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct Connection {
+    /// How current its events are.
+    pub status: Status,
+    /// True if its rows can be read. They stay so while it reconnects, but not while it loads all events anew.
+    pub is_ready: bool,
+    /// The URL of the node that it follows, or followed last.
+    pub node: Option<String>,
+    /// The name of the user, if the node asks for a key or token.
+    pub user: Option<String>,
+    /// How far it has got, while it loads or is far behind.
+    pub progress: Option<Progress>,
+    /// The cause of a wait, or what else is wrong.
+    pub problem: Option<String>,
+    /// The error that has closed it for good.
+    pub error: Option<Error>,
+    /// Sentences about views that are missing here, or whose rows differ from the node's.
+    pub notices: Vec<String>,
+    /// The number of commands that no node has decided yet.
+    pub pending: usize,
+    /// The position that the rows show.
+    pub position: Position,
+    /// The position of the last event here, with the predicted ones.
+    pub head: Position,
+}
+
+impl Default for Connection {
+    fn default() -> Self {
+        Self {
+            status: Status::Reconnecting,
+            is_ready: false,
+            node: None,
+            user: None,
+            progress: None,
+            problem: None,
+            error: None,
+            notices: Vec::new(),
+            pending: 0,
+            position: Position::START,
+            head: Position::START,
+        }
+    }
+}

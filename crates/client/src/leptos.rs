@@ -1,0 +1,55 @@
+//! A follower in a Leptos page: rows and the connection are signals, and a command is an action.
+
+use everview_core::{Command, Position, Selection};
+use leptos::prelude::*;
+use leptos::task::spawn_local_scoped_with_cancellation;
+use serde::de::DeserializeOwned;
+
+use crate::follow::{Connection, Error, Follower, Live, LiveRows};
+
+type FollowerContext = StoredValue<Follower, LocalStorage>;
+
+/// Gives a follower to this component and to all within it. The other functions here panic without that.
+pub fn provide_follower(follower: Follower) {
+    provide_context(FollowerContext::new_local(follower));
+}
+
+/// Returns the follower, to seek or to ask why.
+pub fn use_follower() -> Follower {
+    expect_context::<FollowerContext>().get_value()
+}
+
+/// Returns the live rows of a selection, each as a `T`. The function may read signals.
+pub fn use_rows<T, S>(selection: impl Fn() -> S + 'static) -> ReadSignal<LiveRows<T>>
+where
+    T: DeserializeOwned + Send + Sync + 'static,
+    S: Into<Selection>,
+{
+    let follower = use_follower();
+    let (rows, set_rows) = signal(LiveRows::default());
+    Effect::new(move || forward(follower.live(selection()), set_rows));
+    rows
+}
+
+/// Returns the state of the connection.
+pub fn use_connection() -> ReadSignal<Connection> {
+    let live = use_follower().connection();
+    let (connection, set_connection) = signal(live.get());
+    forward(live, set_connection);
+    connection
+}
+
+/// Returns an action that [dispatches](Follower::dispatch) commands. Its value is the outcome of the last one.
+pub fn use_dispatch() -> Action<Command, Result<Vec<Position>, Error>> {
+    let follower = use_follower();
+    Action::new_local(move |command: &Command| follower.dispatch(command.clone()))
+}
+
+/// Writes a live value into a signal, until the present component or effect is cleaned up.
+fn forward<T: Clone + Send + Sync + 'static>(mut live: Live<T>, signal: WriteSignal<T>) {
+    spawn_local_scoped_with_cancellation(async move {
+        while let Some(value) = live.changed().await {
+            signal.set(value);
+        }
+    });
+}

@@ -1,0 +1,45 @@
+//! The engine and the deciders that all clones of an `Everview` share.
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use core::cell::RefCell;
+
+use everview_core::{CommandBus, Engine, Timestamp};
+
+use crate::{Error, Result};
+
+pub(crate) type SharedState = Rc<RefCell<State>>;
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub(crate) engine: Engine,
+    pub(crate) bus: CommandBus,
+    pub(crate) clock: Option<Box<dyn Fn() -> Timestamp>>,
+    /// The reason why the rows of a follower cannot be read.
+    pub(crate) unready: Option<Error>,
+    #[cfg(feature = "follow")]
+    pub(crate) session: Option<crate::follow::Session>,
+}
+
+impl State {
+    pub(crate) fn now(&self) -> Result<Timestamp> {
+        if let Some(clock) = &self.clock {
+            return Ok(clock());
+        }
+        system_time().ok_or(Error::NoClock)
+    }
+}
+
+/// Returns the time without linking std, which would clash with the panic handler of a `no_std` program.
+#[allow(clippy::unnecessary_wraps, reason = "some targets have no clock")]
+fn system_time() -> Option<Timestamp> {
+    core::cfg_select! {
+        feature = "follow" => { Some(everview_driver::date()) }
+        unix => {
+            let time = rustix::time::clock_gettime(rustix::time::ClockId::Realtime);
+            let millis = core::time::Duration::try_from(time).ok()?.as_millis();
+            Some(Timestamp::from_millis(millis.try_into().ok()?))
+        }
+        _ => { None }
+    }
+}

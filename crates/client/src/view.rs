@@ -1,0 +1,76 @@
+//! A view whose rows are read by name and type.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use everview_core::typed::{IntoKey, NamedRow};
+use everview_core::{Engine, ReadError, Value, Why};
+use serde::de::DeserializeOwned;
+
+use crate::{Error, Everview, Result};
+
+/// The most source rows that explain a cell of a derived view.
+const MAX_CONTRIBUTIONS: usize = 1_000;
+
+/// A view at the position that its [`Everview`] showed: a past one, or always the latest.
+#[derive(Debug, Clone)]
+pub struct NamedView {
+    everview: Everview,
+    name: String,
+}
+
+impl NamedView {
+    pub(crate) fn new(everview: Everview, name: &str) -> Result<Self> {
+        let view = Self { everview, name: name.into() };
+        view.ask(|engine, name| engine.readable_view(name).map(drop))?;
+        Ok(view)
+    }
+
+    /// Returns the row with a key, if there is one.
+    pub fn find(&self, key: impl IntoKey) -> Result<Option<NamedRow>> {
+        let key = key.into_key();
+        self.ask(move |engine, name| engine.named_row(name, &key))
+    }
+
+    /// Returns the row with a key, or [`Error::NoRow`].
+    pub fn get(&self, key: impl IntoKey) -> Result<NamedRow> {
+        let key = key.into_key();
+        self.ask(move |engine, name| {
+            engine.named_row(name, &key)?.ok_or_else(|| missing_row(engine, name, &key))
+        })
+    }
+
+    /// Returns all rows in order, each as a struct whose fields are named like columns.
+    pub fn rows<T: DeserializeOwned>(&self) -> Result<Vec<T>> {
+        // A query would link SQL into programs that have none.
+        let rows = self.ask(|engine, name| -> Result<Vec<_>, ReadError> {
+            Ok(engine.readable_view(name)?.named_rows().collect())
+        })?;
+        Ok(rows.iter().map(NamedRow::to).collect::<Result<_, _>>()?)
+    }
+
+    /// Returns the events that made a cell.
+    pub fn why(&self, key: impl IntoKey, column: &str) -> Result<Why> {
+        let key = key.into_key();
+        let column = String::from(column);
+        self.ask(move |engine, name| engine.why(name, &key, &column, MAX_CONTRIBUTIONS))
+    }
+
+    fn ask<T: Send + 'static, E: Into<Error>>(
+        &self,
+        task: impl FnOnce(&mut Engine, &str) -> Result<T, E> + Send + 'static,
+    ) -> Result<T> {
+        let name = self.name.clone();
+        self.everview.ask(move |engine| task(engine, &name).map_err(Into::into))?
+    }
+}
+
+/// Returns the error for a row that a view lacks.
+pub fn missing_row(engine: &Engine, view: &str, key: &[Value]) -> Error {
+    let refused = engine.quarantine().find(|refused| refused.view == view);
+    let hint = refused
+        .map(|refused| format!(". It refused event {}: {}", refused.position, refused.error));
+    let key = key.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
+    Error::NoRow { view: view.into(), key, hint: hint.unwrap_or_default() }
+}

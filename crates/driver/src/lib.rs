@@ -1,0 +1,139 @@
+#![doc = include_str!("../README.md")]
+
+#[cfg(target_family = "wasm")]
+mod browser;
+#[cfg(not(target_family = "wasm"))]
+mod native;
+mod request;
+
+use std::cell::{RefCell, RefMut};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::rc::Rc;
+
+use everview_protocol::client::{Client, ClientInput, ClientOutput, Phase};
+use futures_util::future::{AbortHandle, LocalBoxFuture, abortable};
+
+#[cfg(target_family = "wasm")]
+use browser::{self as platform, BrowserNetwork as Network, BrowserResponse as Response};
+#[cfg(not(target_family = "wasm"))]
+use native::{self as platform, NativeNetwork as Network, NativeResponse as Response};
+pub use platform::{date, now};
+
+/// The program for which a [`Driver`] works. It has the engine.
+pub trait Listener {
+    /// Takes the news of the client after a step, before its outputs.
+    fn take_news(&self, client: &mut Client);
+
+    /// Carries out an output that needs no network.
+    fn carry_out(&self, client: &mut Client, output: ClientOutput);
+
+    /// Ends the step for an input, when all outputs are carried out.
+    fn end_step(&self, client: &Client, input: ClientInput<'_>);
+}
+
+/// The key or token of the requests.
+#[derive(Default)]
+#[non_exhaustive]
+pub enum Token {
+    /// There is none. A browser may still send a cookie.
+    #[default]
+    None,
+    /// It never changes.
+    Fixed(String),
+    /// This function is asked before each request. If it fails, it returns the reason.
+    Renewed(Box<dyn Fn() -> LocalBoxFuture<'static, Result<String, String>> + Send>),
+}
+
+/// Makes the requests that a [`Client`] asks for, and passes on what becomes of them.
+///
+/// Natively, it must be used within a `LocalSet` of tokio.
+pub struct Driver {
+    client: RefCell<Client>,
+    listener: Box<dyn Listener>,
+    token: Token,
+    /// The last token for which a node has named its user, and the headers of that response.
+    known_user: RefCell<Option<(String, String)>>,
+    network: Network,
+    requests: RefCell<BTreeMap<u64, AbortHandle>>,
+    /// The time of the next tick, and its task.
+    timer: RefCell<Option<(i64, AbortHandle)>>,
+}
+
+impl Driver {
+    /// Creates a driver. It runs from its first [step](Driver::step) until the client is closed.
+    pub fn new(client: Client, token: Token, listener: impl Listener + 'static) -> Rc<Self> {
+        Rc::new(Self {
+            client: RefCell::new(client),
+            listener: Box::new(listener),
+            token,
+            known_user: RefCell::default(),
+            network: Network::new(),
+            requests: RefCell::default(),
+            timer: RefCell::default(),
+        })
+    }
+
+    /// Returns the client. The listener must not call this: it is given the client.
+    pub fn client(&self) -> RefMut<'_, Client> {
+        self.client.borrow_mut()
+    }
+
+    /// Passes an input to the client, and carries out its decisions.
+    pub fn step(self: &Rc<Self>, input: ClientInput<'_>) {
+        let client = &mut *self.client();
+        client.step(now(), input);
+        self.listener.take_news(client);
+        while let Some(output) = client.next_output() {
+            match output {
+                ClientOutput::Fetch(fetch) => {
+                    let request = fetch.request;
+                    self.requests.borrow_mut().insert(request, spawn(Rc::clone(self).make(fetch)));
+                }
+                ClientOutput::Abort(request) => {
+                    self.requests.borrow_mut().remove(&request).inspect(AbortHandle::abort);
+                }
+                other => self.listener.carry_out(client, other),
+            }
+        }
+        self.listener.end_step(client, input);
+        if client.phase() != Phase::Closed {
+            self.tick_by(client.until().millis());
+        }
+    }
+
+    /// Makes sure that there is a tick at this time, or earlier.
+    fn tick_by(self: &Rc<Self>, time: i64) {
+        if self.timer.borrow().as_ref().is_some_and(|(planned, _)| *planned <= time) {
+            return;
+        }
+        let driver = Rc::clone(self);
+        let task = spawn(async move {
+            platform::sleep(u32::try_from(time - now().millis()).unwrap_or_default()).await;
+            driver.timer.take();
+            driver.step(ClientInput::Tick);
+        });
+        if let Some((_, later)) = self.timer.replace(Some((time, task))) {
+            later.abort();
+        }
+    }
+}
+
+fn spawn(task: impl Future<Output = ()> + 'static) -> AbortHandle {
+    let (task, handle) = abortable(task);
+    platform::spawn(async { task.await.unwrap_or_default() });
+    handle
+}
+
+impl fmt::Debug for Driver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Driver").finish_non_exhaustive()
+    }
+}
+
+/// Shows nothing of the secret.
+impl fmt::Debug for Token {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Token").finish_non_exhaustive()
+    }
+}

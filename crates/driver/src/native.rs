@@ -1,0 +1,94 @@
+//! Requests, tasks and clocks on tokio.
+
+use std::error::Error;
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use everview_core::Timestamp;
+use tokio_rustls::rustls::crypto::aws_lc_rs;
+use tokio_rustls::rustls::{ClientConfig, RootCertStore};
+
+/// Returns the time of a clock that is never set.
+pub fn now() -> Timestamp {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    timestamp(START.elapsed())
+}
+
+/// Returns the time since 1970.
+pub fn date() -> Timestamp {
+    timestamp(UNIX_EPOCH.elapsed().unwrap_or_default())
+}
+
+fn timestamp(time: Duration) -> Timestamp {
+    Timestamp::from_millis(time.as_millis().try_into().unwrap_or_default())
+}
+
+pub(crate) fn spawn(task: impl Future<Output = ()> + 'static) {
+    tokio::task::spawn_local(task);
+}
+
+pub(crate) async fn sleep(milliseconds: u32) {
+    tokio::time::sleep(Duration::from_millis(milliseconds.into())).await;
+}
+
+/// An HTTP client, or the reason why there is none, with which each request then fails.
+pub(crate) struct NativeNetwork(Result<reqwest::Client, String>);
+
+pub(crate) struct NativeResponse(reqwest::Response);
+
+impl NativeNetwork {
+    pub(crate) fn new() -> Self {
+        Self(http_client().map_err(|error| error.to_string()))
+    }
+
+    /// Sends a `POST` if there is a body, or else a `GET`.
+    pub(crate) async fn send(
+        &self,
+        url: &str,
+        headers: &[(&str, String)],
+        body: Option<String>,
+    ) -> Result<NativeResponse, String> {
+        let client = self.0.as_ref()?;
+        let mut request = body.map_or_else(|| client.get(url), |body| client.post(url).body(body));
+        for (name, value) in headers {
+            request = request.header(*name, value);
+        }
+        request.send().await.map(NativeResponse).map_err(reason)
+    }
+}
+
+/// Returns a client that trusts the system's roots. It follows no redirect, which would lose the token.
+fn http_client() -> Result<reqwest::Client, Box<dyn Error>> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    let tls = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots)
+        .with_no_client_auth();
+    let builder = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
+    Ok(builder.tls_backend_preconfigured(tls).build()?)
+}
+
+impl NativeResponse {
+    pub(crate) fn status(&self) -> u16 {
+        self.0.status().as_u16()
+    }
+
+    pub(crate) fn header(&self, name: &str) -> Option<String> {
+        Some(self.0.headers().get(name)?.to_str().ok()?.to_owned())
+    }
+
+    /// Returns the next bytes of the body, or nothing at its end.
+    pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>, String> {
+        Ok(self.0.chunk().await.map_err(reason)?.map(Vec::from))
+    }
+}
+
+/// Returns the innermost cause. The URL is left out, since it may have a password.
+fn reason(error: reqwest::Error) -> String {
+    let mut cause: &dyn Error = &error.without_url();
+    while let Some(source) = cause.source() {
+        cause = source;
+    }
+    cause.to_string()
+}

@@ -1,0 +1,103 @@
+//! One request of a client, from its token to the last byte of its response.
+
+use std::rc::Rc;
+use std::time::UNIX_EPOCH;
+
+use everview_protocol::client::{AnswerHead, ClientInput, Fetch};
+use everview_protocol::wire::{SLICE_HEADER, USER_HEADER};
+
+use crate::platform::{self, date, now};
+use crate::{Driver, Response, Token};
+
+/// The time after which other tasks get a turn while a response is read, in milliseconds.
+const TURN_MS: i64 = 20;
+
+/// The headers that a client reads as they are.
+const HEADERS: [&str; 5] =
+    ["content-type", USER_HEADER, SLICE_HEADER, "everview-cursor", "everview-digest"];
+
+impl Driver {
+    pub(crate) async fn make(self: Rc<Self>, fetch: Fetch) {
+        let request = fetch.request;
+        let error = self.read(fetch).await.err();
+        self.requests.borrow_mut().remove(&request);
+        self.step(ClientInput::End { request, error: error.as_deref() });
+    }
+
+    /// Passes the response on. An error is the reason in words, as the client takes it.
+    async fn read(self: &Rc<Self>, fetch: Fetch) -> Result<(), String> {
+        let request = fetch.request;
+        let token = match &self.token {
+            Token::None => None,
+            Token::Fixed(token) => Some(token.clone()),
+            Token::Renewed(renew) => {
+                Some(renew().await.map_err(|it| format!("there is no token: {it}"))?)
+            }
+        };
+        self.step(ClientInput::Sent { request });
+        let mut response = self.send(fetch, token.as_deref()).await?;
+        let headers = header_lines(&response);
+        if let Some(token) = token.filter(|_| response.header(USER_HEADER).is_some()) {
+            self.known_user.replace(Some((token, headers.clone())));
+        }
+        // A function that has given a good token may do so again. So the client gets a status that is not final.
+        let may_recover =
+            matches!(self.token, Token::Renewed(_)) && self.known_user.borrow().is_some();
+        let status = if response.status() == 401 && may_recover { 503 } else { response.status() };
+        self.step(ClientInput::Head { request, head: AnswerHead { status, headers: &headers } });
+        let mut turn = now();
+        while let Some(bytes) = response.next().await? {
+            self.step(ClientInput::Bytes { request, bytes: &bytes });
+            if TURN_MS <= now().millis_since(turn) {
+                platform::sleep(0).await;
+                turn = now();
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the response. Before a command, it finds out whose the token or cookie is now.
+    async fn send(self: &Rc<Self>, fetch: Fetch, token: Option<&str>) -> Result<Response, String> {
+        let Fetch { request, address, mut headers, body, check, .. } = fetch;
+        let login = token.map(|token| ("authorization", format!("Bearer {token}")));
+        if let Some(check) = check {
+            let known =
+                self.known_user.borrow().clone().filter(|(known, _)| Some(&**known) == token);
+            let (status, headers) = if let Some((_, headers)) = known {
+                (200, headers)
+            } else {
+                let response = self.network.send(&check, login.as_slice(), None).await?;
+                // The command would get the same.
+                if response.status() == 401 {
+                    return Ok(response);
+                }
+                (response.status(), header_lines(&response))
+            };
+            self.step(ClientInput::Checked {
+                request,
+                head: AnswerHead { status, headers: &headers },
+            });
+        }
+        // An aborted task runs on until it waits, and by then the command would have left.
+        if !self.requests.borrow().contains_key(&request) {
+            return Err("the request was aborted".into());
+        }
+        headers.extend(login);
+        self.network.send(&address, &headers, body).await
+    }
+}
+
+/// Returns the headers that the client reads, as [`AnswerHead`] has them.
+fn header_lines(response: &Response) -> String {
+    let line = |name: &str| Some(format!("{name}: {}\n", response.header(name)?));
+    let retry = response.header("retry-after").and_then(|value| retry_seconds(&value));
+    let retry = retry.map(|seconds| format!("retry-after: {seconds}"));
+    HEADERS.into_iter().filter_map(line).chain(retry).collect()
+}
+
+fn retry_seconds(value: &str) -> Option<u64> {
+    value.parse().ok().or_else(|| {
+        let until = httpdate::parse_http_date(value).ok()?.duration_since(UNIX_EPOCH).ok()?;
+        until.as_secs().checked_sub(date().millis().unsigned_abs() / 1_000)
+    })
+}

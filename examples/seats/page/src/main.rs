@@ -1,0 +1,105 @@
+//! The theatre's page. A booking shows at once, and the node has the last word.
+
+use everview::follow::{Error, LiveRow, Status};
+use everview::leptos::{provide_follower, use_connection, use_dispatch, use_follower, use_rows};
+use everview::{Command, Everview, Position, Selection};
+use leptos::prelude::*;
+use seats::{Seat, SeatCommand};
+use serde::Deserialize;
+
+#[derive(Deserialize)]
+struct Guest {
+    guest: String,
+    seats: u32,
+}
+
+fn main() -> Result<(), Error> {
+    let theatre = Everview::follow("http://127.0.0.1:4350").domain(seats::domain()).start()?;
+    mount_to_body(|| {
+        provide_follower(theatre);
+        view! { <h1>"Seats"</h1> <StatusLine /> <Hall /> <Past /> <Guests /> }
+    });
+    Ok(())
+}
+
+#[component]
+fn StatusLine() -> impl IntoView {
+    let connection = use_connection();
+    let words = move || match (connection.read().status, connection.read().pending) {
+        (Status::Closed, _) => connection.get().problem.unwrap_or_default(),
+        (Status::Live, 0) => "Live".into(),
+        (Status::Live, _) => "Saving…".into(),
+        (_, 0) => "Connecting…".into(),
+        (_, pending) => format!("Connecting… Not saved yet: {pending}"),
+    };
+    view! { <p role="status">{words}</p> }
+}
+
+#[component]
+fn Hall() -> impl IntoView {
+    let name = RwSignal::new(String::new());
+    let send = use_dispatch();
+    let button = move |seat: &'static str| {
+        let found =
+            use_rows::<Seat, _>(move || Selection::new("seats").within("subject", [seat.into()]));
+        let holder = move || found.read().rows.first().and_then(|row| row.guest.clone());
+        let is_mine = move || holder() == Some(name.get());
+        let toggle = move |_| {
+            let guest = name.get();
+            let command = if is_mine() {
+                SeatCommand::Release { guest }
+            } else {
+                SeatCommand::Book { guest }
+            };
+            send.dispatch(Command::new(seat, &command));
+        };
+        view! {
+            <button
+                class:mine=is_mine
+                class:taken=move || holder().is_some()
+                disabled=move || found.read().is_loading
+                on:click=toggle
+            >
+                {seat} " " {holder}
+            </button>
+        }
+    };
+    view! {
+        <label>"Your name" <input bind:value=name /></label>
+        <div class="hall">{["A1", "A2", "A3", "A4", "B1", "B2", "B3", "B4"].map(button)}</div>
+        <p role="alert">{move || Some(send.value().get()?.err()?.to_string())}</p>
+    }
+}
+
+#[component]
+fn Past() -> impl IntoView {
+    let theatre = use_follower();
+    let connection = use_connection();
+    let seek = move |event| {
+        let position = Position::new(event_target_value(&event).parse().unwrap_or_default());
+        let _ =
+            if position < theatre.head() { theatre.seek(position) } else { theatre.seek_live() };
+    };
+    let head = move || connection.read().head.get();
+    let position = move || connection.read().position.get();
+    view! { <label>"Go back" <input type="range" max=head prop:value=position on:input=seek /></label> }
+}
+
+#[component]
+fn Guests() -> impl IntoView {
+    let guests = use_rows::<Guest, _>(|| Selection::new("guests").order("seats DESC, guest"));
+    let theatre = StoredValue::new_local(use_follower());
+    let connection = use_connection();
+    let digest = move || {
+        connection.track();
+        theatre.read_value().ask(|engine| engine.digest().to_string()).ok()
+    };
+    view! {
+        <ul>
+            <For each=move || guests.get().rows key=LiveRow::version let:row>
+                <li>{format!("{}: {}", row.guest, row.seats)}</li>
+            </For>
+        </ul>
+        <small>"Digest of all views: " <code>{digest}</code></small>
+    }
+}

@@ -1,0 +1,167 @@
+// The example in Rust. SITE has its page and its module for JavaScript, and PACKAGE is the npm package.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { type Browser, expect, type Page, test } from "@playwright/test";
+
+import { goToView, timeBar } from "../dashboard.js";
+
+// The example has fixed ports.
+test.describe.configure({ mode: "default" });
+const NODE = "http://127.0.0.1:4350";
+const PAGE = "http://127.0.0.1:8090";
+
+const { EVERVIEW = "", PACKAGE = "", SITE = "" } = process.env;
+const html = readFileSync(join(import.meta.dirname, "../../../examples/seats/page/index.html"), "utf8");
+const loader =
+  '<script type="module">import init from "./seats-page.js"; init({ module_or_path: "seats-page_bg.wasm" });</script>';
+
+const site = createServer((request, response) => {
+  const { pathname } = new URL(request.url ?? "", PAGE);
+  const file = pathname.startsWith("/npm/") ? join(PACKAGE, pathname.slice(5)) : join(SITE, pathname);
+  const type = file.endsWith(".js") ? "text/javascript" : file.endsWith(".wasm") ? "application/wasm" : "text/html";
+  response.writeHead(200, { "content-type": type });
+  response.end(pathname === "/" ? html + loader : existsSync(file) ? readFileSync(file) : "");
+});
+let folder: string;
+let server: ChildProcess;
+
+async function start(): Promise<void> {
+  const child = spawn(join(EVERVIEW, "../seats-server"), { cwd: folder });
+  server = child;
+  await once(child.stdout, "data");
+}
+
+async function kill(): Promise<void> {
+  if (server.kill("SIGKILL")) await once(server, "exit");
+}
+
+test.beforeAll(() => once(site.listen(8090, "127.0.0.1"), "listening"));
+test.afterAll(() => site.close());
+test.beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), "seats-"));
+  await start();
+});
+test.afterEach(async () => {
+  await kill();
+  rmSync(folder, { recursive: true });
+});
+
+async function book(stream: string, guest: string): Promise<void> {
+  const request = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ guest }) };
+  expect((await fetch(`${NODE}/commands/Book?stream=${stream}`, request)).status).toBe(200);
+}
+
+async function visit(browser: Browser, name: string): Promise<Page> {
+  const page = await browser.newPage();
+  await page.goto(PAGE);
+  await page.getByLabel("Your name").fill(name);
+  await expect(page.getByRole("status")).toHaveText("Live");
+  return page;
+}
+
+const seat = (page: Page, name: string) => page.getByRole("button", { name });
+
+test("two users book one seat while the node is dead, and end with its digest", async ({ browser }) => {
+  const ann = await visit(browser, "ann");
+  const bob = await visit(browser, "bob");
+  await seat(ann, "A1").click();
+  await expect(seat(bob, "A1")).toHaveText("A1 ann");
+
+  await kill();
+  await bob.context().setOffline(true);
+  await seat(ann, "A2").click();
+  await seat(bob, "A2").click();
+  await expect(seat(ann, "A2")).toHaveText("A2 ann");
+  await expect(bob.getByRole("listitem")).toHaveText(["ann: 1", "bob: 1"]);
+  await expect(bob.getByRole("status")).toHaveText("Connecting… Not saved yet: 1");
+
+  await start();
+  await expect(ann.getByRole("status")).toHaveText("Live");
+  await bob.context().setOffline(false);
+  await expect(bob.getByRole("alert")).toHaveText("A2 is taken by ann.");
+  const { digest } = await (await fetch(`${NODE}/views`)).json();
+  for (const page of [ann, bob]) {
+    await expect(page.getByRole("listitem")).toHaveText(["ann: 2"]);
+    await expect(page.locator("code")).toHaveText(digest);
+  }
+
+  const row = await bob.getByRole("listitem").elementHandle();
+  await seat(bob, "B1").click();
+  await expect(ann.getByRole("listitem")).toHaveText(["ann: 2", "bob: 1"]);
+  expect(await row?.evaluate((it) => it.isConnected), "a row that has not changed is not drawn again").toBe(true);
+  await ann.getByRole("slider").fill("1");
+  await expect(ann.getByRole("listitem")).toHaveText(["ann: 1"]);
+});
+
+/** Opens `theatre` in a JavaScript page, with the live query `guests`. */
+async function openInScript(page: Page, module?: string): Promise<void> {
+  await page.goto(`${PAGE}/empty`);
+  await page.evaluate(`import("/npm/everview.js").then(async ({ Everview, setModule }) => {
+    ${module ? `setModule("${module}");` : ""}
+    globalThis.theatre = await Everview.open({ keep: "ann" });
+    await theatre.follow("${NODE}");
+    globalThis.guests = theatre.live({ view: "guests" });
+  })`);
+}
+
+test("a JavaScript page predicts with the crate's rules in its worker, also after a reload without a node @full", async ({
+  page,
+}) => {
+  await book("A1", "ann");
+  await openInScript(page, "/everview_bg.wasm");
+  const guests = expect.poll(() => page.evaluate("guests.rows"));
+  await guests.toEqual([{ guest: "ann", seats: 1 }]);
+  expect(page.workers()).toHaveLength(1);
+
+  await kill();
+  await page.evaluate('void theatre.send("Book", "A2", { guest: "ann" }).catch(String)');
+  await guests.toEqual([{ guest: "ann", seats: 2 }]);
+  await page.evaluate("theatre.close()");
+  await openInScript(page, "/everview_bg.wasm");
+  await guests.toEqual([{ guest: "ann", seats: 2 }]);
+
+  await start();
+  await expect.poll(() => page.evaluate("theatre.pending.length")).toBe(0);
+  expect(await page.evaluate('theatre.query({ view: "bookings" })')).toHaveLength(2);
+  await expect(openInScript(page, "/seats-page_bg.wasm")).rejects.toThrow(/must be built for this version/);
+});
+
+test("without that module, it builds the other views, and names those that it lacks", async ({ page }) => {
+  await book("A1", "ann");
+  await openInScript(page);
+  expect(await page.evaluate('theatre.query({ view: "bookings" })')).toEqual([{ subject: "A1", times: 1 }]);
+  await expect(page.evaluate('theatre.query({ view: "guests" })')).rejects.toThrow(/needs Rust code/);
+  expect(JSON.stringify(await page.evaluate("theatre.ignored()"))).toMatch(/`seats` needs.*`guests` needs/);
+});
+
+test("the dashboard has rows, past and Why of such views from the node, and forks the others", async ({ page }) => {
+  await book("A1", "ann");
+  await book("A2", "ann");
+  await page.goto(NODE);
+  await goToView(page, "guests");
+  const count = page.locator(".grid-row td").nth(1);
+  await expect(page.getByRole("progressbar", { name: "Loading the log" })).toBeHidden();
+  await book("A3", "ann");
+  await expect(count).toHaveText(/3$/);
+  await timeBar(page).press("ArrowLeft");
+  await expect(count).toHaveText(/2$/);
+  await count.click();
+  await expect(page.locator("#why-contributions li")).toHaveCount(2);
+
+  await page.evaluate(() => location.assign("#/streams?event=1"));
+  await page.getByText("What if…", { exact: true }).click();
+  await page.getByRole("button", { name: "This event had not happened" }).click();
+  await expect(page.getByText("need the node’s Rust code: seats, guests.")).toBeVisible();
+  await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "2");
+  await page.getByTitle("Other futures").click();
+  await page.getByRole("button", { name: "Discard w1" }).click();
+  await goToView(page, "guests");
+  await timeBar(page).press("End");
+  await expect(count).toHaveText(/3$/);
+});

@@ -1,0 +1,20 @@
+// MODULE is this crate, built with the profile `small`.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { gzipSync } from "node:zlib";
+
+const bytes = readFileSync(process.env.MODULE);
+
+test("the README's program runs without imports", async () => {
+  const { instance } = await WebAssembly.instantiate(bytes);
+  assert.equal(instance.exports.after_two_deposits(900n), 1800n);
+});
+
+test("commands and a projector take at most 270 KB with gzip, and link neither SQL nor time zones", (context) => {
+  const size = gzipSync(bytes, { level: 9 }).length;
+  context.diagnostic(`${size} bytes`);
+  assert.ok(size <= 270_000);
+  for (const word of ["Berlin", "QUALIFY"]) assert.ok(!bytes.includes(word), word);
+});
