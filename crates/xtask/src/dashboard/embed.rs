@@ -1,12 +1,13 @@
 //! Putting the built dashboard into the `everview` command.
 
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io;
+use std::num::NonZero;
 use std::path::Path;
 
 use anyhow::Result;
 use flate2::Compression;
-use flate2::write::GzEncoder;
+use flate2::read::GzEncoder;
 
 use crate::build::Build;
 use crate::{folder, project};
@@ -23,27 +24,31 @@ pub(crate) fn embed(build: Build, dashboard: &Path) -> Result<()> {
 /// Compresses a built dashboard into a folder, and removes all other files there.
 pub(crate) fn pack_into(build: Build, dashboard: &Path, folder: &Path) -> Result<()> {
     let packed = project::empty_target("dashboard-packed")?;
-    let level = match build {
-        Build::Quick => Compression::fast(),
-        Build::Published => Compression::best(),
-    };
-    pack(dashboard, &packed, level)?;
+    pack(dashboard, &packed, build)?;
     fs::copy(project::path(FOLDER).join(".gitignore"), packed.join(".gitignore"))?;
     folder::mirror(&packed, folder)
 }
 
-fn pack(from: &Path, to: &Path, level: Compression) -> Result<()> {
+fn pack(from: &Path, to: &Path, build: Build) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if path.is_dir() {
-            pack(&path, &to.join(&*name), level)?;
+            pack(&path, &to.join(&*name), build)?;
             continue;
         }
-        let mut packed = GzEncoder::new(File::create(to.join(format!("{name}.gz")))?, level);
-        io::copy(&mut File::open(&path)?, &mut packed)?;
-        packed.finish()?.flush()?;
+        let file = File::open(&path)?;
+        let mut packed = io::BufWriter::new(File::create(to.join(format!("{name}.gz")))?);
+        if build == Build::Quick {
+            io::copy(&mut GzEncoder::new(file, Compression::fast()), &mut packed)?;
+        } else {
+            // On a slow line, the first number waits for little but these bytes.
+            let options =
+                zopfli::Options { iteration_count: NonZero::<u64>::MIN, ..Default::default() };
+            zopfli::compress(options, zopfli::Format::Gzip, file, &mut packed)?;
+        }
+        packed.into_inner()?;
     }
     Ok(())
 }
