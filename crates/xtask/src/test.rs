@@ -11,6 +11,7 @@ mod manual;
 mod openapi;
 mod package;
 mod packaged;
+mod python;
 mod readme;
 mod released;
 mod rust;

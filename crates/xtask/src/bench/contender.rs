@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::Value;
 
 use super::native;
-use crate::{project, shell};
+use crate::{component, project, shell};
 
 /// The folder of the contenders from npm, with packages of its own.
 pub(super) const NPM_PEERS: &str = "crates/xtask/bench/peers";
@@ -22,6 +22,8 @@ pub(super) const JAVASCRIPT: &str = "javascript";
 pub(super) enum Kind {
     /// Everview's npm package.
     Wasm,
+    /// Everview's component, in Python's wasmtime.
+    Component,
     /// A mode of the native program.
     Native(&'static str),
     /// A mode of the native program when it is built with its peers.
@@ -44,6 +46,7 @@ pub(super) struct Contender {
 /// All contenders.
 pub(super) const ALL: &[Contender] = &[
     contender("everview-wasm", Kind::Wasm),
+    contender("everview-component", Kind::Component),
     contender("everview-native", Kind::Native("declared")),
     contender("sqlite-native", Kind::NativePeer("sqlite")),
     contender("arquero", Kind::NpmPeer("arquero.mjs")),
@@ -78,19 +81,24 @@ impl Contender {
 
     /// Folds the events once, then `live` more one at a time. `package` is Everview's npm package.
     pub(super) fn run(&self, events: &Path, live: u64, package: &Path) -> Result<Measurement> {
-        let mut command = self.command(package);
+        let mut command = self.command(package)?;
         command.arg(events).arg(self.rows()).arg(live.to_string());
         measured(self.name, &mut command)
     }
 
-    fn command(&self, package: &Path) -> Command {
+    fn command(&self, package: &Path) -> Result<Command> {
         let script = |script: PathBuf| {
             let mut node = shell::command("node");
             node.arg("--expose-gc").arg(script);
             node
         };
         let folder = project::path("crates/xtask/bench");
-        match self.kind {
+        Ok(match self.kind {
+            Kind::Component => {
+                let mut python = component::host()?;
+                python.arg(folder.join("component.py"));
+                python
+            }
             Kind::Native(mode) | Kind::NativePeer(mode) => native::command(mode),
             Kind::Script => script(folder.join("javascript.mjs")),
             Kind::NpmPeer(name) => script(folder.join("peers").join(name)),
@@ -99,7 +107,7 @@ impl Contender {
                 wasm.arg::<OsString>(package.into());
                 wasm
             }
-        }
+        })
     }
 
     fn rows(&self) -> PathBuf {

@@ -4,10 +4,12 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Result;
+use wasm_bindgen_cli_support::Bindgen;
 
 use super::count::Runner;
 use super::gate::Gate;
-use super::rust;
+use super::{rust, wasm};
+use crate::build::Build;
 use crate::{chromium, cluster, http, node, npm, packages, project, shell, tracker};
 
 pub(super) const FOLDER: &str = "tests/e2e";
@@ -42,6 +44,24 @@ pub(super) fn tracker(gate: &mut Gate) -> Result<()> {
     tracker::install(&gate.package()?)?;
     shell::run(node::command(tracker::FOLDER, "node")?.arg("node_modules/typescript/bin/tsc"))?;
     gate.run(Runner::Playwright, &mut of_example("tracker.spec.ts")?)
+}
+
+pub(super) fn seats(gate: &mut Gate) -> Result<()> {
+    gate.dashboard()?;
+    wasm::compile()?;
+    let site = project::empty_target("seats")?;
+    Bindgen::new().input_path(Build::Quick.module("seats-page")).web(true)?.generate(&site)?;
+    if gate.is_full {
+        // It is built alone, since the features of the page would add imports that the package lacks.
+        Build::Published.compile("--package seats-npm")?;
+        let module = Build::Published.module("seats_npm");
+        Bindgen::new().input_path(module).out_name("everview").bundler(true)?.generate(&site)?;
+    }
+    let package = gate.package()?;
+    gate.run(
+        Runner::Playwright,
+        of_example("seats.spec.ts")?.env("SITE", site).env("PACKAGE", package),
+    )
 }
 
 /// Follows the quick start and the tutorial, one after the other, since the first is timed.

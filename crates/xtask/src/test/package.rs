@@ -37,6 +37,15 @@ pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
     gate.run(Runner::Node, test.arg("setups.test.mjs").env("EVERVIEW", rust::server()?))
 }
 
+pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
+    packages::require("firefox-esr", "firefox-esr")?;
+    if ["WebKitWebDriver", "xvfb-run"].into_iter().any(|program| shell::find(program).is_none()) {
+        packages::install(&["webkit2gtk-driver", "xvfb", "xauth", "dbus-x11"])?;
+    }
+    let mut test = in_consumer(gate, &format!("{}/test/hosts", npm::SOURCES))?;
+    gate.run(Runner::Node, test.arg("hosts.test.mjs").env("EVERVIEW", rust::server()?))
+}
+
 /// Runs the tests of clusters, with the package as their client.
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     node::install("tests/cluster")?;

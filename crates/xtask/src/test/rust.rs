@@ -7,7 +7,7 @@ use anyhow::Result;
 use super::count::Runner;
 use super::gate::Gate;
 use super::wasm;
-use crate::{packages, project, shell, tool};
+use crate::{component, packages, project, shell, tool};
 
 const NO_STD_TARGET: &str = "x86_64-unknown-none";
 
@@ -29,12 +29,17 @@ pub(super) fn clippy(_: &mut Gate) -> Result<()> {
 pub(super) fn clippy_wasm(_: &mut Gate) -> Result<()> {
     tool::require(&[])?;
     let crates = wasm::selection();
-    shell::run(&mut shell::cargo(&format!("clippy {crates} --all-targets -- -D warnings")))
+    let all = format!(
+        "clippy {crates} --package seats-npm --package everview-small --all-targets -- -D warnings"
+    );
+    shell::run(&mut shell::cargo(&all))?;
+    shell::run(component::cargo("clippy")?.args(["--", "-D", "warnings"]))
 }
 
 pub(super) fn no_std(_: &mut Gate) -> Result<()> {
     tool::require_target(NO_STD_TARGET)?;
-    let mut check = shell::cargo("check --package everview-core --package everview-cluster");
+    let mut check =
+        shell::cargo("check --package everview-core --package everview-cluster --package seats");
     check.args(["--features", "everview-core/orders,everview-core/testkit"]);
     shell::run(check.args(["--target", NO_STD_TARGET]))
 }

@@ -6,7 +6,8 @@ use anyhow::Result;
 
 use super::gate::Gate;
 use super::{
-    analysis, deploy, e2e, javascript, manual, openapi, package, readme, released, rust, tidy, wasm,
+    analysis, deploy, e2e, javascript, manual, openapi, package, python, readme, released, rust,
+    tidy, wasm,
 };
 use crate::{api, bench, simulate};
 
@@ -51,13 +52,14 @@ pub(super) const LINT: &[Step] = &[
     step("tidy", "dependencies, versions, file lengths, headings, names", tidy::run),
     step("manual", "the links, the index and the error codes of the docs", manual::run),
     step("javascript", "format, lints and types of new scripts", javascript::run),
+    step("python", "format, lints and types of new Python", python::run),
     step("deny", "licences and sources of the dependencies", analysis::deny),
     step("advisories", "known vulnerabilities", analysis::advisories),
     step("rules", "SQL from text, HTML from data, secrets in logs", analysis::rules),
     step("workflows", "the workflows of GitHub Actions", analysis::workflows),
     step("clippy", "lints, on this machine's target", rust::clippy),
     step("clippy-wasm", "lints, on WebAssembly", rust::clippy_wasm),
-    step("no-std", "core and cluster without std", rust::no_std),
+    step("no-std", "core, cluster and the example in Rust without std", rust::no_std),
 ];
 
 /// The steps of `cargo xtask test`.
@@ -71,6 +73,7 @@ pub(super) const TEST: &[Step] = &[
     step("together", "one application with all features, under faults", package::together),
     step("e2e", "the dashboard, in Chromium", e2e::run),
     step("tracker", "the example application: its types, and in Chromium", e2e::tracker),
+    step("seats", "the example in Rust: its Leptos page, its module and the dashboard", e2e::seats),
 ];
 
 /// The steps that only `cargo xtask test --full` runs.
@@ -79,6 +82,13 @@ pub(super) const FULL: &[Step] = &[
     step("doc", "the API documentation builds without warnings", rust::doc),
     step("wasm-chromium", "the tests of the npm package's crate, in Chromium", wasm::chromium),
     step("bundlers", "the npm package in bundlers and frameworks", package::in_bundlers),
+    step(
+        "hosts",
+        "the npm package in other runtimes, browsers and test runners",
+        package::in_hosts,
+    ),
+    step("component", "the WebAssembly component, from Python", wasm::component),
+    step("small", "a module without SQL is small", wasm::small),
     step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
     step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run),

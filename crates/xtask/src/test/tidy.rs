@@ -18,14 +18,23 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("everview-derive", &[]),
     ("everview-cluster", &["everview-core"]),
     ("everview-protocol", &["everview-core", "everview-cluster"]),
+    ("everview-driver", &["everview-core", "everview-protocol"]),
+    ("everview-client", &["everview-core", "everview-protocol", "everview-driver"]),
+    ("everview-component", INSIDE),
     ("everview-wasm", INSIDE),
     ("everview-simulator", INSIDE),
     ("everview-server", INSIDE),
     ("everview-dashboard", INSIDE),
 ];
 
-const INSIDE: &[&str] =
-    &["everview-core", "everview-cluster", "everview-protocol", "everview-heap"];
+const INSIDE: &[&str] = &[
+    "everview-core",
+    "everview-cluster",
+    "everview-protocol",
+    "everview-heap",
+    "everview-driver",
+    "everview-client",
+];
 
 const MAX_LINES: usize = 600;
 

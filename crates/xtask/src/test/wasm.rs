@@ -6,12 +6,13 @@ use super::count::Runner;
 use super::gate::Gate;
 use crate::build::Build;
 use crate::tool::{self, Tool};
-use crate::{chromium, shell};
+use crate::{chromium, project, shell};
 
 /// The crates for WebAssembly. With one selection, their dependencies have one set of features, and
 /// are built once.
 const PACKAGES: &str = "--package everview-wasm --package everview-simulator \
-    --package everview-dashboard --package everview-tests";
+    --package everview-dashboard --package everview-tests \
+    --package seats-page";
 
 /// Returns the arguments of cargo that select these crates as [`compile`] does.
 pub(super) fn selection() -> String {
@@ -25,6 +26,21 @@ pub(super) fn compile() -> Result<()> {
 
 pub(super) fn node(gate: &mut Gate) -> Result<()> {
     run(gate, "*", &[])
+}
+
+/// Checks a module with only commands and a projector. It is built alone, so that it gets no features of others.
+pub(super) fn small(gate: &mut Gate) -> Result<()> {
+    let selection = "--package everview-small --target wasm32-unknown-unknown --profile small";
+    shell::run(&mut shell::cargo(&format!("build {selection}")))?;
+    let module = project::target("wasm32-unknown-unknown/small/everview_small.wasm");
+    let mut test = shell::command("node");
+    gate.run(Runner::Node, test.args(["--test", "tests/small/size.test.mjs"]).env("MODULE", module))
+}
+
+pub(super) fn component(_: &mut Gate) -> Result<()> {
+    let log = super::rust::server()?.with_file_name("examples/conformance-log");
+    let mut test = crate::component::host()?;
+    shell::run(test.arg("tests/component/test_engine.py").env("LOG", log))
 }
 
 pub(super) fn chromium(gate: &mut Gate) -> Result<()> {
