@@ -75,9 +75,9 @@ pub struct BoardRange {
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 #[non_exhaustive]
 pub enum TileFigure {
-    /// That of a group, or of all rows.
+    /// The figure of a group, or of all rows.
     Group(Option<String>),
-    /// That of the column that begins at a time.
+    /// The figure of the column that begins at a time.
     Column(i64),
     /// A cell of a query.
     Cell {

@@ -72,7 +72,7 @@ pub(super) struct Pass<'a> {
     is_complete: bool,
     /// The `SELECT` to show for the tile that is being read.
     shown_sql: String,
-    /// What the figures of that tile leave out.
+    /// The caveats of the tile that is being read.
     caveats: Vec<String>,
 }
 
