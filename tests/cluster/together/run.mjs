@@ -58,10 +58,11 @@ export class Run {
     const full = process.env.EVERVIEW_FULL ? " --full" : "";
     return [
       this.title,
-      causes.join("\nbecause: "),
       ...this.world.bank.nodes.map(
         ({ name, said }) => `The last lines of ${name}:\n${said.trim().split("\n").slice(-8).join("\n")}`,
       ),
+      // The causes come late, since a log of CI may keep only the end.
+      causes.join("\nbecause: "),
       `Steps:\n${this.#describeSteps().join("\n") || "none"}`,
       `Again: EVERVIEW_SEEDS=${this.seed}${steps} cargo xtask test${full} --only together`,
     ].join("\n\n");

@@ -40,17 +40,25 @@ export async function boardsAreAsSaved({ bank, ledger }) {
   }
 }
 
-/** A node that has forgotten events has to say so, in place of the running total. */
+/** The running total lacks the office's events, which have no time. A node that has forgotten events has none. */
 export async function tilesEqualTheModel({ bank, ledger: { version } }, { model }) {
   const tile = { measure: { view: "accounts", column: "cents" }, filter: "cents > 0 AND subject NOT LIKE '$erased%'" };
   const read = { tiles: [tile, { ...tile, kind: "columns" }], range: { period: "year", clock_ms: Date.UTC(3000) } };
   const sum = model.accounts({ version }).reduce((sum, { cents }) => sum + Math.max(cents, 0), 0);
+  const balance = (stream, at) => Math.max(model.account(stream, at)?.cents ?? 0, 0);
+  const dated = model.events
+    .filter(({ time }) => time)
+    .reduce((sum, { subject, position }) => sum + balance(subject, position) - balance(subject, position - 1), 0);
   for (const node of bank.nodes) {
     const { reading } = await bank.demand("/boards/tiles", { node, body: { read } });
-    const [{ number }, { columns, problem }] = reading.tiles.map(({ content }) => content);
-    assert.equal(number.line.figure.value, sum);
-    if (problem) assert.match(problem, /needs all events/);
-    else assert.equal(columns.at(-1)[1].value, sum);
+    const [total, { content, caveats }] = reading.tiles;
+    assert.equal(total.content.number.line.figure.value, sum);
+    if (content.problem) {
+      assert.match(content.problem, /needs all events/);
+      continue;
+    }
+    assert.equal(content.columns.at(-1)[1].value, dated);
+    assert.equal(caveats.includes("Without the part that has no time."), dated !== sum);
   }
 }
 
