@@ -12,9 +12,9 @@ test("the README's program runs without imports", async () => {
   assert.equal(instance.exports.after_two_deposits(900n), 1800n);
 });
 
-test("commands and a projector take at most 270 KB with gzip, and link neither SQL nor time zones", (context) => {
+test("commands and a projector take at most 200 KB with gzip, and link neither SQL nor time zones", (context) => {
   const size = gzipSync(bytes, { level: 9 }).length;
   context.diagnostic(`${size} bytes`);
-  assert.ok(size <= 270_000);
+  assert.ok(size <= 200_000);
   for (const word of ["Berlin", "QUALIFY"]) assert.ok(!bytes.includes(word), word);
 });

@@ -1,6 +1,7 @@
 //! The engine: the event log, its views and the playhead.
 
 mod absent;
+mod append;
 mod basis;
 mod build;
 mod capsule;
@@ -60,8 +61,8 @@ use crate::reading::Index;
 use crate::table::{CellChange, Table};
 use crate::upcast::{Coded, Upcasters};
 use crate::{
-    AppendError, DefineError, Definitions, Digest, Epoch, IndexDefinition, Limits, Log, NewEvent,
-    Notice, OverBudget, Position, Projector,
+    DefineError, Definitions, Digest, IndexDefinition, Limits, Log, Notice, OverBudget, Position,
+    Projector,
 };
 pub use basis::Basis;
 use build::Build;
@@ -257,6 +258,7 @@ enum Fold {
     Query {
         sources: Vec<usize>,
         query: Box<Query>,
+        interpreter: &'static Interpreter,
     },
     /// The copy of a view that a `SELECT` outside of the definitions reads.
     Copied(Rc<CopiedShape>),
@@ -328,51 +330,6 @@ impl Engine {
     /// Returns the playhead: the position whose state the views show.
     pub const fn position(&self) -> Position {
         self.timeline.position
-    }
-
-    /// Appends an event. If the playhead is at the head, the views take in the event and the
-    /// playhead follows. Otherwise the playhead and the views stay where they are.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the log does not accept the event. Nothing is changed then.
-    pub fn append(&mut self, epoch: Epoch, event: &NewEvent) -> Result<Position, AppendError> {
-        self.append_by(epoch, event, None)
-    }
-
-    /// Appends events, all or none, and returns their positions. An event that the log has is not
-    /// appended again.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the log does not accept an event. Nothing is changed then.
-    pub fn append_missing(
-        &mut self,
-        epoch: Epoch,
-        events: &[NewEvent],
-    ) -> Result<Vec<Position>, AppendError> {
-        let head = self.head();
-        let append = |event: &NewEvent| {
-            let known = self.log.recognised(&event.source, &event.id);
-            known.map_or_else(|| self.append(epoch, event), Ok)
-        };
-        let positions: Result<_, _> = events.iter().map(append).collect();
-        positions.inspect_err(|_| self.rewind(head))
-    }
-
-    /// Appends an event with the name of the user who caused it.
-    pub(crate) fn append_by(
-        &mut self,
-        epoch: Epoch,
-        event: &NewEvent,
-        user: Option<&str>,
-    ) -> Result<Position, AppendError> {
-        let follows = self.follows();
-        let position = self.log.append_by(epoch, event, user)?;
-        if follows {
-            self.seek(position);
-        }
-        Ok(position)
     }
 
     fn follows(&self) -> bool {

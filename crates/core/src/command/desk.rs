@@ -6,7 +6,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use everview_thread::{CurrentThread, LocalRef};
@@ -205,6 +205,7 @@ impl Desk<'_> {
                 StoreError::Append(error) => {
                     append_error(error, command.idempotency_key.as_deref())
                 }
+                StoreError::Breaks(_) => undecided(&error.to_string()),
                 StoreError::Version { expected, found } => {
                     DispatchError::Conflict { stream: command.stream.clone(), expected, found }
                 }

@@ -110,15 +110,22 @@ pub(super) struct Questions {
     pub(super) is_off_thread: AtomicBool,
 }
 
+fn with_rows(log: &dyn EventStore) -> &dyn EventStore {
+    log.views().map_or(log, |engine| engine)
+}
+
 impl Questions {
     pub(super) fn row(&self, log: &dyn EventStore, view: &str, key: &[Value]) -> Option<FoundRow> {
         self.has_read.set(true);
-        log.row(view, key).map_err(|problem| self.failure.set(problem)).ok()?
+        with_rows(log).row(view, key).map_err(|problem| self.failure.set(problem)).ok()?
     }
 
     pub(super) fn rows(&self, log: &dyn EventStore, range: &RowRange) -> Vec<FoundRow> {
         self.has_read.set(true);
-        log.rows(range).map_err(|error| self.failure.set(error.to_string())).unwrap_or_default()
+        with_rows(log)
+            .rows(range)
+            .map_err(|error| self.failure.set(error.to_string()))
+            .unwrap_or_default()
     }
 
     /// Returns the reason why a question got no answer. A decision that follows must not count.

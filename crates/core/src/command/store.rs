@@ -1,11 +1,14 @@
 //! The log as the command bus sees it.
 
+use alloc::boxed::Box;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 use core::cell::Cell;
 
 use super::{Draft, FoundRow, LookupError, Receipt, RowAnswer, RowRange};
-use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
+use crate::{
+    AppendError, Breakage, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value,
+};
 
 const IN_THE_PAST: &str = "the views show the past: seek to the head";
 
@@ -50,6 +53,13 @@ pub trait EventStore {
     /// Returns the reason if it cannot tell which they are.
     fn rows(&self, _range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
         Err(LookupError::Unavailable("this log has no views to read a range from"))
+    }
+
+    /// Returns the engine whose rows are read in place of [`EventStore::row`] and [`EventStore::rows`].
+    /// With such a store, a program whose rules read no rows links none of that code.
+    #[doc(hidden)]
+    fn views(&self) -> Option<&Engine> {
+        None
     }
 
     /// Returns the type and data that upcasters give an event, or none if no upcaster applies.
@@ -127,6 +137,9 @@ pub enum StoreError {
     /// The log refuses one of the events.
     #[error(transparent)]
     Append(#[from] AppendError),
+    /// A critical view cannot fold one of the events.
+    #[error("it would break the view `{}`: {}", .0.view, .0.error)]
+    Breaks(Box<Breakage>),
 }
 
 impl EventStore for Log {
@@ -229,12 +242,27 @@ impl EventStore for Engine {
 pub(super) struct UserStore<'a> {
     engine: &'a mut Engine,
     user: Option<&'a str>,
+    /// The views that the events must not break.
+    pub(super) critical_views: &'a [&'a str],
     has_read: Cell<bool>,
 }
 
 impl<'a> UserStore<'a> {
-    const fn new(engine: &'a mut Engine, user: Option<&'a str>) -> Self {
-        Self { engine, user, has_read: Cell::new(false) }
+    pub(super) const fn new(engine: &'a mut Engine, user: Option<&'a str>) -> Self {
+        Self { engine, user, critical_views: &[], has_read: Cell::new(false) }
+    }
+
+    fn check_critical_views(&mut self, events: &[NewEvent]) -> Result<(), StoreError> {
+        if self.critical_views.is_empty() {
+            return Ok(());
+        }
+        let mut versioned = Vec::new();
+        for (index, event) in events.iter().enumerate() {
+            let count = events[..=index].iter().filter(|it| it.subject == event.subject).count();
+            versioned.push((event.clone(), self.version(&event.subject) + count as u64));
+        }
+        let Some(mut trial) = self.engine.trial(self.critical_views) else { return Ok(()) };
+        trial.fold(&versioned, self.user)?.map_or(Ok(()), |it| Err(StoreError::Breaks(it.into())))
     }
 
     /// Runs a decision. If it needs rows while the views show the past, it is run again at the head.
@@ -276,6 +304,7 @@ impl EventStore for UserStore<'_> {
         events: &[NewEvent],
     ) -> Result<Vec<Position>, StoreError> {
         self.check_version(expected_version, events)?;
+        self.check_critical_views(events)?;
         let head = self.engine.head();
         let appended: Result<_, _> =
             events.iter().map(|event| self.engine.append_by(epoch, event, self.user)).collect();
@@ -289,14 +318,9 @@ impl EventStore for UserStore<'_> {
         self.engine.has_event(source, id)
     }
 
-    fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
+    fn views(&self) -> Option<&Engine> {
         self.has_read.set(true);
-        self.engine.row(view, key)
-    }
-
-    fn rows(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
-        self.has_read.set(true);
-        self.engine.rows(range)
+        Some(self.engine)
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {

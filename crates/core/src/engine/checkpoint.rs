@@ -239,7 +239,7 @@ impl ViewState {
     /// Returns the view as its last settling left it.
     pub(super) fn checkpoint(&self, dictionary: &Dictionary) -> ViewCheckpoint {
         let query = match &self.fold {
-            Fold::Query { query, .. } => Some(query.checkpoint()),
+            Fold::Query { query, interpreter, .. } => Some((interpreter.checkpoint)(query)),
             Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => None,
         };
         ViewCheckpoint { table: self.table.checkpoint(dictionary), query }
@@ -248,8 +248,9 @@ impl ViewState {
     /// Takes the view back to an earlier state.
     pub(super) fn restore(&mut self, kept: &ViewCheckpoint, is_followed: bool) {
         self.table.restore(&kept.table, is_followed);
-        if let (Fold::Query { query, .. }, Some(kept)) = (&mut self.fold, &kept.query) {
-            query.restore(kept);
+        if let (Fold::Query { query, interpreter, .. }, Some(kept)) = (&mut self.fold, &kept.query)
+        {
+            (interpreter.restore)(query, kept);
         }
     }
 }

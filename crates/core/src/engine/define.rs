@@ -327,7 +327,8 @@ impl Views {
             query.begin(&mut table, &mut self.dictionary);
             let index = self.all.len();
             self.derived.push(index);
-            let fold = Fold::Query { sources, query: Box::new(query) };
+            let fold =
+                Fold::Query { sources, query: Box::new(query), interpreter: &super::INTERPRETER };
             if inner.len() + 1 == selects.len() {
                 self.add(waiting.name, 0, table, fold)?;
             } else {

@@ -251,7 +251,7 @@ impl Views {
         let Self { all, dictionary, budget, .. } = self;
         let (mut has_taken, budget) = (false, budget.bytes());
         for input in 0.. {
-            let Fold::Query { sources, query } = &all[index].fold else { break };
+            let Fold::Query { sources, query, .. } = &all[index].fold else { break };
             let Some(source) = sources.get(input).copied() else { break };
             if !query.waits_for(&all[source].table) {
                 continue;

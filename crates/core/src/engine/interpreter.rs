@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::deriving::Deriving;
 use super::{Program, Subscriptions, Timeline, ViewState, Views};
 use crate::projection::{Declared, EventScope, HeldEvent, Scratch};
-use crate::query::{Query, QueryView};
+use crate::query::{Query, QueryState, QueryView};
 use crate::stale::{StaleSearch, WantedRows};
 use crate::table::{Recorder, Table};
 use crate::{DefineError, Definitions, OverBudget, ProjectError, StaleRow};
@@ -28,6 +28,8 @@ pub(super) struct Interpreter {
     pub(super) hold: fn(&Declared, HeldEvent, Option<&mut EventScope<'_>>, &mut Table),
     pub(super) derive: fn(&mut Deriving, &mut Views, &[ViewState], u64) -> bool,
     pub(super) update_derived: fn(&mut Views, usize) -> Result<Option<u64>, OverBudget>,
+    pub(super) checkpoint: fn(&Query) -> QueryState,
+    pub(super) restore: fn(&mut Query, &QueryState),
     pub(super) stale: fn(
         &Query,
         QueryView<'_>,
@@ -47,6 +49,8 @@ pub(super) static INTERPRETER: Interpreter = Interpreter {
     hold: Declared::hold,
     derive: Deriving::advance,
     update_derived: Views::update_derived,
+    checkpoint: Query::checkpoint,
+    restore: Query::restore,
     stale: Query::stale,
     follow: Subscriptions::follow_all,
     attach: Subscriptions::attach_all,

@@ -85,7 +85,7 @@ impl Engine {
                 .everything(troubled.cause(troubled.table.held.keys.first().map(HeldKey::first)));
         }
         let mut rows = Vec::new();
-        if let (Fold::Query { sources, query }, Some(interpreter)) =
+        if let (Fold::Query { sources, query, .. }, Some(interpreter)) =
             (&view.fold, self.views.interpreter)
         {
             let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();

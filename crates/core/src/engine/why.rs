@@ -303,7 +303,7 @@ impl Views {
                 tables.push((index, &view.table));
             }
         }
-        let Some(ViewState { fold: Fold::Query { sources, query }, table, .. }) = asked else {
+        let Some(ViewState { fold: Fold::Query { sources, query, .. }, table, .. }) = asked else {
             return Default::default();
         };
         let table_of = |source: &usize| {

@@ -48,7 +48,7 @@ impl PrivateSelect {
         }
         views.add_queries(&[(RESULT, sql)]).map_err(undefined)?;
         for view in &views.all {
-            let Fold::Query { sources: inputs, query } = &view.fold else { continue };
+            let Fold::Query { sources: inputs, query, .. } = &view.fold else { continue };
             for (input, index) in inputs.iter().enumerate() {
                 if let Some(source) = sources.get_mut(*index) {
                     source.columns.extend(query.columns_of(input));

@@ -63,7 +63,7 @@ impl Views {
         }
         let mut left_out = self.left_out_of_copies.clone();
         for view in self.derived.iter().rev() {
-            let Fold::Query { sources, query } = &self.all[*view].fold else { continue };
+            let Fold::Query { sources, query, .. } = &self.all[*view].fold else { continue };
             if !is_read[*view] {
                 continue;
             }
