@@ -51,7 +51,7 @@ impl Follow {
     ) -> Self {
         let token = Token::Renewed(Box::new(move || {
             let token = token();
-            Box::pin(async { token.await.map_err(|error| error.to_string()) })
+            Box::pin(async { token.await.map_err(|error| error.to_string().into()) })
         }));
         Self { token, ..self }
     }

@@ -65,10 +65,10 @@ impl BrowserNetwork {
         url: &str,
         headers: &[(&str, String)],
         body: Option<String>,
-    ) -> Result<BrowserResponse, String> {
-        let request = AbortOnDrop(AbortController::new().map_err(reason)?);
-        let sent = Headers::new().map_err(reason)?;
-        headers.iter().try_for_each(|(name, value)| sent.set(name, value)).map_err(reason)?;
+    ) -> Result<BrowserResponse, BrowserError> {
+        let request = AbortOnDrop(AbortController::new()?);
+        let sent = Headers::new()?;
+        headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
         let init = RequestInit::new();
         init.set_cache(RequestCache::NoStore);
         init.set_signal(Some(&request.0.signal()));
@@ -78,8 +78,7 @@ impl BrowserNetwork {
             init.set_redirect(RequestRedirect::Manual);
             init.set_body(&body.into());
         }
-        let head: web_sys::Response =
-            JsFuture::from(fetch(url, &init)).await.map_err(reason)?.into();
+        let head: web_sys::Response = JsFuture::from(fetch(url, &init)).await?.into();
         let body = head.body().map(|body| body.get_reader().unchecked_into());
         Ok(BrowserResponse { head, body, _request: request })
     }
@@ -95,15 +94,22 @@ impl BrowserResponse {
     }
 
     /// Returns the next bytes of the body, or nothing at its end.
-    pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>, String> {
+    pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>, BrowserError> {
         let Some(body) = &self.body else { return Ok(None) };
-        let read = JsFuture::from(body.read()).await.map_err(reason)?;
-        let bytes = Reflect::get(&read, &"value".into()).map_err(reason)?;
+        let read = JsFuture::from(body.read()).await?;
+        let bytes = Reflect::get(&read, &"value".into())?;
         Ok((!bytes.is_undefined()).then(|| Uint8Array::from(bytes).to_vec()))
     }
 }
 
-fn reason(error: JsValue) -> String {
-    let message = error.dyn_into().map(|error: js_sys::Error| String::from(error.message()));
-    format!("the browser cannot get it: {}", message.unwrap_or_else(|other| format!("{other:?}")))
+/// An exception of the browser, with its message.
+#[derive(Debug, thiserror::Error)]
+#[error("the browser cannot get it: {0}")]
+pub(crate) struct BrowserError(String);
+
+impl From<JsValue> for BrowserError {
+    fn from(error: JsValue) -> Self {
+        let message = error.dyn_into().map(|error: js_sys::Error| error.message().into());
+        Self(message.unwrap_or_else(|other| format!("{other:?}")))
+    }
 }

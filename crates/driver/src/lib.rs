@@ -15,9 +15,15 @@ use everview_protocol::client::{Client, ClientInput, ClientOutput, Phase};
 use futures_util::future::{AbortHandle, LocalBoxFuture, abortable};
 
 #[cfg(target_family = "wasm")]
-use browser::{self as platform, BrowserNetwork as Network, BrowserResponse as Response};
+use browser::{
+    self as platform, BrowserError as NetworkError, BrowserNetwork as Network,
+    BrowserResponse as Response,
+};
 #[cfg(not(target_family = "wasm"))]
-use native::{self as platform, NativeNetwork as Network, NativeResponse as Response};
+use native::{
+    self as platform, NativeError as NetworkError, NativeNetwork as Network,
+    NativeResponse as Response,
+};
 pub use platform::{date, now};
 
 /// The program for which a [`Driver`] works. It has the engine.
@@ -41,9 +47,12 @@ pub enum Token {
     None,
     /// It never changes.
     Fixed(String),
-    /// This function is asked before each request. If it fails, it returns the reason.
-    Renewed(Box<dyn Fn() -> LocalBoxFuture<'static, Result<String, String>> + Send>),
+    /// This function is asked before each request.
+    Renewed(Box<dyn Fn() -> LocalBoxFuture<'static, Result<String, TokenError>> + Send>),
 }
+
+/// The error of an application's function for tokens.
+pub type TokenError = Box<dyn std::error::Error>;
 
 /// Makes the requests that a [`Client`] asks for, and passes on what becomes of them.
 ///

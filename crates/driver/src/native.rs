@@ -1,6 +1,7 @@
 //! Requests, tasks and clocks on tokio.
 
 use std::error::Error;
+use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
@@ -32,13 +33,13 @@ pub(crate) async fn sleep(milliseconds: u32) {
 }
 
 /// An HTTP client, or the reason why there is none, with which each request then fails.
-pub(crate) struct NativeNetwork(Result<reqwest::Client, String>);
+pub(crate) struct NativeNetwork(Result<reqwest::Client, NativeError>);
 
 pub(crate) struct NativeResponse(reqwest::Response);
 
 impl NativeNetwork {
     pub(crate) fn new() -> Self {
-        Self(http_client().map_err(|error| error.to_string()))
+        Self(http_client().map_err(|error| NativeError(error.into())))
     }
 
     /// Sends a `POST` if there is a body, or else a `GET`.
@@ -47,13 +48,13 @@ impl NativeNetwork {
         url: &str,
         headers: &[(&str, String)],
         body: Option<String>,
-    ) -> Result<NativeResponse, String> {
-        let client = self.0.as_ref()?;
+    ) -> Result<NativeResponse, NativeError> {
+        let client = self.0.as_ref().map_err(NativeError::clone)?;
         let mut request = body.map_or_else(|| client.get(url), |body| client.post(url).body(body));
         for (name, value) in headers {
             request = request.header(*name, value);
         }
-        request.send().await.map(NativeResponse).map_err(reason)
+        request.send().await.map(NativeResponse).map_err(NativeError::from)
     }
 }
 
@@ -79,16 +80,23 @@ impl NativeResponse {
     }
 
     /// Returns the next bytes of the body, or nothing at its end.
-    pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>, String> {
-        Ok(self.0.chunk().await.map_err(reason)?.map(Vec::from))
+    pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>, NativeError> {
+        Ok(self.0.chunk().await?.map(Vec::from))
     }
 }
 
-/// Returns the innermost cause. The URL is left out, since it may have a password.
-fn reason(error: reqwest::Error) -> String {
-    let mut cause: &dyn Error = &error.without_url();
-    while let Some(source) = cause.source() {
-        cause = source;
+/// A failure of the connection. It shows its innermost cause, which says the most.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{}", innermost(&**.0))]
+pub(crate) struct NativeError(Rc<dyn Error>);
+
+/// Leaves the URL out, since it may have a password.
+impl From<reqwest::Error> for NativeError {
+    fn from(error: reqwest::Error) -> Self {
+        Self(Rc::new(error.without_url()))
     }
-    cause.to_string()
+}
+
+fn innermost(error: &dyn Error) -> &dyn Error {
+    error.source().map_or(error, |source| innermost(source))
 }

@@ -7,7 +7,7 @@ use everview_protocol::client::{AnswerHead, ClientInput, Fetch};
 use everview_protocol::wire::{SLICE_HEADER, USER_HEADER};
 
 use crate::platform::{self, date, now};
-use crate::{Driver, Response, Token};
+use crate::{Driver, NetworkError, Response, Token, TokenError};
 
 /// The time after which other tasks get a turn while a response is read, in milliseconds.
 const TURN_MS: i64 = 20;
@@ -16,23 +16,32 @@ const TURN_MS: i64 = 20;
 const HEADERS: [&str; 5] =
     ["content-type", USER_HEADER, SLICE_HEADER, "everview-cursor", "everview-digest"];
 
+/// The reason why a request has no whole response.
+#[derive(Debug, thiserror::Error)]
+enum RequestError {
+    #[error("there is no token: {0}")]
+    Token(TokenError),
+    #[error("the request was aborted")]
+    Aborted,
+    #[error(transparent)]
+    Network(#[from] NetworkError),
+}
+
 impl Driver {
     pub(crate) async fn make(self: Rc<Self>, fetch: Fetch) {
         let request = fetch.request;
-        let error = self.read(fetch).await.err();
+        let error = self.read(fetch).await.err().map(|error| error.to_string());
         self.requests.borrow_mut().remove(&request);
         self.step(ClientInput::End { request, error: error.as_deref() });
     }
 
-    /// Passes the response on. An error is the reason in words, as the client takes it.
-    async fn read(self: &Rc<Self>, fetch: Fetch) -> Result<(), String> {
+    /// Passes the response on to the client.
+    async fn read(self: &Rc<Self>, fetch: Fetch) -> Result<(), RequestError> {
         let request = fetch.request;
         let token = match &self.token {
             Token::None => None,
             Token::Fixed(token) => Some(token.clone()),
-            Token::Renewed(renew) => {
-                Some(renew().await.map_err(|it| format!("there is no token: {it}"))?)
-            }
+            Token::Renewed(renew) => Some(renew().await.map_err(RequestError::Token)?),
         };
         self.step(ClientInput::Sent { request });
         let mut response = self.send(fetch, token.as_deref()).await?;
@@ -57,7 +66,11 @@ impl Driver {
     }
 
     /// Returns the response. Before a command, it finds out whose the token or cookie is now.
-    async fn send(self: &Rc<Self>, fetch: Fetch, token: Option<&str>) -> Result<Response, String> {
+    async fn send(
+        self: &Rc<Self>,
+        fetch: Fetch,
+        token: Option<&str>,
+    ) -> Result<Response, RequestError> {
         let Fetch { request, address, mut headers, body, check, .. } = fetch;
         let login = token.map(|token| ("authorization", format!("Bearer {token}")));
         if let Some(check) = check {
@@ -80,10 +93,10 @@ impl Driver {
         }
         // An aborted task runs on until it waits, and by then the command would have left.
         if !self.requests.borrow().contains_key(&request) {
-            return Err("the request was aborted".into());
+            return Err(RequestError::Aborted);
         }
         headers.extend(login);
-        self.network.send(&address, &headers, body).await
+        Ok(self.network.send(&address, &headers, body).await?)
     }
 }
 

@@ -16,7 +16,7 @@ type Task = Box<dyn FnOnce(&SharedState) + Send>;
 pub(crate) struct ThreadHandle {
     tasks: UnboundedSender<Task>,
     /// The thread, or the reason why the system has refused it.
-    thread: Result<ThreadId, String>,
+    thread: Result<ThreadId>,
 }
 
 impl Default for ThreadHandle {
@@ -33,7 +33,8 @@ impl Default for ThreadHandle {
             let run = move || LocalSet::new().block_on(&runtime, { work }());
             thread::Builder::new().name("everview".into()).spawn(run)
         });
-        let thread = thread.map_err(|error| format!("the views cannot start: {error}"));
+        let thread =
+            thread.map_err(|error| Error::Views(format!("the views cannot start: {error}")));
         Self { tasks, thread: thread.map(|it| it.thread().id()) }
     }
 }
@@ -44,7 +45,7 @@ impl ThreadHandle {
         &self,
         task: impl FnOnce(&SharedState) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        if self.thread.clone().map_err(Error::Views)? == thread::current().id() {
+        if self.thread.clone()? == thread::current().id() {
             return Err(Error::Views("a function that Everview calls must not use it".into()));
         }
         let (sender, result) = sync_channel(1);

@@ -10,21 +10,34 @@ use crate::component::icon::Icon;
 use crate::model::board::unit_of;
 use crate::model::unit::{amount, read, signs};
 use crate::reactive::part;
-use crate::store::Store;
+use crate::store::{NodeError, Store};
+
+/// The reason why an alert was not set.
+#[derive(Debug, thiserror::Error)]
+enum AlertError {
+    #[error("{}", .0.trim_end_matches('.'))]
+    Tile(String),
+    #[error("the log is being loaded; try again")]
+    Loading,
+    #[error("the definitions are JSON or come from a module; add the reaction there")]
+    NotToml,
+    #[error(transparent)]
+    Node(#[from] NodeError),
+}
 
 /// Adds an alert to the server's definitions. Returns the name of its reaction.
-async fn publish(store: Store, alert: TileAnswer, reason: &str) -> Result<String, String> {
+async fn publish(store: Store, alert: TileAnswer, reason: &str) -> Result<String, AlertError> {
     let (name, toml) = match alert {
         TileAnswer::Alert { name, toml } => (name, toml),
-        TileAnswer::Problem(problem) => return Err(problem.trim_end_matches('.').into()),
-        _ => return Err("the log is being loaded; try again".into()),
+        TileAnswer::Problem(problem) => return Err(AlertError::Tile(problem)),
+        _ => return Err(AlertError::Loading),
     };
-    let now = store.definitions_in_use().await.map_err(|error| error.to_string())?;
+    let now = store.definitions_in_use().await?;
     if now.text.trim_start().starts_with('{') {
-        return Err("the definitions are JSON or come from a module; add the reaction there".into());
+        return Err(AlertError::NotToml);
     }
     let text = format!("{}\n\n{toml}", now.text.trim_end());
-    store.publish(&now, &text, reason).await.map_err(|error| error.to_string())?;
+    store.publish(&now, &text, reason).await?;
     Ok(name)
 }
 
