@@ -10,7 +10,8 @@ import { Shop, token } from "./users.mjs";
 test("each node lists the commands of all, for operators and until an erasure", async (context) => {
   const shop = new Shop();
   context.after(() => shop.end());
-  await shop.open(new JetStream({ servers: 1 }), { isEncrypted: true });
+  const store = new JetStream({ servers: 1 });
+  await shop.open(store, { isEncrypted: true });
   const [a, b] = shop.nodes;
   const as = (name, claims) => ({ authorization: `Bearer ${token(name, claims)}` });
   const pay = (node, headers) => node.ask("/commands/PayOrder?stream=o-1", { body: { method: "card" }, headers });
@@ -39,4 +40,7 @@ test("each node lists the commands of all, for operators and until an erasure", 
   await shop.insist("/streams/o-1", { method: "DELETE" });
   await pay(a, as("root", { role: "admin" }));
   await until("no node names the stream", async () => !(await b.ask("/application/commands")).text.includes("o-1"));
+
+  await store.machines[0].kill();
+  assert.equal((await a.ask("/application/view-as", { body })).code, "audit-unavailable");
 });

@@ -19,7 +19,9 @@ use everview_protocol::wire::Lag;
 
 use crate::clock;
 use crate::feed::Feed;
+use crate::logging;
 use crate::metrics::Uptime;
+use crate::writer::WriteError;
 pub(crate) use followers::{Connected, Visitor};
 pub(crate) use gauges::metrics_text;
 
@@ -67,4 +69,11 @@ fn lag(feed: &Feed, position: u64, at: Instant) -> Lag {
 /// Returns the beginning of a text from outside, so that a bulletin stays small.
 fn shortened(text: &str, most: usize) -> String {
     text.chars().take(most).collect()
+}
+
+/// Logs a fault of the log in a memo that the next turn tries again. Other errors are outages, which have their own lines.
+fn log_failure(memo: &str, result: Result<(), WriteError>) {
+    if let Err(WriteError::Log(error)) = result {
+        logging::warn!("{memo} cannot be kept in the log: {error}");
+    }
 }

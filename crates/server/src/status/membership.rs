@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::now_ms;
+use super::{log_failure, now_ms};
 use crate::cluster::{Cluster, Roster};
 use crate::log::LogError;
 use crate::log::memo::MEMBERS;
@@ -51,8 +51,7 @@ impl Node {
             }
         };
         loop {
-            // After a failure, the next turn does the same.
-            let _ = self.change_roster(cluster, update).await;
+            log_failure("the list of members", self.change_roster(cluster, update).await);
             tokio::time::sleep(PAUSE).await;
         }
     }

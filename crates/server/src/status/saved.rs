@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{lock, now_ms};
+use super::{lock, log_failure, now_ms};
 use crate::log::memo::UPTIME;
 use crate::metrics::{KEPT_MS, Uptime};
 use crate::node::Node;
@@ -81,8 +81,7 @@ impl Saved {
 impl Node {
     /// Reads the uptime of earlier runs, and then saves the new one from time to time and after each outage.
     pub(super) async fn keep_uptime(self: Arc<Self>) {
-        // After a failure, the next turn does the same.
-        let _ = self.status.saved.lock().await.read(&self).await;
+        log_failure("the uptime", self.status.saved.lock().await.read(&self).await);
         let mut pause = PAUSES[0];
         let mut due = Instant::now() + pause;
         loop {
@@ -94,7 +93,7 @@ impl Node {
             } else if !lock(&self.status.uptime).has_recovered_since(saved.until_ms) {
                 continue;
             }
-            let _ = saved.write(&self).await;
+            log_failure("the uptime", saved.write(&self).await);
         }
     }
 

@@ -252,3 +252,24 @@ fn a_tile_names_the_events_that_its_views_have_refused() {
     let caveats = [0, 1, 2].map(|index| &answer["reading"]["tiles"][index]["caveats"]);
     assert_eq!(caveats, [&refused, &refused, &json!([])]);
 }
+
+#[test]
+fn a_running_total_says_that_it_lacks_events_without_a_time() {
+    let mut engine = engine("");
+    let undated = NewEvent {
+        id: "undated".into(),
+        source: "/shop".into(),
+        event_type: "Sold".into(),
+        subject: "a".into(),
+        time: None,
+        data: r#"{"cents":60000}"#.into(),
+    };
+    engine.append(Epoch::new(1), &undated).unwrap();
+    let tile = tile("tills", "cents", json!({ "kind": "columns" }));
+    let question = json!({ "read": { "tiles": [tile], "range": berlin() } });
+    let question = serde_json::from_value(question).unwrap();
+    let answer = json!(TileReader::default().answer(&mut engine, &question, &mut || false));
+    let shown = &answer["reading"]["tiles"][0];
+    assert_eq!(shown["content"]["columns"][1][1]["value"], 5426.0);
+    assert_eq!(shown["caveats"], json!(["Without the part that has no time."]));
+}
