@@ -1,20 +1,25 @@
 //! Commands that are shown before the server has decided them.
 
+mod grounds;
+mod rebase;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::store::UserStore;
 use super::{Command, CommandBus, DispatchError, Outcome};
-use crate::{Engine, Position, Timestamp};
+use crate::{Engine, Position, Timestamp, Upcaster};
+use grounds::{Grounds, RecordingStore, StreamSummary};
 
 /// The commands that a client has sent and that the server has not decided yet. They are also
 /// decided here, ahead of the server, and their events are shown at once: they stand at the end of
 /// the engine's log, after the confirmed events.
 ///
 /// [`Outbox::confirmed`] takes in what comes from the server. It rewinds the log to the last
-/// confirmed position, lets the caller bring it up to date, and decides the pending commands anew.
-/// So nothing is left of a prediction, right or wrong. A command is confirmed once the log has its
+/// confirmed position, lets the caller bring it up to date, and shows the pending commands again.
+/// One is decided anew if its stream or a row that it has read has changed; the time and id that
+/// the server gives a predicted event are no change. A command is confirmed once the log has its
 /// events, whose ids are derived from its idempotency key on every node, or by the server's answer
 /// ([`Outbox::accepted`], [`Outbox::refused`]).
 ///
@@ -90,10 +95,20 @@ use crate::{Engine, Position, Timestamp};
 #[derive(Debug, Clone)]
 pub struct Outbox {
     position: Position,
-    pending: Vec<Pending>,
+    entries: Vec<PendingEntry>,
     /// The metadata that a node would give the commands.
     identity: Option<(String, String)>,
+    key_prefix: String,
+    /// The upcasters with which the pending commands were decided.
+    upcasters: Vec<(String, Upcaster)>,
     hides_halves: bool,
+}
+
+#[derive(Debug, Clone)]
+struct PendingEntry {
+    pending: Pending,
+    /// None if it has to be decided again.
+    grounds: Option<Grounds>,
 }
 
 /// A command that the server has not decided yet.
@@ -121,14 +136,40 @@ impl Pending {
 impl Outbox {
     /// Creates an empty outbox for an engine whose log is as the server has it.
     pub fn new(engine: &Engine) -> Self {
-        Self { position: engine.head(), pending: Vec::new(), identity: None, hides_halves: false }
+        Self {
+            position: engine.head(),
+            entries: Vec::new(),
+            identity: None,
+            key_prefix: String::new(),
+            upcasters: Vec::new(),
+            hides_halves: false,
+        }
     }
 
     /// Sets the name that predicted events get as [`Event::caused_by`](crate::Event::caused_by),
     /// and deciders as the metadata `identity`. Pending commands get it at the next
     /// [`Outbox::confirmed`].
     pub fn set_user(&mut self, user: Option<String>) {
+        if self.user() != user.as_deref() {
+            self.forget_grounds();
+        }
         self.identity = user.map(|user| ("identity".into(), user));
+    }
+
+    /// Sets the text that the server puts before a key when it names events.
+    pub fn set_key_prefix(&mut self, prefix: String) {
+        self.key_prefix = prefix;
+    }
+
+    fn forget_grounds(&mut self) {
+        self.entries.iter_mut().for_each(|entry| entry.grounds = None);
+    }
+
+    fn note_upcasters(&mut self, engine: &Engine) {
+        if self.upcasters != engine.definitions().upcasters {
+            self.upcasters.clone_from(&engine.definitions().upcasters);
+            self.forget_grounds();
+        }
     }
 
     /// From now on, a command with several events is [`DispatchError::Undecided`] if a view
@@ -137,22 +178,21 @@ impl Outbox {
         self.hides_halves = true;
     }
 
-    /// Returns a prediction, unless it has to be hidden. Then its events are taken back to `head`.
-    fn whole(
-        &self,
-        engine: &mut Engine,
-        head: Position,
-        command: &Command,
-        outcome: Outcome,
-    ) -> Result<Outcome, DispatchError> {
-        let has_several = self.hides_halves && head.get() + 1 < engine.head().get();
-        let Some(view) = has_several.then(|| engine.refusing_after(head, self.position)).flatten()
-        else {
-            return Ok(outcome);
-        };
-        let problem = format!("the view `{view}` cannot fold one of its events");
-        engine.rewind(head);
-        Err(DispatchError::Undecided { command_type: command.command_type.clone(), problem })
+    fn may_be_half(&self, engine: &Engine, head: Position) -> bool {
+        self.hides_halves && head.get() + 1 < engine.head().get()
+    }
+
+    /// Takes the events of a prediction back to `head` if it has to be hidden.
+    fn hide_half(&self, entry: &mut PendingEntry, engine: &mut Engine, head: Position) {
+        if self.may_be_half(engine, head)
+            && let Some(view) = engine.refusing_after(head, self.position)
+        {
+            let problem = format!("the view `{view}` cannot fold one of its events");
+            let command_type = entry.pending.command.command_type.clone();
+            entry.pending.prediction = Err(DispatchError::Undecided { command_type, problem });
+            entry.grounds = None;
+            engine.rewind(head);
+        }
     }
 
     fn user(&self) -> Option<&str> {
@@ -165,8 +205,8 @@ impl Outbox {
     }
 
     /// Returns the commands that the server has not decided yet, in order of dispatch.
-    pub fn pending(&self) -> impl ExactSizeIterator<Item = &Pending> {
-        self.pending.iter()
+    pub fn pending(&self) -> impl ExactSizeIterator<Item = &Pending> + DoubleEndedIterator {
+        self.entries.iter().map(|entry| &entry.pending)
     }
 
     /// Decides a command as the server is expected to, and shows its events. The command is then
@@ -184,35 +224,59 @@ impl Outbox {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
+        let count = self.entries.len();
+        self.enqueue(engine, bus, now, command).inspect(|outcome| {
+            if let Outcome::Rejected(_) = outcome {
+                self.entries.truncate(count);
+            }
+        })
+    }
+
+    /// Does the same for a command that is sent in any case. It is pending also while it is rejected.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Outbox::dispatch`].
+    pub fn enqueue(
+        &mut self,
+        engine: &mut Engine,
+        bus: &mut CommandBus,
+        now: Timestamp,
+        command: &Command,
+    ) -> Result<Outcome, DispatchError> {
         let Some(key) = &command.idempotency_key else { return Err(DispatchError::NoKey) };
-        if let Some(pending) = self.pending.iter().find(|pending| pending.key() == key) {
+        if let Some(pending) = self.pending().find(|pending| pending.key() == key) {
             let is_same = pending.command == *command;
             let reused = Err(DispatchError::KeyReused { key: key.clone() });
             return if is_same { pending.prediction.clone() } else { reused };
         }
+        self.note_upcasters(engine);
         let epoch = engine.log().epoch();
         let head = engine.head();
-        let (decided, outcome) = UserStore::decide(engine, self.user(), |store| {
-            bus.predict(store, epoch, now, (command, self.identity.as_slice()))
+        let stream = StreamSummary::of(engine.log(), &command.stream, Position::START).digest;
+        let mut entry = UserStore::decide(engine, self.user(), |store| {
+            let mut store = RecordingStore::new(store);
+            let (decided, prediction) =
+                bus.predict(&mut store, epoch, now, (command, self.identity.as_slice()));
+            // Middleware may have answered, or chosen another stream.
+            let outcome = prediction.as_ref().ok().filter(|_| decided.as_ref() == Some(command));
+            let grounds = outcome.and_then(|outcome| store.finish(stream, outcome));
+            let decided = decided.unwrap_or_else(|| command.clone());
+            let pending =
+                Pending { command: command.clone(), now, prediction, decided, until: None };
+            PendingEntry { pending, grounds }
         });
-        let outcome = self.whole(engine, head, command, outcome?)?;
-        if let Outcome::Accepted { positions, .. } = &outcome
-            && !self.are_confirmed(positions)
-        {
-            self.pending.push(Pending {
-                command: command.clone(),
-                now,
-                prediction: Ok(outcome.clone()),
-                decided: decided.unwrap_or_else(|| command.clone()),
-                until: None,
-            });
+        self.hide_half(&mut entry, engine, head);
+        let outcome = entry.pending.prediction.clone()?;
+        if !self.is_confirmed(&entry.pending) {
+            self.entries.push(entry);
         }
         Ok(outcome)
     }
 
     /// Runs `take`, which brings the engine's log from the last confirmed position to the newest
-    /// one: it may append, rewind, read bytes, or only store what there is. Then decides the
-    /// pending commands anew. Also returns the commands that are now confirmed, each with its
+    /// one: it may append, rewind, read bytes, or only store what there is. Then shows the
+    /// pending commands again. Also returns the commands that are now confirmed, each with its
     /// outcome.
     ///
     /// A playhead among the events of pending commands moves to the head.
@@ -229,28 +293,11 @@ impl Outbox {
         if engine.failure().is_none() {
             self.position = engine.head();
         }
-        let mut confirmed = Vec::new();
-        for mut pending in core::mem::take(&mut self.pending) {
-            if pending.until.is_some_and(|until| until <= self.position) {
-                confirmed.push(pending);
-                continue;
-            }
-            let epoch = engine.log().epoch();
-            let command = (&pending.decided, self.identity.as_slice());
-            let head = engine.head();
-            let outcome = UserStore::decide(engine, self.user(), |store| {
-                bus.decide_again(store, epoch, pending.now, command)
-            });
-            pending.prediction =
-                outcome.and_then(|outcome| self.whole(engine, head, &pending.command, outcome));
-            match &pending.prediction {
-                Ok(Outcome::Accepted { positions, .. }) if self.are_confirmed(positions) => {
-                    confirmed.push(pending);
-                }
-                _ => self.pending.push(pending),
-            }
+        if self.entries.is_empty() {
+            return (taken, Vec::new());
         }
-        (taken, confirmed)
+        self.note_upcasters(engine);
+        (taken, self.rebase(engine, bus))
     }
 
     /// Records that the server accepted a command, and the positions of its events. The predicted
@@ -262,7 +309,7 @@ impl Outbox {
         (key, positions): (&str, &[Position]),
     ) -> Option<Pending> {
         let until = positions.iter().copied().max().unwrap_or_default();
-        let pending = self.pending.iter_mut().find(|pending| pending.key() == key)?;
+        let pending = &mut self.entries.iter_mut().find(|it| it.pending.key() == key)?.pending;
         pending.until = Some(until);
         if self.position < until {
             return None;
@@ -278,13 +325,27 @@ impl Outbox {
         bus: &mut CommandBus,
         key: &str,
     ) -> Option<Pending> {
-        let number = self.pending.iter().position(|pending| pending.key() == key)?;
-        let pending = self.pending.remove(number);
-        self.confirmed(engine, bus, |_| ());
+        let pending = self.pending().find(|pending| pending.key() == key)?.clone();
+        self.remove_all(engine, bus, &|other| other == key);
         Some(pending)
     }
 
-    fn are_confirmed(&self, positions: &[Position]) -> bool {
+    /// Does the same in one step for all commands whose keys pass a test.
+    pub fn remove_all(
+        &mut self,
+        engine: &mut Engine,
+        bus: &mut CommandBus,
+        is_over: &dyn Fn(&str) -> bool,
+    ) {
+        let count = self.entries.len();
+        self.entries.retain(|entry| !is_over(entry.pending.key()));
+        if self.entries.len() < count {
+            self.confirmed(engine, bus, |_| ());
+        }
+    }
+
+    fn is_confirmed(&self, pending: &Pending) -> bool {
+        let Ok(Outcome::Accepted { positions, .. }) = &pending.prediction else { return false };
         !positions.is_empty() && positions.iter().all(|position| *position <= self.position)
     }
 }

@@ -252,6 +252,11 @@ impl<'a> UserStore<'a> {
         Self { engine, user, critical_views: &[], has_read: Cell::new(false) }
     }
 
+    pub(super) fn read_views(&self) -> &Engine {
+        self.has_read.set(true);
+        self.engine
+    }
+
     fn check_critical_views(&mut self, events: &[NewEvent]) -> Result<(), StoreError> {
         if self.critical_views.is_empty() {
             return Ok(());
@@ -319,8 +324,7 @@ impl EventStore for UserStore<'_> {
     }
 
     fn views(&self) -> Option<&Engine> {
-        self.has_read.set(true);
-        Some(self.engine)
+        Some(self.read_views())
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {

@@ -1,0 +1,108 @@
+//! Puts the pending commands back behind the confirmed events.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::grounds::{RecordingStore, StreamSummary};
+use super::{Outbox, Pending, PendingEntry};
+use crate::command::store::UserStore;
+use crate::{CommandBus, Digest, Engine, Outcome};
+
+impl Outbox {
+    /// Shows the pending commands again, and returns those that are confirmed. Their events are folded in one go,
+    /// unless a decider needs rows.
+    pub(super) fn rebase(&mut self, engine: &mut Engine, bus: &CommandBus) -> Vec<Pending> {
+        let playhead = Some(engine.position()).filter(|it| *it < engine.head());
+        let mut streams = BTreeMap::<String, StreamSummary>::new();
+        let mut confirmed = Vec::new();
+        for mut entry in core::mem::take(&mut self.entries) {
+            let name = &entry.pending.decided.stream;
+            let read = || StreamSummary::of(engine.log(), name, self.position);
+            let stream = streams.entry(name.clone()).or_insert_with(read);
+            if self.confirm(&mut entry.pending, stream, bus) {
+                confirmed.push(entry.pending);
+                continue;
+            }
+            let head = engine.head();
+            let repeated = self.repeat(&entry, stream.digest, engine);
+            if let Some(outcome) = repeated {
+                entry.pending.prediction = Ok(outcome);
+            } else {
+                self.decide_again(&mut entry, stream.digest, engine, bus);
+            }
+            if self.may_be_half(engine, head) {
+                engine.seek(engine.head());
+            }
+            self.hide_half(&mut entry, engine, head);
+            for event in entry.grounds.iter().flat_map(|grounds| &grounds.events) {
+                if let Some(stream) = streams.get_mut(&event.subject) {
+                    stream.add(&event.event_type, &event.data, self.user());
+                }
+            }
+            if self.is_confirmed(&entry.pending) {
+                confirmed.push(entry.pending);
+            } else {
+                self.entries.push(entry);
+            }
+        }
+        engine.seek(playhead.unwrap_or(engine.head()));
+        confirmed
+    }
+
+    /// Returns true if the log has the events of a command, and gives it their outcome.
+    fn confirm(&self, pending: &mut Pending, stream: &mut StreamSummary, bus: &CommandBus) -> bool {
+        if pending.until.is_some_and(|until| until <= self.position) {
+            return true;
+        }
+        let key = [&self.key_prefix, pending.key()].concat();
+        let Some((source, outcome)) = stream.outcomes.remove(&key) else { return false };
+        let decider = bus.deciders.get(pending.decided.command_type.as_str());
+        let is_own = decider.is_some_and(|decider| decider.source() == source);
+        if is_own {
+            pending.prediction = Ok(outcome);
+        }
+        is_own
+    }
+
+    /// Appends the events of the last decision, unless its grounds have changed.
+    fn repeat(&self, entry: &PendingEntry, stream: Digest, engine: &mut Engine) -> Option<Outcome> {
+        let grounds = entry.grounds.as_ref().filter(|grounds| grounds.stream == stream)?;
+        let mut outcome = entry.pending.prediction.clone().ok()?;
+        let head = engine.head();
+        if !grounds.lookups.is_empty() {
+            engine.seek(head);
+            grounds.lookups.iter().all(|lookup| lookup.has_same_answer(engine)).then_some(())?;
+        }
+        if let Outcome::Accepted { positions, .. } = &mut outcome {
+            let log = engine.log_mut();
+            let appended: Result<_, _> = grounds
+                .events
+                .iter()
+                .map(|it| log.append_by(log.epoch(), it, self.user()))
+                .collect();
+            // A new decision reports the error.
+            *positions = appended.inspect_err(|_| engine.rewind(head)).ok()?;
+        }
+        Some(outcome)
+    }
+
+    fn decide_again(
+        &self,
+        PendingEntry { pending, grounds }: &mut PendingEntry,
+        stream: Digest,
+        engine: &mut Engine,
+        bus: &CommandBus,
+    ) {
+        if grounds.as_ref().is_some_and(|grounds| !grounds.lookups.is_empty()) {
+            engine.seek(engine.head());
+        }
+        let epoch = engine.log().epoch();
+        UserStore::decide(engine, self.user(), |store| {
+            let mut store = RecordingStore::new(store);
+            let command = (&pending.decided, self.identity.as_slice());
+            pending.prediction = bus.decide_again(&mut store, epoch, pending.now, command);
+            *grounds = pending.prediction.as_ref().ok().and_then(|it| store.finish(stream, it));
+        });
+    }
+}
