@@ -38,6 +38,9 @@ pub enum Error {
     /// A follower does not have the events of its node yet.
     #[error("the events are still being loaded: await `ready()` first")]
     Loading,
+    /// A follower has had no events for long, for this reason. It keeps trying.
+    #[error("the events do not come: {0}")]
+    Unreachable(String),
     /// A node has refused a follower or its command. The error has the code of its response.
     #[error(transparent)]
     Node(#[from] ClientError),

@@ -87,11 +87,20 @@ impl Follower {
     ///
     /// # Errors
     ///
-    /// When the node refuses it, or its views cannot be defined.
+    /// When the node refuses it, its views cannot be defined, or a problem has lasted for 15 seconds.
     pub async fn ready(&self) -> Result<()> {
         let mut connection = self.connection();
-        let now = connection.wait_for(|now| now.is_ready || now.error.is_some()).await?;
-        now.error.map_or(Ok(()), Err)
+        let now = connection
+            .wait_for(|now| now.is_ready || now.is_overdue || now.error.is_some())
+            .await?;
+        let unreachable = now.problem.filter(|_| now.is_overdue).map(Error::Unreachable);
+        now.error.or(unreachable).map_or(Ok(()), Err)
+    }
+
+    /// Follows with the token that its function returns now, as after a login or a change of groups. Commands
+    /// belong to the [user of the connection](Connection::user), so wait for that to change.
+    pub fn renew_token(&self) -> Result<()> {
+        self.everview.handle.run(Session::renew_token)
     }
 
     /// Returns the state of the connection.

@@ -1,5 +1,8 @@
 //! A follower in a Leptos page: rows and the connection are signals, and a command is an action.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use everview_core::{Command, Position, Selection};
 use leptos::prelude::*;
 use leptos::task::spawn_local_scoped_with_cancellation;
@@ -39,10 +42,21 @@ pub fn use_connection() -> ReadSignal<Connection> {
     connection
 }
 
-/// Returns an action that [dispatches](Follower::dispatch) commands. Its value is the outcome of the last one.
+/// Returns an action that [dispatches](Follower::dispatch) commands. Its value is the outcome of the last one, or the
+/// error of one that was pending with it, which would otherwise go unseen.
 pub fn use_dispatch() -> Action<Command, Result<Vec<Position>, Error>> {
     let follower = use_follower();
-    Action::new_local(move |command: &Command| follower.dispatch(command.clone()))
+    let failure = Rc::new(RefCell::new(None));
+    Action::new_local(move |command: &Command| {
+        failure.take();
+        let failure = Rc::clone(&failure);
+        let outcome = follower.dispatch(command.clone());
+        async move {
+            let positions =
+                outcome.await.inspect_err(|it| *failure.borrow_mut() = Some(it.clone()))?;
+            failure.borrow().clone().map_or(Ok(positions), Err)
+        }
+    })
 }
 
 /// Writes a live value into a signal, until the present component or effect is cleaned up.

@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::time::UNIX_EPOCH;
 
 use everview_protocol::client::{AnswerHead, ClientInput, Fetch};
-use everview_protocol::wire::{SLICE_HEADER, USER_HEADER};
+use everview_protocol::wire::{EXPIRY_HEADER, RIGHTS_HEADER, SLICE_HEADER, USER_HEADER};
 
 use crate::platform::{self, date, now};
 use crate::{Driver, NetworkError, Response, Token, TokenError};
@@ -13,8 +13,15 @@ use crate::{Driver, NetworkError, Response, Token, TokenError};
 const TURN_MS: i64 = 20;
 
 /// The headers that a client reads as they are.
-const HEADERS: [&str; 5] =
-    ["content-type", USER_HEADER, SLICE_HEADER, "everview-cursor", "everview-digest"];
+const HEADERS: [&str; 7] = [
+    "content-type",
+    USER_HEADER,
+    SLICE_HEADER,
+    RIGHTS_HEADER,
+    EXPIRY_HEADER,
+    "everview-cursor",
+    "everview-digest",
+];
 
 /// The reason why a request has no whole response.
 #[derive(Debug, thiserror::Error)]
@@ -72,7 +79,7 @@ impl Driver {
         token: Option<&str>,
     ) -> Result<Response, RequestError> {
         let Fetch { request, address, mut headers, body, check, .. } = fetch;
-        let login = token.map(|token| ("authorization", format!("Bearer {token}")));
+        let login = token.map(|token| ("authorization", format!("Bearer {}", token.trim())));
         if let Some(check) = check {
             let known =
                 self.known_user.borrow().clone().filter(|(known, _)| Some(&**known) == token);

@@ -13,9 +13,11 @@ mod keeping;
 mod line;
 mod message;
 mod opening;
+mod outdated;
 mod phase;
 mod predictions;
 mod queue;
+mod renewal;
 mod slice;
 mod snapshot;
 
@@ -25,7 +27,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, Position, Timestamp};
 
-use crate::wire::{Link, Mirror, MirrorError, Mirrored, Proof};
+use crate::wire::{Link, Mirror, MirrorError, Mirrored};
 use agreement::Agreement;
 use exchange::{Exchange, Purpose};
 use following::Feed;
@@ -33,12 +35,13 @@ use keeping::KeepState;
 pub use keeping::Kept;
 use line::Line;
 pub use message::{
-    AnswerHead, ClientError, ClientInput, ClientOutput, Fetch, Progress, Status, Target,
+    AnswerHead, ClientError, ClientInput, ClientOutput, FeedPace, Fetch, Progress, Status, Target,
 };
 use opening::Opening;
 pub use phase::{Phase, Signal, TRANSITIONS};
 pub use predictions::{Ahead, CommandStage, Predictions};
 use queue::Queue;
+use renewal::Renewal;
 pub use slice::Identity;
 use snapshot::SnapshotState;
 
@@ -93,6 +96,7 @@ pub struct Client {
     line: Line,
     opening: Opening,
     feed: Feed,
+    renewal: Renewal,
     mirror: Option<Mirror>,
     agreement: Agreement,
     queue: Queue,
@@ -123,6 +127,7 @@ impl Client {
             line: Line::new(seed),
             opening: Opening::new(now),
             feed: Feed::default(),
+            renewal: Renewal::default(),
             mirror: None,
             agreement: Agreement::default(),
             queue: Queue::default(),
@@ -148,6 +153,8 @@ impl Client {
         match input {
             ClientInput::Tick => {}
             ClientInput::Wake => self.wake(),
+            ClientInput::Renew => self.renew(0),
+            ClientInput::Pace(pace) => self.set_pace(pace),
             ClientInput::Sent { request } => self.hear_sent(request),
             ClientInput::Checked { request, head } => self.hear_checked(request, head),
             ClientInput::Head { request, head } => self.hear_head(request, head),
@@ -160,6 +167,9 @@ impl Client {
             ClientInput::Close { problem } => self.close(problem.map(Into::into)),
         }
         self.expire();
+        if self.renewal.pace == FeedPace::Away {
+            return;
+        }
         self.open();
         if self.mirror.is_some() && self.phase != Phase::Closed {
             self.go_on_from_kept();
@@ -167,6 +177,7 @@ impl Client {
             self.follow();
             self.ask_for_definitions();
             self.send();
+            self.poll();
         }
     }
 
@@ -210,9 +221,7 @@ impl Client {
 
     /// Returns how current the events are.
     pub fn status(&self) -> Status {
-        let is_followed = self.link().is_some_and(|link| {
-            link.address().is_some() && link.proof().is_none_or(|proof| proof == Proof::Equal)
-        });
+        let is_followed = self.is_followed() || self.renewal.is_under_way;
         match self.phase {
             Phase::Closed => Status::Closed,
             // Other servers need not send heartbeats.

@@ -40,6 +40,9 @@ pub const ANY_STREAM: &str = include_str!("definitions/any_stream.toml");
 /// The value of `app` by which definitions end the rules of a node's module.
 pub const NO_APP: &str = "none";
 
+/// The last line of the definitions that a node gives its followers, if it runs a module.
+pub const OF_MODULE: &str = "# The node runs a module.\n";
+
 /// The error of a definitions file. Nothing of the file is used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

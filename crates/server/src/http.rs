@@ -1,6 +1,7 @@
 //! The HTTP interface of a node: its routes and what every request passes through.
 
 mod application;
+mod batch;
 mod boards;
 mod bodies;
 mod changes;
@@ -58,7 +59,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(slice::follow, slice::compare))
         .routes(routes!(erasure::erase))
         .routes(routes!(erasure::erase_all))
-        .routes(routes!(commands::known))
+        .routes(routes!(commands::known, batch::dispatch))
         .routes(routes!(commands::dispatch))
         .routes(routes!(views::list))
         .routes(routes!(views::read))
@@ -70,6 +71,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(definitions::replace_app))
         .routes(routes!(releases::dry_run))
+        .routes(routes!(releases::dry_run_app))
         .routes(routes!(releases::versions))
         .routes(routes!(releases::version))
         .routes(routes!(reactions::list))
@@ -106,6 +108,7 @@ pub(crate) fn routes(
         .route("/login", post(guard::login).delete(guard::logout))
         .fallback(page::read)
         .layer(Extension(guard.clone()))
+        .layer(Extension(batch::CommandRoute::new(Arc::clone(&node), guard.clone())))
         .layer(Extension(openapi::finish(document)))
         .layer(Extension(Arc::clone(&forwarder)))
         .layer(from_fn_with_state((forwarder, Arc::clone(&node)), forward::forward))

@@ -4,6 +4,7 @@
 //! folded in parts, and commands of a type that was slow come one at a time. Meanwhile such commands
 //! wait outside the writer, in [`RulesStatus::wait`].
 
+mod compatibility;
 mod console;
 mod decider;
 mod description;
@@ -28,6 +29,7 @@ use serde_json::Value;
 use tokio::sync::{Mutex, OwnedMutexGuard, watch};
 
 use crate::log::LogError;
+pub(crate) use compatibility::CommandChange;
 use decider::{AppDecider, Loaded, key_of};
 pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
 pub(crate) use description::AppDescription;

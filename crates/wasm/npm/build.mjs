@@ -31,7 +31,7 @@ for (const [first, last, lanes] of [[0x20, 0x22, [1]], [0x0c, 0x0d, [2]], [0x41,
 split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));
 // Apart from the others, so that no code for pages can use the globals of Node.js.
-const tools = entries.filter((entry) => ["bin.ts", "vite.ts", "jest.ts"].includes(entry));
+const tools = entries.filter((entry) => ["bin.ts", "vite.ts", "jest.ts", "testing.ts"].includes(entry));
 if (tools.length > 0) compile(tools, { types: ["node"], skipLibCheck: true });
 compile(entries.filter((entry) => !tools.includes(entry)));
 if (existsSync(join(folder, "worker.js"))) await bundleHosts();

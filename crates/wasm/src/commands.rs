@@ -24,7 +24,7 @@ const MOST_CONFIRMED: usize = 1_000;
 #[derive(Debug)]
 pub(crate) struct Commands {
     pub(crate) bus: CommandBus,
-    outbox: Outbox,
+    pub(crate) outbox: Outbox,
     predictions: Predictions,
     /// True if there is a decider.
     pub(crate) decides: bool,

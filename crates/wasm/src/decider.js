@@ -76,12 +76,14 @@ function isRange({ limit: _, orderBy: __, ...comparisons }) {
   return Object.entries(comparisons).every(([name, part]) => COMPARISONS.includes(name) && isObject(part) && Object.values(part).every(isValue));
 }
 
+const needsServer = (message) => Object.assign(new Error(message), { needsServer: true });
+
 /** Returns the sender. Only `id` is enumerable, so that a rule which stores `user` stores no claims. */
 function userOf({ user: id, rights = id === "$anonymous" ? {} : undefined }) {
-  if (id === undefined) throw new Error("the user is not known until the server has answered once");
+  if (id === undefined) throw needsServer("the user is not known until the server has answered once");
   const part = (name, usual) => ({
     get() {
-      if (!rights) throw new Error(`only the server knows \`user.${name}\``);
+      if (!rights) throw needsServer(`only the server knows \`user.${name}\``);
       return rights[name] ?? usual;
     },
   });
@@ -122,8 +124,10 @@ function contextOf(asked, find) {
 export class Decider {
   #initial;
   #evolve;
-  #decide;
+  /** For each type under which a command is sent: its plain type, its version and its function. */
+  #commands = new Map();
   #check;
+  #checkEvent;
   /** The part `writes` of its application. */
   #writes;
   /** The types of commands whose events had unknown fields. */
@@ -133,8 +137,8 @@ export class Decider {
   /** The stream whose latest state `folded` has put back, until the program gets that state. */
   #ready;
 
-  /** `check(type, data)` returns `{ value }` or `{ field, problem }`. `checker` in the package's `schema.ts` makes it. */
-  constructor(definition, check = (_, value) => ({ value })) {
+  /** `check(type, data, version)` returns `{ value }` or `{ field, problem }`. The package's `deciders.ts` makes it. */
+  constructor(definition, check = definition?.["~check"] ?? ((_, value) => ({ value }))) {
     if (!isObject(definition)) {
       throw new TypeError("expected a decider: an object with `source`, `initial`, `evolve` and `decide`");
     }
@@ -151,13 +155,16 @@ export class Decider {
     this.source = source;
     this.#initial = initial;
     this.#evolve = evolve;
-    this.#decide = new Map(Object.entries(decide));
+    for (const [type, run] of Object.entries(decide)) {
+      for (const [at, sent] of (definition["~versions"]?.(type) ?? [type]).entries()) this.#commands.set(sent, { type, version: at + 1, run });
+    }
+    this.#checkEvent = definition["~checkEvent"];
     this.#check = check;
     this.#writes = definition["~writes"] ?? {};
   }
 
   get types() {
-    return [...this.#decide.keys()];
+    return [...this.#commands.keys()];
   }
 
   /** Drops the kept states of a stream, or of all streams. */
@@ -220,9 +227,12 @@ export class Decider {
   decide(command, events, row, marks, confirmed) {
     const asked = JSON.parse(command);
     const state = this.#fold(asked.stream, JSON.parse(events), marks, confirmed);
-    const { value, field, problem } = this.#check(asked.type, asked.data);
+    const { type, version, run } = this.#commands.get(asked.type);
+    asked.type = type;
+    // A reaction belongs to the module that runs, so its row needs no conversion.
+    const { value, field, problem } = this.#check(type, asked.data, asked.reaction === undefined ? version : Infinity);
     if (problem !== undefined) return JSON.stringify({ field: field.toWellFormed(), problem: problem.toWellFormed() });
-    const decided = this.#decide.get(asked.type)(state, value, contextOf(asked, row));
+    const decided = run(state, value, contextOf(asked, row));
     if (isObject(decided) && typeof decided.rejected === "string") {
       return JSON.stringify(decided.rejected.toWellFormed());
     }
@@ -239,6 +249,7 @@ export class Decider {
       globalThis.console?.warn(`the field \`${unknown}\` in an event of \`${command.type}\` is ignored: expected only type, data and stream`);
     }
     const draft = [event.type.toWellFormed(), event.data ?? {}];
+    this.#checkEvent?.(event.type, JSON.parse(written(draft[1])));
     const { stream } = event;
     if (!("stream" in event) || stream === command.stream) return draft;
     if (!Object.hasOwn(this.#writes, command.type)) {

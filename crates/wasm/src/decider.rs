@@ -137,6 +137,8 @@ pub(crate) struct Circumstances {
     pub(crate) confirmed: Cell<Position>,
     /// The sender of commands; none while a server has yet to name them.
     pub(crate) user: RefCell<Option<String>>,
+    /// The message of the last exception, for each type of command that has had one.
+    pub(crate) exceptions: RefCell<Vec<(String, String)>>,
     /// Keeps writers of events from choosing two streams with one digest.
     seed: Cell<u64>,
 }
@@ -144,7 +146,21 @@ pub(crate) struct Circumstances {
 impl Circumstances {
     pub(crate) fn at(confirmed: Position) -> Self {
         let (user, seed) = (Some(ANONYMOUS.to_owned()), Math::random().to_bits());
-        Self { confirmed: confirmed.into(), user: user.into(), seed: seed.into() }
+        Self {
+            confirmed: confirmed.into(),
+            user: user.into(),
+            exceptions: RefCell::default(),
+            seed: seed.into(),
+        }
+    }
+
+    fn note_exception(&self, command_type: &str, error: &JsValue) {
+        // A rule that asks for what only the server knows has no mistake.
+        if !Reflect::has(error, &"needsServer".into()).unwrap_or_default() {
+            let mut exceptions = self.exceptions.borrow_mut();
+            exceptions.retain(|(known, _)| known != command_type);
+            exceptions.push((command_type.into(), message(error)));
+        }
     }
 
     /// Changes all digests, so that no kept state fits any more.
@@ -288,7 +304,9 @@ impl AnyDecider for Decider {
         let undecided =
             |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem };
         let decided = self.functions.decide(&command, &events, &find, &digests, confirmed);
-        let decided = decided.map_err(|error| undecided(message(&error)))?;
+        let decided = decided
+            .inspect_err(|error| self.circumstances.note_exception(command_type, error))
+            .map_err(|error| undecided(message(&error)))?;
         read(Json::parse(&decided).map_err(|error| undecided(error.to_string()))?).map_err(
             |error| DispatchError::InvalidCommand { command_type: command_type.to_owned(), error },
         )

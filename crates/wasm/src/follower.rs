@@ -2,13 +2,14 @@
 
 use std::mem::take;
 
-use everview_core::{Position, Timestamp};
+use everview_core::{Digest, Position, Timestamp};
 use everview_protocol::client::{
-    AnswerHead, Client, ClientInput, ClientOutput, CommandStage, Identity, Status, Target,
+    AnswerHead, Client, ClientInput, ClientOutput, CommandStage, FeedPace, Identity, Predictions,
+    Status, Target,
 };
 use everview_protocol::definitions;
 use everview_protocol::javascript::{Command, Outcome, moment};
-use js_sys::{Array, ArrayBuffer, Date, Math, Uint8Array};
+use js_sys::{Array, ArrayBuffer, Date, Math, Reflect, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
 
@@ -36,27 +37,24 @@ pub struct Follower {
     changes: u32,
     /// True while the views of the server's new definitions are built.
     is_building: bool,
+    /// True if predicted commands have left the queue in this step.
+    is_unsettled: bool,
     /// The bytes that have arrived since the engine last got events.
     unread: usize,
 }
 
 #[wasm_bindgen]
 impl Follower {
-    /// Sets what is followed.
-    #[expect(clippy::too_many_arguments, reason = "JavaScript passes them one by one")]
-    pub fn begin(
-        &mut self,
-        addresses: Vec<String>,
-        has_views: bool,
-        may_be_other: bool,
-        starts_from_snapshot: bool,
-        now: f64,
-    ) {
+    /// Sets what is followed. `options` has `hasViews`, `messages`, `start`, and the text of the definitions as `app`.
+    pub fn begin(&mut self, addresses: Vec<String>, options: &JsValue, now: f64) {
+        let option = |name: &str| Reflect::get(options, &name.into()).unwrap_or_default();
         let mut target = Target::nodes(addresses);
-        target.starts_from_snapshot = starts_from_snapshot;
-        (target.has_views, target.may_be_other) = (has_views, may_be_other);
-        let client = Client::new(target, Math::random().to_bits(), moment(now));
-        (self.client, self.has_views) = (client, has_views);
+        target.starts_from_snapshot = option("start") == "snapshot";
+        target.has_views = option("hasViews").is_truthy();
+        target.may_be_other = option("messages").is_truthy();
+        target.app = option("app").as_string().map(|text| Digest::of(text.as_bytes()).to_string());
+        self.has_views = target.has_views;
+        self.client = Client::new(target, Math::random().to_bits(), moment(now));
     }
 
     /// Lets a client that has just begun keep, and go on from a kept head and its events if there
@@ -103,6 +101,10 @@ impl Follower {
         let head = AnswerHead { status, headers: text.unwrap_or("") };
         let input = match &*input.get(0).as_string().unwrap_or_default() {
             "wake" => ClientInput::Wake,
+            "renew" => ClientInput::Renew,
+            "stream" => ClientInput::Pace(FeedPace::Stream),
+            "poll" => ClientInput::Pace(FeedPace::Poll),
+            "away" => ClientInput::Pace(FeedPace::Away),
             "sent" => ClientInput::Sent { request },
             "checked" => ClientInput::Checked { request, head },
             "head" => ClientInput::Head { request, head },
@@ -128,7 +130,12 @@ impl Follower {
             _ => ClientInput::Tick,
         };
         self.client.step(now, input);
-        let (report, mut done) = (Array::of1(&JsValue::NULL), self.receive(engine, bytes.len()));
+        Ok(self.report(engine, now, bytes.len()))
+    }
+
+    /// Carries out all that follows from a step in which so many bytes have come.
+    fn report(&mut self, engine: &mut Engine, now: Timestamp, bytes: usize) -> Array {
+        let (report, mut done) = (Array::of1(&JsValue::NULL), self.receive(engine, bytes));
         loop {
             if let Err(error) = done {
                 self.client.step(now, ClientInput::Close { problem: Some(&message(&error)) });
@@ -137,8 +144,13 @@ impl Follower {
             let Some(output) = self.client.next_output() else { break };
             done = self.carry_out(engine, output).map(|told| _ = told.map(|it| report.push(&it)));
         }
+        if take(&mut self.is_unsettled) {
+            let head = engine.inner.head();
+            engine.predict(Predictions::settle);
+            self.changes += u32::from(head != engine.inner.head());
+        }
         report.set(0, self.state(now));
-        Ok(report)
+        report
     }
 
     /// Returns sentences about views whose rows differ from the server's.
@@ -166,6 +178,7 @@ impl Follower {
             rewinds: 0,
             changes: 0,
             is_building: false,
+            is_unsettled: false,
             unread: 0,
         }
     }
@@ -248,12 +261,11 @@ impl Follower {
         Ok(Some(list(&[kind.into(), exact(number).into(), one, other])))
     }
 
-    /// Settles what is predicted for a ticket that leaves the queue, and returns the ticket.
+    /// Notes that a ticket leaves the queue, and returns the ticket.
     fn finish(&mut self, engine: &mut Engine, ticket: u64) -> u64 {
         if let Some(at) = self.keys.iter().position(|(known, ..)| *known == ticket) {
-            let ((_, key, stage), head) = (self.keys.remove(at), engine.inner.head());
-            engine.predict(|all, ahead| all.note(ahead, &key, stage));
-            self.changes += u32::from(head != engine.inner.head());
+            let (_, key, stage) = self.keys.remove(at);
+            self.is_unsettled |= engine.predict(|all, _| all.set_stage(&key, stage));
         }
         ticket
     }
@@ -280,6 +292,7 @@ impl Follower {
             client.identity().name.as_deref().into(),
             client.is_partial().into(),
             (self.is_building || client.awaits_definitions()).into(),
+            client.outdated_views().join("\0").into(),
         ])
     }
 }

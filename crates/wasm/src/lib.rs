@@ -33,7 +33,10 @@ pub use domain::set_domain;
 pub use engine::Engine;
 pub use follower::Follower;
 pub use lists::{close_list, find_rows, poll_list, spelling_advice};
-pub use live::{connect, follow_with, forget_user, note_posted, show_posted};
+pub use live::{
+    connect, follow_with, forget_user, note_posted, predicted_rejections, rule_exceptions,
+    show_posted,
+};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
 pub use projector::Definition;

@@ -1,9 +1,6 @@
 // Drives a client of the module over `fetch`. The client decides what is requested and when, and
 // what happens to the answer.
 
-/** The events after which the network may be back. */
-const WAKING = ["online", "visibilitychange"];
-
 /** The time for which a device is offline before its streams are given up. Requests may still pass at first. */
 const OFFLINE_MS = 300;
 
@@ -100,7 +97,9 @@ class Connection {
   #senders = new Map();
   /** True if kept events were there at the start, so that it needs no token to begin. */
   #isResumed = false;
-  wake = () => this.#step("wake");
+  /** `stream`, `poll` or `away`, as the follower was last told. */
+  #pace = "stream";
+  #unwatchPage;
 
   constructor(engine, follower, options) {
     [this.#engine, this.#follower, this.#options] = [engine, follower, options];
@@ -112,6 +111,25 @@ class Connection {
     const own = (state) => listener(state);
     this.#listeners.add(own);
     return () => void this.#listeners.delete(own);
+  }
+
+  /** Takes a `PageChange` of `page.ts`. */
+  notePage(change) {
+    if (change === "leave") {
+      this.#options.crowd?.leave();
+      return this.#setPace("away");
+    }
+    if (change === "return") this.#setPace("stream");
+    this.#options.crowd?.noteUse();
+    this.#step("wake");
+  }
+
+  renew() {
+    this.#step("renew");
+  }
+
+  #setPace(pace) {
+    if (pace !== this.#pace) this.#step((this.#pace = pace));
   }
 
   notices() {
@@ -138,6 +156,11 @@ class Connection {
     return this.#parts[10];
   }
 
+  /** The views of an application that the server has in another version. */
+  get outdatedViews() {
+    return this.#parts[11] ? this.#parts[11].split("\0") : [];
+  }
+
   kept() {
     return this.#follower?.kept();
   }
@@ -147,10 +170,10 @@ class Connection {
   }
 
   begin() {
-    const { addresses, hasViews, signal, messages, keeping, start = "first" } = this.#options;
+    const { addresses, signal, keeping, watchPage, start = "first" } = this.#options;
     if (start !== "first" && start !== "snapshot") throw invalid('"first" or "snapshot"', "start", start);
     const begin = (head, events = []) => {
-      this.#follower.begin(addresses, hasViews, messages !== undefined, start === "snapshot", performance.now());
+      this.#follower.begin(addresses, this.#options, performance.now());
       this.#isResumed = head !== undefined;
       return !keeping || this.#follower.keep(this.#engine, head, events);
     };
@@ -158,7 +181,7 @@ class Connection {
       keeping.refuse();
       begin();
     }
-    for (const name of WAKING) globalThis.addEventListener?.(name, this.wake);
+    this.#unwatchPage = watchPage?.((change) => this.notePage(change));
     return this.#wait(0, signal, "tick");
   }
 
@@ -168,6 +191,7 @@ class Connection {
     // A node refuses such a URL before it reads it, and the command would wait for ever.
     if (`${new URLSearchParams({ [command.type]: command.stream })}`.length > 32_000) throw invalid("at most 32,000 bytes in a URL", "stream", "more");
     const ticket = (this.#tickets += 1);
+    this.#options.crowd?.noteUse();
     if (this.#options.keeping) options.written.then(() => this.#step("written", ticket));
     const login = options?.login ?? this.#options.currentLogin?.(this.#options.token);
     this.#senders.set(ticket, { ticket, key: command.key, login, named: this.#named?.token });
@@ -221,7 +245,8 @@ class Connection {
     const [[pause, loaded, total, ...parts], ...outputs] = report;
     clearTimeout(this.#timer);
     if (parts[0] === "closed") {
-      for (const name of WAKING) globalThis.removeEventListener?.(name, this.wake);
+      this.#unwatchPage?.();
+      this.#options.crowd?.leave();
       this.#follower = void follower.free();
     } else {
       this.#timer = setTimeout(() => this.#step("tick"), pause);
@@ -272,7 +297,7 @@ class Connection {
         const options = { headers: Object.fromEntries(all), ...(data !== undefined && { method: "POST", body: data, redirect: "manual" }) };
         if (NEAR.test(address)) options.headers["accept-encoding"] = "identity";
         this.#step("sent", number);
-        if (check && (await this.#needsCheck(options.headers["idempotency-key"], token))) {
+        if (check && (await Promise.all(this.#sendersOf(options).map((sender) => this.#needsCheck(sender, token)))).includes(true)) {
           // Without a token, a cookie may say who the user is.
           if (token && token === this.#named?.token) {
             this.#step("checked", number, this.#named.lines, 200);
@@ -296,9 +321,11 @@ class Connection {
       const status = mayBeOld(answer) && !this.#waits.has(0) ? 503 : answer.status;
       hear("head", { headers, status });
       const reader = body?.getReader();
+      const isStream = headers.get("content-type") === "text/event-stream";
       const decoder = !this.#options.hasViews && status === 200 && address.endsWith("/definitions") && new TextDecoder();
       let [offline, definitions] = [undefined, ""];
       for (let read = await reader?.read(); read && !read.done; read = await reader.read()) {
+        if (isStream && !request.signal.aborted) this.#setPace(this.#options.crowd?.mustPoll(address) ? "poll" : "stream");
         this.#step("bytes", number, undefined, read.value);
         if (decoder) definitions += decoder.decode(read.value, { stream: true });
         offline = wasOnline && !navigator.onLine ? (offline ?? performance.now()) : undefined;
@@ -319,13 +346,18 @@ class Connection {
     if (!request.signal.aborted) this.#step("end", number, reason);
   }
 
+  /** Returns the senders of a request's command, or of those in its batch. */
+  #sendersOf({ headers: { "idempotency-key": only }, body }) {
+    const first = new Map([...this.#senders.values()].reverse().map((sender) => [sender.key, sender]));
+    return (only ? [{ key: only }] : JSON.parse(body)).map(({ key }) => first.get(key));
+  }
+
   /**
    * The follower takes a command for one of the user whom a node had named last. If somebody else had logged in since,
    * their login decides instead: this returns false if a token is theirs, and ends the command if it is not.
    */
-  async #needsCheck(key, token) {
+  async #needsCheck(sender, token) {
     const { loginOf, keeping } = this.#options;
-    const sender = [...this.#senders.values()].find((one) => one.key === key);
     const login = await sender?.login;
     if (!login || login === loginOf(sender.named)) return true;
     // Kept events are bound to a name, whoever has sent the command.

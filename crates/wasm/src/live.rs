@@ -3,6 +3,8 @@
 //! `live.js` has the network and the clock. A [`Follower`] decides what it requests, and what
 //! happens to the answer.
 
+use everview_core::Outcome;
+use everview_core::json::quote;
 use everview_protocol::client::CommandStage;
 use everview_protocol::javascript::{Command, moment};
 use js_sys::{Date, Promise};
@@ -173,4 +175,29 @@ pub fn note_posted(engine: &mut Engine, key: &str, stage: usize) -> bool {
         predictions.note(ahead, key, stages.get(stage).copied().unwrap_or(CommandStage::Done));
         predictions.is_shown(key)
     })
+}
+
+/// Returns the reasons for which deciders now reject pending commands: a JSON list of keys with reasons.
+#[wasm_bindgen(js_name = predictedRejections, skip_typescript)]
+pub fn predicted_rejections(engine: &Engine) -> String {
+    let mut json = String::from("[");
+    for pending in engine.commands.outbox.pending() {
+        if let Ok(Outcome::Rejected(reason)) = &pending.prediction {
+            json.push_str(if json.len() == 1 { "[" } else { ",[" });
+            quote(pending.command.idempotency_key.as_deref().unwrap_or_default(), &mut json);
+            json.push(',');
+            quote(reason, &mut json);
+            json.push(']');
+        }
+    }
+    json + "]"
+}
+
+/// Returns a sentence for the last exception in the rules of each type of command.
+#[wasm_bindgen(js_name = ruleExceptions, skip_typescript)]
+pub fn rule_exceptions(engine: &Engine) -> Vec<String> {
+    let all = engine.commands.circumstances.exceptions.borrow();
+    all.iter()
+        .map(|(name, message)| format!("the rules of `{name}` have thrown: {message}"))
+        .collect()
 }

@@ -60,6 +60,7 @@ const MODULES: [PackageModule; 2] = [
             "bin.ts",
             "vite.ts",
             "trial.ts",
+            "testing.ts",
             "bundled.ts",
             "zones.ts",
             "everview.node.ts",
@@ -123,7 +124,10 @@ pub(crate) fn assemble(build: Build) -> Result<PathBuf> {
     for module in &MODULES {
         module.assemble(build, &package.join(module.folder))?;
     }
-    for file in LICENCES.into_iter().chain(["crates/wasm/npm/README.md"]) {
+    for file in LICENCES
+        .into_iter()
+        .chain(["crates/wasm/npm/README.md", "crates/server/src/rules/host.bundle"])
+    {
         copy_into(&project::path(file), &package)?;
     }
     for name in ["docs", "template"] {

@@ -137,10 +137,32 @@ fn a_user_gets_their_slice_and_no_command_leaves_under_the_next_users_name() {
     *user.lock().unwrap() = "bob";
     let refused = wait(ann.dispatch(book("A4", "ann")));
     assert!(matches!(&refused, Err(Error::Node(it)) if it.code == "user-changed"), "{refused:?}");
+    wait(seats.wait_for(|it| guests(it) == ["bob"])).unwrap();
+    *user.lock().unwrap() = "ann";
+    ann.renew_token().unwrap();
+    wait(seats.wait_for(|it| guests(it) == ["ann", "ann"])).unwrap();
 
     let stranger = Everview::follow(url(&node)).token("wrong").start().unwrap();
     let error = wait(stranger.ready()).unwrap_err();
     assert_eq!(stranger.live::<Seat>(Selection::new("seats")).get().error, Some(error));
+}
+
+#[test]
+fn bad_commands_bad_events_and_a_missing_token_are_told() {
+    let folder = TempDir::new().unwrap();
+    let views = "views.sums = { key = 'subject', on.Booked.add.n = 'data.guest' }";
+    let node = server(&folder).first_definitions(views).start().unwrap();
+    let no_token = || std::future::ready(Err::<String, _>("nobody has logged in"));
+    let waiting = Everview::follow(url(&node)).token_with(no_token).start().unwrap();
+    let ann = Everview::follow(url(&node)).token("from a file\n").start().unwrap();
+
+    let nameless = wait(ann.dispatch(Command::named("A1", "..", &1)));
+    assert!(matches!(&nameless, Err(Error::Node(it)) if it.code == "argument-invalid"));
+    wait(ann.dispatch(book("A1", "ann"))).unwrap();
+    assert!(ann.connection().get().notices[0].starts_with("the view `sums` has stale rows"));
+    assert!(
+        matches!(wait(waiting.ready()), Err(Error::Unreachable(it)) if it.ends_with("nobody has logged in"))
+    );
 }
 
 #[test]

@@ -55,7 +55,7 @@ pub struct Connection {
     pub problem: Option<String>,
     /// The error that has closed it for good.
     pub error: Option<Error>,
-    /// Sentences about views that are missing here, or whose rows differ from the node's.
+    /// Sentences about views that are missing here, have quarantined events, or whose rows differ from the node's.
     pub notices: Vec<String>,
     /// The number of commands that no node has decided yet.
     pub pending: usize,
@@ -63,6 +63,8 @@ pub struct Connection {
     pub position: Position,
     /// The position of the last event here, with the predicted ones.
     pub head: Position,
+    /// True if it is not ready, and has had a problem for long.
+    pub(super) is_overdue: bool,
 }
 
 impl Default for Connection {
@@ -79,6 +81,7 @@ impl Default for Connection {
             pending: 0,
             position: Position::START,
             head: Position::START,
+            is_overdue: false,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
 use everview_core::command::Outbox;
-use everview_core::{Command, Engine, Position};
+use everview_core::{Command, Engine, Position, Timestamp};
 use everview_driver::{Driver, Listener, date, now};
 use everview_protocol::client::{
     Ahead, Client, ClientInput, ClientOutput, CommandStage, Phase, Predictions, Target,
@@ -23,6 +23,9 @@ use crate::{Error, Result};
 /// command would wait for ever.
 const MAX_STREAM_BYTES: usize = 10_000;
 
+/// The time for which `ready` waits while there is a problem, in milliseconds.
+const READY_MS: i64 = 15_000;
+
 /// The part of the state that only a follower has.
 pub(crate) struct Session {
     driver: Rc<Driver>,
@@ -34,6 +37,8 @@ pub(crate) struct Session {
     decided: Vec<(QueuedCommand, Result<Vec<Position>>)>,
     last_ticket: u64,
     has_loaded: bool,
+    /// The last time at which it was ready or had no problem.
+    last_well: Timestamp,
     error: Option<Error>,
     pub(super) is_in_past: bool,
     pub(super) lists: Vec<Box<dyn AnyList>>,
@@ -65,6 +70,7 @@ impl Session {
             decided: Vec::new(),
             last_ticket: 0,
             has_loaded: false,
+            last_well: now(),
             error: None,
             is_in_past: false,
             lists: Vec::new(),
@@ -87,6 +93,11 @@ impl Session {
             Rc::clone(&session.driver)
         })?;
         driver.step(ClientInput::Tick);
+        Ok(())
+    }
+
+    pub(super) fn renew_token(shared: &SharedState) -> Result<()> {
+        with_session(shared, |session, _| Rc::clone(&session.driver))?.step(ClientInput::Renew);
         Ok(())
     }
 
@@ -158,7 +169,7 @@ impl Session {
             ClientOutput::Failed(error) => return Err(error.into()),
             ClientOutput::Decided { ticket, outcome } => {
                 let Some(queued) = self.queued.remove(&ticket) else { return Ok(()) };
-                self.predict(state, |all, ahead| all.note(ahead, &queued.key, CommandStage::Done));
+                self.predictions.set_stage(&queued.key, CommandStage::Done);
                 self.decided.push((queued, outcome.map_err(Error::Node).and_then(positions)));
             }
             _ => {}
@@ -168,6 +179,9 @@ impl Session {
 
     /// Tells all readers the present state.
     fn publish(&mut self, state: &mut State, client: &Client) {
+        if !self.decided.is_empty() {
+            self.predict(state, Predictions::settle);
+        }
         let State { engine, unready, .. } = state;
         if !self.is_in_past {
             engine.seek(engine.head());
@@ -179,15 +193,20 @@ impl Session {
         };
         *unready = (!is_ready).then(|| self.error.clone().unwrap_or(Error::Loading));
         self.lists.retain_mut(|list| list.refresh(unready.clone().map_or(Ok(&mut *engine), Err)));
+        let problem = client.problem();
+        if is_ready || problem.is_none() {
+            self.last_well = now();
+        }
         let connection = Connection {
+            is_overdue: READY_MS < now().millis_since(self.last_well),
             status: client.status(),
             is_ready,
             node: client.node().map(str::to_owned),
             user: client.identity().name.clone(),
             progress: client.progress(),
-            problem: client.problem(),
+            problem,
             error: self.error.clone(),
-            notices: client.notices(engine),
+            notices: client.notices(engine).into_iter().chain(quarantine_notices(engine)).collect(),
             pending: self.queued.len(),
             position: engine.position(),
             head: engine.head(),
@@ -200,6 +219,13 @@ impl Session {
             let _ = command.outcome.send(outcome);
         }
     }
+}
+
+fn quarantine_notices(engine: &Engine) -> impl Iterator<Item = String> {
+    let counts = engine.views().map(|view| (view.name(), engine.quarantined(view.name())));
+    counts.filter(|(_, count)| 0 < *count).map(|(view, count)| {
+        format!("the view `{view}` has stale rows; events in its quarantine: {count}. `Engine::quarantine` has the reasons")
+    })
 }
 
 fn define(engine: &mut Engine, text: &str) -> Result<()> {
@@ -231,7 +257,8 @@ impl Drop for Session {
     fn drop(&mut self) {
         self.connection.send_modify(|connection| {
             connection.status = super::Status::Closed;
-            connection.error.get_or_insert_with(Error::stopped);
+            connection.problem =
+                Some(connection.error.get_or_insert_with(Error::stopped).to_string());
         });
     }
 }

@@ -23,6 +23,11 @@ impl Follower {
         matches!(self.link, Link::Waiting { .. })
     }
 
+    /// Gives the connection up without blaming the node, and asks that again at a time.
+    pub const fn pause_until(&mut self, until: Timestamp) {
+        self.link = Link::Waiting { until };
+    }
+
     /// Ends that pause with the next step.
     pub fn end_pause(&mut self, now: Timestamp) {
         if let Link::Waiting { until } = &mut self.link {

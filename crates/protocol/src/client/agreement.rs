@@ -13,7 +13,7 @@ use everview_core::json::Json;
 use everview_core::{Definitions, Digest, Engine, Position, ReadError};
 
 use super::exchange::Purpose;
-use super::{Client, ClientOutput, Phase, STALE_MS, Status};
+use super::{Client, ClientOutput, Phase, STALE_MS, Status, outdated};
 use crate::definitions;
 use crate::wire::{Link, Proof};
 
@@ -40,6 +40,12 @@ pub(super) struct Agreement {
     /// The last digest of definitions in a heartbeat, and whether they have yet to be read.
     announced: Option<Digest>,
     is_outdated: bool,
+    /// True if they may have changed while there was no connection.
+    pub(super) is_unconfirmed: bool,
+    /// True while they are those that another version of the page has kept, which may be older than this one.
+    pub(super) is_of_other_page: bool,
+    /// The engine's definitions at the last comparison with them, and the views that were outdated.
+    outdated: Option<(Definitions, Vec<String>)>,
     /// The latest positions of the views here with their digests. The server reports its own when
     /// more events have arrived already.
     digests: VecDeque<(Position, Digest)>,
@@ -59,6 +65,17 @@ impl Agreement {
     pub(super) fn begin(&mut self, text: &str) {
         self.text = text.into();
         self.theirs = definitions::parse(text).ok().map(Rc::new);
+        self.outdated = None;
+    }
+
+    fn find_outdated(&mut self, engine: &Engine) {
+        if let Some(theirs) = &self.theirs
+            && self.outdated.as_ref().is_none_or(|(known, _)| known != engine.definitions())
+        {
+            let views =
+                outdated::views(engine, theirs, self.text.ends_with(definitions::OF_MODULE));
+            self.outdated = Some((engine.definitions().clone(), views));
+        }
     }
 
     /// Returns true if an engine has the server's definitions.
@@ -106,6 +123,10 @@ impl Client {
         agreement.is_behind = agreement.has_changed
             && !(takes && was_same || engine.building().is_some())
             && (was_same || agreement.differing(engine).is_some());
+        if self.target.app.is_some() {
+            agreement.is_behind = false;
+            agreement.find_outdated(engine);
+        }
         if is_same {
             agreement.shared.clone_from(&agreement.theirs);
         }
@@ -140,9 +161,20 @@ impl Client {
     }
 
     /// Returns true from the news that the server has other definitions until the engine is given them.
-    /// An engine with views of its own waits for none.
+    /// An engine with views of its own waits for none, unless they are an application's and it has been away.
     pub const fn awaits_definitions(&self) -> bool {
-        (self.agreement.is_outdated || self.agreement.is_new) && !self.target.has_views
+        let Agreement { is_outdated, is_new, is_unconfirmed, .. } = self.agreement;
+        if self.target.app.is_some() {
+            return is_outdated && is_unconfirmed;
+        }
+        (is_outdated || is_new) && !self.target.has_views
+    }
+
+    /// Returns the views of [an application](super::Target::app) whose rows differ from the node's, since that has
+    /// another version of it.
+    pub fn outdated_views(&self) -> &[String] {
+        let known = self.agreement.outdated.as_ref().filter(|_| !self.agreement.is_of_other_page);
+        known.map_or(&[], |(_, views)| views)
     }
 
     /// Returns the last comparison of rows: its position, the digest here, and the server's.
@@ -185,7 +217,9 @@ impl Client {
     /// Reads the definitions again if there is a reason to.
     pub(super) fn ask_for_definitions(&mut self) {
         let is_asking = self.is_asking(&|it| matches!(it, Purpose::Definitions | Purpose::Views));
-        if is_asking || self.status() != Status::Live {
+        let is_live = self.status() == Status::Live;
+        self.agreement.is_unconfirmed |= !is_live;
+        if is_asking || !is_live {
             return;
         }
         let announced = self.link().and_then(|link| link.decoder.notes.definitions);
@@ -193,6 +227,10 @@ impl Client {
         if announced.is_some() && announced != agreement.announced {
             agreement.is_outdated = announced != Some(Digest::of(agreement.text.as_bytes()));
             (agreement.announced, agreement.due) = (announced, None);
+        }
+        if announced.is_some() && !agreement.is_outdated {
+            agreement.is_unconfirmed = false;
+            agreement.is_of_other_page = false;
         }
         // A node of the first release does not say when its definitions change back.
         let is_unsure = agreement.is_behind && agreement.announced.is_none();

@@ -39,6 +39,8 @@ pub(super) enum Purpose {
     Events(u64),
     /// The command with this ticket.
     Command(u64),
+    /// The next commands of the queue.
+    Batch,
 }
 
 /// A request, with as much of its answer as has come.
@@ -159,6 +161,7 @@ impl Client {
         let Some(at) = self.place_of(request) else { return };
         self.exchanges[at].alive = self.now;
         if head.get(USER_HEADER).is_some() {
+            self.compare_rights(head);
             if self.keeping.is_on {
                 return self.check_user(head, false);
             }
@@ -194,7 +197,9 @@ impl Client {
         (exchange.status, exchange.alive) = (Some(head.status), self.now);
         exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(LONGEST_RETRY_S)) * 1_000);
         exchange.is_stream = is_stream && matches!(purpose, Purpose::Source | Purpose::Events(_));
-        if purpose == Purpose::Source {
+        if matches!(purpose, Purpose::Events(_)) {
+            self.renewal.note_token(head, exchange.begun);
+        } else if purpose == Purpose::Source {
             self.hear_source(head, is_stream);
         } else if purpose == Purpose::Snapshot {
             self.snapshot.hear_head(head);
@@ -242,7 +247,7 @@ impl Client {
             _ if !is_sent => return LONG_MS,
             Purpose::Source if is_stream => return i64::from(i32::MAX),
             Purpose::Source => return LONG_MS,
-            Purpose::Command(_) => return self.attempt_ms(),
+            Purpose::Command(_) | Purpose::Batch => return self.attempt_ms(),
             Purpose::Events(_) if has_others && status.is_some() => SUSPICION_MS,
             Purpose::Events(_) if has_others => ANSWER_MS,
             Purpose::Events(_) => LONE_SUSPICION_MS,
@@ -260,7 +265,7 @@ impl Client {
                 continue;
             }
             match purpose {
-                Purpose::Command(_) => self.queue.misses += 1,
+                Purpose::Command(_) | Purpose::Batch => self.queue.misses += 1,
                 _ if is_sent => self.line.note_miss(),
                 _ => {}
             }
@@ -276,7 +281,7 @@ impl Client {
     pub(super) fn silence(&self) -> Option<String> {
         let silent = self.exchanges.iter().find(|exchange| match exchange.purpose {
             Purpose::Source if exchange.is_stream => false,
-            Purpose::Command(_) if exchange.is_sent => false,
+            Purpose::Command(_) | Purpose::Batch if exchange.is_sent => false,
             Purpose::Events(_) if exchange.is_stream => self.now - self.heard > STALE_MS,
             _ => self.now - exchange.alive > STALE_MS,
         })?;
@@ -306,8 +311,12 @@ impl Client {
         };
         let is_read = setback.status == Some(200);
         match purpose {
+            Purpose::Events(_) if is_stream && error.is_none() && self.has_expired() => {
+                self.renew(0);
+            }
             Purpose::Events(request) => self.lose_events(request, node, setback),
             Purpose::Command(ticket) => self.hear_decision((ticket, node), json, setback),
+            Purpose::Batch => self.hear_batch(node, json, setback),
             Purpose::Source => self.lose_opening(setback),
             Purpose::Snapshot => self.hear_snapshot(Err(setback.error.message)),
             Purpose::Cluster if self.mirror.is_some() && is_read => self.hear_nodes(node, json),

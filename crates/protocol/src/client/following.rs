@@ -20,7 +20,7 @@ pub(super) struct Feed {
     /// The index of the node that is followed, or was followed last.
     pub(super) node: usize,
     /// The next request, and its time.
-    next: Option<(Request, i64)>,
+    pub(super) next: Option<(Request, i64)>,
     /// For each node, the time before which it does not want to be asked.
     barred: Vec<i64>,
     /// The number of followers that the node has told.
@@ -40,6 +40,13 @@ impl Client {
         if is_held {
             self.abort(&is_events);
         }
+    }
+
+    /// Returns true if a node sends events that fit those here.
+    pub(super) fn is_followed(&self) -> bool {
+        self.link().is_some_and(|link| {
+            link.address().is_some() && link.proof().is_none_or(|proof| proof == Proof::Equal)
+        })
     }
 
     fn new_link(&mut self) -> Link {
@@ -63,6 +70,7 @@ impl Client {
     /// Removes all events, and asks for them again.
     pub(super) fn reload(&mut self) {
         self.reloads.0 += 1;
+        self.renewal.is_under_way = false;
         self.abort(&is_events);
         (self.feed.next, self.opening.goal) = (None, Some(self.position()));
         let link = self.new_link();
@@ -82,8 +90,9 @@ impl Client {
         let is_due = due.is_some_and(|at| self.is_due(at));
         let next = self.feed.next.take_if(|_| is_due);
         let Some(link) = self.link() else { return };
-        let (node, reached, is_followed) = (link.asked, link.reached(), link.address().is_some());
-        let is_followed = is_followed && link.proof().is_none_or(|proof| proof == Proof::Equal);
+        let node = link.asked;
+        let reached = link.reached();
+        let is_followed = self.is_followed();
         let head = link.pulse().map(|pulse| pulse.head);
         if let Some((Request { number, address }, _)) = next {
             let mut headers = vec![("accept", ACCEPT_PIECES.into())];
@@ -114,7 +123,7 @@ impl Client {
         if self.phase != Phase::Closed {
             self.problem = None;
         }
-        if !was_followed {
+        if !was_followed && !self.renewal.is_under_way {
             // The line is back.
             self.hurry();
         }

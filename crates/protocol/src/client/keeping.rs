@@ -14,6 +14,7 @@ use everview_core::{Engine, Position};
 use super::address::decoded;
 use super::exchange::{Purpose, text_at};
 use super::opening::{add, add_members};
+use super::queue::is_command;
 use super::{AnswerHead, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status};
 use crate::wire::{USER_HEADER, write_line};
 
@@ -72,6 +73,8 @@ impl Client {
         self.begin_feed();
         self.mirror.as_mut()?.resume(head, events)?;
         self.agreement.begin(&definitions);
+        self.agreement.is_unconfirmed = true;
+        self.agreement.is_of_other_page = text_at(head, "app") != self.target.app;
         self.outputs.push_back(ClientOutput::Opened { definitions, commands: String::new() });
         // The kept head stands for the answers of a node.
         for signal in [Signal::Node, Signal::Answer, Signal::Answer] {
@@ -98,6 +101,7 @@ impl Client {
             (",\"filter\":", self.filter.as_ref()),
             (",\"user\":", name.as_ref()),
             (",\"tag\":", tag.as_ref()),
+            (",\"app\":", self.target.app.as_ref().filter(|_| !self.agreement.is_of_other_page)),
         ] {
             if let Some(text) = text {
                 head.push_str(member);
@@ -203,7 +207,7 @@ impl Client {
 
     /// Returns the address at which a node names the user of a token, if commands need that.
     pub(super) fn check_address(&self, purpose: Purpose, node: usize) -> Option<String> {
-        (self.identity.name.is_some() && matches!(purpose, Purpose::Command(_)))
+        (self.identity.name.is_some() && is_command(purpose))
             .then(|| [&self.nodes[node], "/cluster"].concat())
     }
 }

@@ -21,6 +21,9 @@ pub struct Target {
     /// True to start from a snapshot of the node's views where that is possible, without the events
     /// before it. The driver has to pass on the headers `everview-cursor` and `everview-digest`.
     pub starts_from_snapshot: bool,
+    /// A name for the version of the engine's own views, if they are meant to be the node's. See
+    /// [`Client::outdated_views`](super::Client::outdated_views).
+    pub app: Option<String>,
 }
 
 impl Target {
@@ -38,6 +41,10 @@ pub enum ClientInput<'a> {
     Tick,
     /// The device is online again, or the page is visible again.
     Wake,
+    /// Ask for the events with the present token, which may have other rights.
+    Renew,
+    /// Change the way in which events are asked for.
+    Pace(FeedPace),
     /// A request has its token, and leaves. The time until then does not count against the node.
     Sent {
         /// The number of the request.
@@ -101,6 +108,19 @@ pub enum ClientInput<'a> {
         /// The error, if one is the reason.
         problem: Option<&'a str>,
     },
+}
+
+/// The way in which a client asks for events.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FeedPace {
+    /// It keeps a request open.
+    #[default]
+    Stream,
+    /// It asks once a second, since its browser has few connections for many pages.
+    Poll,
+    /// It asks for none, since the user has left its page.
+    Away,
 }
 
 /// The beginning of an answer.

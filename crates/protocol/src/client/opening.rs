@@ -247,6 +247,7 @@ impl Client {
     /// Notes a setback. Returns false if the client gives up because of it.
     pub(super) fn bear(&mut self, setback: Setback) -> bool {
         self.show_kept();
+        self.renewal.is_under_way = false;
         let opening = &mut self.opening;
         opening.setbacks += 1;
         let retry_ms = setback.retry_ms.unwrap_or_default();

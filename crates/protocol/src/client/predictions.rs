@@ -7,13 +7,14 @@
 //! a node's transaction: that arrives at once, and a filter or slice may never get the rest of it.
 
 use alloc::borrow::Cow;
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use everview_core::command::{
-    AnyDecider, Context, Decision, DecisionAcross, Draft, Outbox, StreamDraft, is_event_of,
+    AnyDecider, Context, Decision, DecisionAcross, Draft, Outbox, Pending, StreamDraft, is_event_of,
 };
 use everview_core::json::{Json, quote};
 use everview_core::{
@@ -58,6 +59,18 @@ pub struct Ahead<'a> {
     pub outbox: &'a mut Outbox,
 }
 
+impl Ahead<'_> {
+    fn predict(
+        &mut self,
+        command: &Command,
+        stage: CommandStage,
+        now: Timestamp,
+    ) -> Result<Outcome, DispatchError> {
+        let add = if stage == CommandStage::Queued { Outbox::enqueue } else { Outbox::dispatch };
+        add(self.outbox, self.engine, self.bus, now, command)
+    }
+}
+
 /// The commands whose predicted events are shown until their own have arrived.
 #[derive(Debug, Default)]
 pub struct Predictions {
@@ -98,6 +111,7 @@ impl Predictions {
     pub fn set_identity(&mut self, ahead: &mut Ahead<'_>, identity: &Identity) {
         ahead.outbox.set_user(identity.name.clone());
         self.tag.clone_from(&identity.tag);
+        ahead.outbox.set_key_prefix(self.named(""));
     }
 
     /// Returns the key after which the server names the events of a command.
@@ -132,10 +146,11 @@ impl Predictions {
         let _ = ahead.bus.register(Expecting);
         ahead.outbox.hide_halves();
         // Without a decider for it, a command shows only once the server has decided it.
-        let outcome = ahead.outbox.dispatch(ahead.engine, ahead.bus, now, &command).ok()?;
-        if let Outcome::Rejected(reason) = outcome {
-            return Some(reason);
-        }
+        let rejection = match ahead.predict(&command, stage, now).ok()? {
+            Outcome::Rejected(reason) if stage != CommandStage::Queued => return Some(reason),
+            Outcome::Rejected(reason) => Some(reason),
+            Outcome::Accepted { .. } => None,
+        };
         self.seen = ahead.outbox.position();
         let (after, events) = (self.seen, Vec::new());
         let (is_changed, has_candidate) = (false, false);
@@ -159,7 +174,7 @@ impl Predictions {
             self.shown[at].stage = CommandStage::Done;
             self.settle(ahead);
         }
-        None
+        rejection
     }
 
     /// Returns true if events are predicted for the command with this key.
@@ -169,10 +184,15 @@ impl Predictions {
 
     /// Notes how far the command with this key has come.
     pub fn note(&mut self, ahead: &mut Ahead<'_>, key: &str, stage: CommandStage) {
-        if let Some(shown) = self.shown.iter_mut().find(|shown| shown.key == key) {
-            shown.stage = stage;
+        if self.set_stage(key, stage) {
             self.settle(ahead);
         }
+    }
+
+    /// Does the same, but leaves [`Predictions::settle`] to the caller, who may know of more commands. Returns
+    /// false if that is not needed.
+    pub fn set_stage(&mut self, key: &str, stage: CommandStage) -> bool {
+        self.shown.iter_mut().find(|shown| shown.key == key).map(|it| it.stage = stage).is_some()
     }
 
     /// Removes the predicted events that confirmed ones replace. Call it after each
@@ -184,7 +204,9 @@ impl Predictions {
             return;
         }
         self.place_all(ahead.engine.log(), (seen, confirmed));
-        let mut is_moving = false;
+        let mut removed = BTreeSet::<String>::new();
+        // A changed command goes to the end of the outbox, so the later ones must follow it there.
+        let mut moving = 0;
         self.shown.retain_mut(|shown| {
             let is_over = match shown.stage {
                 CommandStage::Queued | CommandStage::Posted => false,
@@ -194,22 +216,20 @@ impl Predictions {
                 }
             };
             let is_over = is_over || shown.is_changed && shown.events.is_empty();
-            if is_over || is_moving || shown.is_changed {
-                ahead.outbox.refused(ahead.engine, ahead.bus, shown.pending_key());
+            if is_over || 0 < moving || shown.is_changed {
+                removed.insert(shown.pending_key().into());
+                moving += usize::from(!is_over);
             }
-            if is_over {
-                return false;
-            }
-            if core::mem::take(&mut shown.is_changed) {
+            if !is_over && core::mem::take(&mut shown.is_changed) {
                 shown.expect_rest();
-                // It goes to the end of the outbox, so the later ones must follow it there.
-                is_moving = true;
             }
-            if is_moving {
-                let _ = ahead.outbox.dispatch(ahead.engine, ahead.bus, shown.now, &shown.command);
-            }
-            true
+            !is_over
         });
+        ahead.outbox.remove_all(ahead.engine, ahead.bus, &|key| removed.contains(key));
+        for shown in &self.shown[self.shown.len() - moving..] {
+            // After an error it is not pending, which `look` finds.
+            let _ = ahead.predict(&shown.command, shown.stage, shown.now);
+        }
         self.look(ahead, 0);
     }
 
@@ -282,12 +302,18 @@ impl Predictions {
 
     /// Reads what is predicted now for the commands from an index on, since deciders may have
     /// decided otherwise. Forgets those that the outbox no longer has.
-    fn look(&mut self, ahead: &Ahead<'_>, mut at: usize) {
-        while let Some(shown) = self.shown.get_mut(at) {
+    fn look(&mut self, ahead: &Ahead<'_>, first: usize) {
+        // The outbox has the same order, so each search goes on from the last one.
+        let mut earlier = ahead.outbox.pending().rev();
+        for at in (first..self.shown.len()).rev() {
+            let shown = &mut self.shown[at];
             let key = &shown.command.idempotency_key;
-            let Some(pending) =
-                ahead.outbox.pending().find(|it| it.command.idempotency_key == *key)
-            else {
+            let is_own = |it: &&Pending| it.command.idempotency_key == *key;
+            let found = earlier.find(is_own).or_else(|| {
+                earlier = ahead.outbox.pending().rev();
+                earlier.find(is_own)
+            });
+            let Some(pending) = found else {
                 self.shown.remove(at);
                 continue;
             };
@@ -305,7 +331,6 @@ impl Predictions {
                     shown.events.push(Predicted { stream, draft });
                 }
             }
-            at += 1;
         }
     }
 }

@@ -1,5 +1,7 @@
-//! The commands of a client. One at a time is sent, until a node decides it, so they keep their
-//! order. Its key makes it harmless to send a command again, or to two nodes.
+//! The commands of a client. One command or one batch is sent at a time, until a node decides it, so
+//! they keep their order. Its key makes it harmless to send a command again, or to two nodes.
+
+mod batch;
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -44,6 +46,10 @@ pub(super) struct Queue {
     pub(super) misses: usize,
     /// The reason for the last failure.
     problem: Option<String>,
+    /// The size of the batch that is being sent, or 0.
+    batch_bytes: usize,
+    /// True from the refusal of a batch until the queue is empty.
+    sends_singly: bool,
 }
 
 #[derive(Debug)]
@@ -68,17 +74,30 @@ impl Queue {
 
     fn upload_ms(&self) -> i64 {
         let command = self.current().and_then(|queued| queued.command.as_ref());
-        command.map_or(0, |command| command.data.len() / THINNEST).try_into().unwrap_or_default()
+        let bytes = command.map_or(0, |command| command.data.len()).max(self.batch_bytes);
+        (bytes / THINNEST).try_into().unwrap_or_default()
+    }
+
+    /// Returns true if an accepted command waits for its events.
+    pub(super) fn awaits_events(&self) -> bool {
+        self.all.front().is_some_and(|first| first.accepted.is_some())
     }
 }
 
-const fn is_command(purpose: Purpose) -> bool {
-    matches!(purpose, Purpose::Command(_))
+pub(super) const fn is_command(purpose: Purpose) -> bool {
+    matches!(purpose, Purpose::Command(_) | Purpose::Batch)
 }
 
 impl Client {
     pub(super) fn enqueue(&mut self, ticket: u64, command: Option<Command>) {
+        // Its URL would be another route, and all later commands would wait behind it.
+        if let Some(name @ ("" | "." | "..")) = command.as_ref().map(|it| &*it.command_type) {
+            let message = format!("expected the type of a command, found `{name}`");
+            let outcome = Err(ClientError::new("argument-invalid", message));
+            return self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+        }
         if self.queue.current().is_none() {
+            self.queue.sends_singly = false;
             self.begin_next();
         }
         let (is_held, since) = (self.keeping.is_on && command.is_some(), self.now);
@@ -96,7 +115,10 @@ impl Client {
     }
 
     pub(super) fn cancel(&mut self, ticket: u64) {
-        if self.queue.current().is_some_and(|current| current.ticket == ticket) {
+        // A batch may have it, and may not have left yet.
+        if self.queue.current().is_some_and(|current| current.ticket == ticket)
+            || self.is_asking(&|purpose| purpose == Purpose::Batch)
+        {
             self.begin_next();
         }
         self.queue.all.retain(|queued| queued.ticket != ticket);
@@ -125,6 +147,7 @@ impl Client {
     fn begin_next(&mut self) {
         self.abort(&is_command);
         let queue = &mut self.queue;
+        queue.batch_bytes = 0;
         (queue.due, queue.failures, queue.misses, queue.problem) = (self.now, 0, 0, None);
     }
 
@@ -180,9 +203,15 @@ impl Client {
             self.is_due(self.queue.due);
             return;
         };
+        if !self.send_batch(node) {
+            self.send_alone(ticket, node);
+        }
         // If this node takes longer, the next one is asked too.
         self.queue.due = self.now + self.line.answer_ms(ANSWER_MS) + self.queue.upload_ms();
         self.queue.node = (node + 1) % count;
+    }
+
+    fn send_alone(&mut self, ticket: u64, node: usize) {
         let Some(command) = self.queue.current().and_then(|queued| queued.command.as_ref()) else {
             return self.get(Purpose::Command(ticket), node, "/views");
         };

@@ -59,7 +59,7 @@ pub fn notices(definitions: &Definitions) -> Vec<String> {
     definitions.views.iter().filter_map(notice).collect()
 }
 
-fn expressions(table: &TableDefinition) -> impl Iterator<Item = &String> {
+pub(crate) fn expressions(table: &TableDefinition) -> impl Iterator<Item = &String> {
     let mut all: Vec<&String> = table.key.iter().collect();
     for (_, clause) in &table.on {
         all.extend(&clause.when);

@@ -223,6 +223,12 @@ impl Link {
             .max(self.follower.position())
     }
 
+    /// Drops the rest of the current response, and asks the same node again at a time.
+    pub(crate) fn pause_until(&mut self, time: Timestamp) {
+        self.decoder.take_part();
+        self.follower.pause_until(time);
+    }
+
     /// Returns how current the events are.
     pub fn health(&self, now: Timestamp) -> Health {
         self.follower.health(now)

@@ -31,6 +31,12 @@ pub const USER_HEADER: &str = "everview-user";
 /// The header with their role, such as `operator`.
 pub const ROLE_HEADER: &str = "everview-role";
 
+/// The header with a text that differs between keys or tokens that may read different events.
+pub const RIGHTS_HEADER: &str = "everview-rights";
+
+/// The header with the milliseconds until their token expires.
+pub const EXPIRY_HEADER: &str = "everview-expires-in";
+
 /// The last message of a connection whose follower has to list its streams.
 pub const COMPARE: &str = "event: compare\ndata: {}\n\n";
 

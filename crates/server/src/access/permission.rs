@@ -114,7 +114,8 @@ impl Need {
                 "GET",
                 "/slice" | "/views" | "/definitions" | "/commands" | "/cluster" | "/status",
             )
-            | ("POST", "/slice") => (Read, Target::Slice),
+            // Each command of a batch is checked again.
+| ("POST", "/slice" | "/commands") => (Read, Target::Slice),
             (
                 "GET",
                 "/events"
@@ -141,7 +142,8 @@ impl Need {
             | ("GET", "/metrics" | "/reactions" | "/reactions/secret" | "/application/commands")
             | (
                 "POST",
-                "/application/view-as"
+                "/app/dry-run"
+                | "/application/view-as"
                 | "/boards"
                 | "/cluster/leader"
                 | "/cluster/remove"

@@ -129,7 +129,7 @@ pub(crate) struct ServeOptions {
     #[arg(long)]
     check: bool,
 
-    /// For `npx everview dev`: log why commands are not accepted, and end with standard input
+    /// For `npx everview dev`: log why commands are not accepted, set the clock to each line of standard input, and end with that
     #[arg(long, hide = true)]
     dev: bool,
 
@@ -200,7 +200,15 @@ fn serve(options: ServeOptions, settings: &ServeSettings, lines: &Lines) -> Resu
 fn exit_with_input() -> io::Result<()> {
     let waiting = thread::Builder::new().name("input".into()).spawn(|| {
         // An input that cannot be read has ended too.
-        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        for line in io::stdin().lines().map_while(Result::ok) {
+            match line.parse() {
+                Ok(time) => {
+                    crate::clock::stop_at(time);
+                    logging::unpaced!(INFO, "the clock is set");
+                }
+                Err(error) => logging::warn!("the clock is not set: {error}"),
+            }
+        }
         process::exit(0);
     });
     waiting.map(drop)

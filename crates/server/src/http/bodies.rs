@@ -80,7 +80,7 @@ pub(super) async fn receive(
         let problem = Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "encoding-unknown", detail);
         return ([(header::ACCEPT_ENCODING, "identity")], problem).into_response();
     }
-    let is_dry_run = about.uri.path() == "/definitions/dry-run";
+    let is_dry_run = matches!(about.uri.path(), "/definitions/dry-run" | "/app/dry-run");
     let answer = async move {
         // Other bodies wait for this memory until the request is done.
         let _place = place;

@@ -12,7 +12,9 @@ use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Response};
 use axum::{Extension, Form};
 use everview_core::command::{Command, Envelope};
-use everview_protocol::wire::{NO_TAG, ROLE_HEADER, SLICE_HEADER, USER_HEADER};
+use everview_protocol::wire::{
+    EXPIRY_HEADER, NO_TAG, RIGHTS_HEADER, ROLE_HEADER, SLICE_HEADER, USER_HEADER,
+};
 use futures_util::StreamExt as _;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
@@ -138,7 +140,7 @@ pub(super) fn tag_of(user: &str) -> String {
     blake3::hash(user.as_bytes()).to_hex()[..20].to_owned()
 }
 
-/// Returns the headers by which a client learns whose key it has, its role, and whether it has a slice.
+/// Returns the headers by which a client learns whose key it has, its rights, and when it expires.
 fn introduce(identity: &Identity) -> HeaderMap {
     let name = utf8_percent_encode(&identity.name, NON_ALPHANUMERIC).to_string();
     let tag = identity.reach().map(|reach| reach.user.as_deref().map_or(NO_TAG.into(), tag_of));
@@ -146,10 +148,18 @@ fn introduce(identity: &Identity) -> HeaderMap {
         Some((HeaderName::from_static(name), value?.try_into().ok()?))
     };
     let role = Some(identity.role_name().to_owned());
-    [(USER_HEADER, Some(name)), (ROLE_HEADER, role), (SLICE_HEADER, tag)]
-        .into_iter()
-        .filter_map(header)
-        .collect()
+    let rights = Some(tag_of(&format!("{:?}", identity.reach())));
+    let expiry = Expiry::of(identity).map(|expiry| expiry.left().as_millis().to_string());
+    [
+        (USER_HEADER, Some(name)),
+        (ROLE_HEADER, role),
+        (SLICE_HEADER, tag),
+        (RIGHTS_HEADER, rights),
+        (EXPIRY_HEADER, expiry),
+    ]
+    .into_iter()
+    .filter_map(header)
+    .collect()
 }
 
 /// Lets a request pass if there is no access file, or if it allows the request.

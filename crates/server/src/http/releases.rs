@@ -7,14 +7,16 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use everview_protocol::release::{DryRun, Releases, removed_parts};
-use serde::Deserialize;
-use utoipa::IntoParams;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
 use super::Problem;
 use super::definitions::{DefinitionsFile, as_file, placed};
 use super::guard::NoOperator;
-use crate::node::{KEPT_BYTES, Node, for_viewers};
+use crate::node::{KEPT_BYTES, Node, ReplaceError, for_viewers};
+use crate::rules::{AppModule, CommandChange};
 use crate::views::DryRunError;
+use crate::writer::CommandShape;
 
 /// The query of a dry run.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -57,18 +59,69 @@ pub(super) async fn dry_run(
     if !is_no_operator {
         node.check_draft(&text).await.map_err(|error| placed(error, &text))?;
     }
+    let in_use = node.definitions().await;
+    let in_use = if is_no_operator { for_viewers(in_use) } else { in_use };
+    replay(&node, &in_use, text, event).await.map(Json)
+}
+
+async fn replay(
+    node: &Node,
+    in_use: &str,
+    draft: String,
+    event: Option<u64>,
+) -> Result<DryRun, Problem> {
     let unavailable = |code, error: DryRunError| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, code, error.to_string())
     };
-    let in_use = node.definitions().await;
-    let removed = removed_parts(&if is_no_operator { for_viewers(in_use) } else { in_use }, &text);
-    let mut run = node.views.dry_run(text, event).await?.map_err(|error| match error {
+    let removed = removed_parts(in_use, &draft);
+    let mut run = node.views.dry_run(draft, event).await?.map_err(|error| match error {
         DryRunError::Mistake(mistake) => mistake.into(),
         DryRunError::Busy => unavailable("dry-run-busy", error),
         DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
     })?;
     run.removed = removed;
-    Ok(Json(run))
+    Ok(run)
+}
+
+/// The effect that a module would have. Nothing was changed.
+#[derive(Serialize, ToSchema)]
+pub(super) struct AppDryRun {
+    /// The commands of the running module that it would take otherwise.
+    commands: Vec<CommandChange>,
+    #[serde(flatten)]
+    views: DryRun,
+}
+
+/// Does the same for a module, and also returns the commands of the running one that it would refuse.
+#[utoipa::path(
+    post,
+    path = "/app/dry-run",
+    request_body(
+        content = String,
+        content_type = "text/javascript",
+        example = "export default { views: { orders: { key: \"subject\", on: { OrderPlaced: {} } } } };\n",
+    ),
+    responses(
+        (status = 200, description = "The commands, views and rows that would differ", body = AppDryRun),
+        (status = 413, description = "The body is too large"),
+        (status = 422, description = "The module or its views are invalid: `detail` says where and why"),
+        (status = 503, description = "Another dry run is under way, or this one needs too much time or memory"),
+    )
+)]
+pub(super) async fn dry_run_app(
+    State(node): State<Arc<Node>>,
+    text: String,
+) -> Result<Json<AppDryRun>, Problem> {
+    let description = node.describe_app(&AppModule::new("app.js".into(), text).into()).await?;
+    node.check_reactions(&description.definitions).await?.map_err(ReplaceError::from)?;
+    let changes =
+        node.writer.commands().await?.into_iter().filter_map(|(name, shape)| match shape {
+            CommandShape::Schema(schema) => description.change_of(name, &schema),
+            CommandShape::Needs(_) => None,
+        });
+    let commands = changes.collect();
+    let views = replay(&node, &node.definitions().await, description.definitions, None).await?;
+    Ok(Json(AppDryRun { commands, views }))
 }
 
 /// The query of the list of versions.

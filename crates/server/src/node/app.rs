@@ -14,13 +14,23 @@ use crate::writer::WriteError;
 impl Node {
     /// Checks a module and stores it. Returns the definitions that put it to use.
     pub(crate) async fn prepare_app(&self, module: AppModule) -> Result<String, ReplaceError> {
-        let (module, abandoned) = (Arc::new(module), self.writer.rules.borrow().abandoned.clone());
-        let own = Arc::clone(&module);
-        let description = tokio::task::spawn_blocking(move || AppDescription::of(&own, abandoned));
-        let description = description.await.map_err(|_| Stopped)??;
-        self.check_beside_rust(&module, &description).await??;
+        let module = Arc::new(module);
+        let description = self.describe_app(&module).await?;
         self.store_module(&module).await?;
         Ok(description.definitions)
+    }
+
+    /// Runs a module to check and describe it.
+    pub(crate) async fn describe_app(
+        &self,
+        module: &Arc<AppModule>,
+    ) -> Result<AppDescription, ReplaceError> {
+        let abandoned = self.writer.rules.borrow().abandoned.clone();
+        let own = Arc::clone(module);
+        let description = tokio::task::spawn_blocking(move || AppDescription::of(&own, abandoned));
+        let description = description.await.map_err(|_| Stopped)??;
+        self.check_beside_rust(module, &description).await??;
+        Ok(description)
     }
 
     /// Returns an inner error if a decider in Rust has a command of the module.

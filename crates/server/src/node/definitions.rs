@@ -160,7 +160,8 @@ pub(crate) fn for_viewers(text: String) -> String {
 
 /// Returns the views and upcasters of a text as TOML, with a placeholder if it has reactions.
 fn rewritten(text: &str, parsed: &Definitions) -> String {
-    let toml = to_toml(parsed);
+    let toml =
+        to_toml(parsed) + if module_of(text).is_some() { definitions::OF_MODULE } else { "" };
     if has_reactions(text) { [HiddenPart::Reactions.placeholder(), &toml].join("\n") } else { toml }
 }
 

@@ -137,6 +137,10 @@ pub(crate) struct WorkSelection {
 impl Node {
     /// Returns each reaction with its numbers and up to `most` pieces of open work, failed ones first.
     pub(crate) async fn reactions_report(&self, most: usize) -> Result<ReactionList, WriteError> {
+        // A test needs the work of all events so far. An operator needs an answer also from a worker that lags.
+        if crate::clock::stopped().is_some() {
+            self.let_reactions_catch_up().await;
+        }
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
         let (mut journal, declared) =
             (self.reactions.journal.lock().await, self.reactions.declared());

@@ -1,11 +1,13 @@
 // `everview/app`: describes an application. It has no engine, so pages, workers and servers can import the same module.
 
 import { coded } from "./border.js";
+import type { TypedRows } from "./columns.js";
 import { decidersOf } from "./deciders.js";
 import { checkDeclarations, PARTS } from "./declarations.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
-import type { AnyRow, RowsOf, Schema, Unknown } from "./typing.js";
+import type { AnyRow, DataOf, RowsOf, Schema, Unknown } from "./typing.js";
+import type { Conversions } from "./versions.js";
 
 export type { Condition, Sql } from "./condition.js";
 export type { DecideContext, DecidedEvent } from "./exports.js";
@@ -55,6 +57,10 @@ export interface App {
   slices?: Slices | undefined;
   /** A schema for the data of each command. Data is checked before it is sent, and deciders get the output. */
   commands?: Readonly<Record<string, Schema>> | undefined;
+  /** Functions that convert the commands of earlier pages. `"Spend.v1"` turns the first data of `Spend` into the second. */
+  conversions?: Conversions | undefined;
+  /** A schema for the data of each event. They type deciders and rows, and no decider can write any other event. */
+  events?: Readonly<Record<string, Schema>> | undefined;
   deciders?: readonly ContextDecider[] | undefined;
   reactions?: Readonly<Record<string, Reaction>> | undefined;
   /** The commands whose events may name other streams: those of the sender's groups, or of any group. */
@@ -82,20 +88,50 @@ export type RowRange<Column extends string = string> = {
   };
 } & { orderBy?: string; limit?: number };
 
-type Decision = readonly { type: string; data?: unknown; stream?: string | undefined }[] | { rejected: string };
+/** An event as a decider writes it. Its data may be left out if it needs no field. */
+export type EventOf<Events> = [Events] extends [object]
+  ? {
+      [Type in keyof DataOf<Events>]: { type: Type; stream?: string | undefined } & (Record<
+        never,
+        never
+      > extends DataOf<Events>[Type]
+        ? { data?: DataOf<Events>[Type] }
+        : { data: DataOf<Events>[Type] });
+    }[keyof DataOf<Events>]
+  : { type: string; data?: unknown; stream?: string | undefined };
+
+/** An event as `evolve` gets it. */
+type RecordedOf<Events> = [Events] extends [object]
+  ? {
+      [Type in keyof DataOf<Events>]: Omit<DecidedEvent, "type" | "data"> & {
+        readonly type: Type;
+        readonly data: DataOf<Events>[Type];
+      };
+    }[keyof DataOf<Events>]
+  : DecidedEvent;
+
+/** No event has this type. It makes the compiler keep the literals in a function without parameters. */
+type LiteralHint = { type: ""; data: Literals; impossible: never };
+type Literals = "" | 0 | true | Literals[] | { [field: string]: Literals };
+
+type Decision<Events> = readonly (EventOf<Events> | LiteralHint)[] | { rejected: string };
 
 /** The rows of views by their names; any name if the views are a server's. */
-type Rows<Given> = [Given] extends [object] ? RowsOf<Given> : Record<string, AnyRow>;
+type Rows<Given, Events = undefined> = [Given] extends [object]
+  ? [Events] extends [object]
+    ? TypedRows<Given, DataOf<Events>>
+    : RowsOf<Given>
+  : Record<string, AnyRow>;
 
 /** The context of a decider, with the application's views. */
-type ContextOf<Given> = Omit<DecideContext, "row" | "user"> & {
+type ContextOf<Tables> = Omit<DecideContext, "row" | "user"> & {
   readonly user: Sender;
-  readonly row: <Name extends keyof Rows<Given> & string>(view: Name, key: RowKey) => Rows<Given>[Name] | undefined;
+  readonly row: <Name extends keyof Tables & string>(view: Name, key: RowKey) => Tables[Name] | undefined;
   /** Returns the rows of a range, at most 1,000. */
-  readonly rows: <Name extends keyof Rows<Given> & string>(
+  readonly rows: <Name extends keyof Tables & string>(
     view: Name,
-    range: RowRange<keyof Rows<Given>[Name] & string>,
-  ) => Rows<Given>[Name][];
+    range: RowRange<keyof Tables[Name] & string>,
+  ) => Tables[Name][];
 };
 
 /** The type of a state from its first value. `null`, `undefined` and `[]` do not tell what comes later. */
@@ -119,20 +155,25 @@ type Fixed<Type> = [Type][Type extends unknown ? 0 : never];
 type Output<Given> = Given extends Schema<unknown, infer Data> ? Data : unknown;
 
 /** A decider for some of an application's commands. */
-interface DeciderOf<First, Given, Commands> {
+interface DeciderOf<First, Given, Commands, Events> {
   /** The `source` of its events, such as `/shop`. */
   source: string;
   /** Returns the state of a stream without events. */
   initial: () => First;
   /** Returns the state after an event, which is upcast. It gets events of unknown types too. */
-  evolve: (state: Fixed<State<First>>, event: DecidedEvent) => Fixed<State<First>>;
+  evolve: (state: Fixed<State<First>>, event: RecordedOf<Events>) => Fixed<State<First>>;
   /** For each type of command, a function that returns its events, or why it is rejected. */
-  decide: [Commands] extends [object]
-    ? { [Name in keyof Commands]?: Decide<First, Output<Commands[Name]>, Given> }
-    : Readonly<Record<string, Decide<First, Unknown, Given>>>;
+  decide: { [Name in NamesOf<Commands> & string]?: Decide<First, DataFor<Commands, Name>, Given, Events> };
 }
 
-type Decide<First, Data, Given> = (state: State<First>, data: Data, context: ContextOf<Given>) => Decision;
+type NamesOf<Commands> = [Commands] extends [object] ? keyof Commands : string;
+type DataFor<Commands, Name> = [Commands] extends [object] ? Output<Commands[Name & keyof Commands]> : Unknown;
+
+type Decide<First, Data, Given, Events> = (
+  state: State<First>,
+  data: Data,
+  context: ContextOf<Rows<Given, Events>>,
+) => Decision<Events>;
 
 /** A reaction to one of an application's views. */
 type ReactionOf<Given, Commands> = {
@@ -152,14 +193,18 @@ export function defineApp<
   const Given extends App["views"],
   Commands extends App["commands"],
   Firsts extends readonly unknown[] = Unknown[],
+  Events extends App["events"] = undefined,
 >(
-  app: Pick<App, "upcasters" | "slices" | "writes" | "critical"> & {
+  app: Pick<App, "upcasters" | "slices" | "writes" | "critical" | "conversions"> & {
+    events?: Events;
     views?: Given;
     commands?: Commands;
-    deciders?: { readonly [At in keyof Firsts]: DeciderOf<Firsts[At], Fixed<Given>, Fixed<Commands>> };
+    deciders?: { readonly [At in keyof Firsts]: DeciderOf<Firsts[At], Fixed<Given>, Fixed<Commands>, Fixed<Events>> };
     reactions?: Readonly<Record<string, Fixed<ReactionOf<Given, Commands>>>>;
   },
-): Omit<App, "views" | "commands"> & { views: Given; commands: Commands } {
+): Omit<App, "views" | "commands" | "events"> & { views: Given; commands: Commands } & ([Events] extends [object]
+    ? { events: Events }
+    : unknown) {
   const refuse = (expected: string, found: unknown) => {
     throw coded("argument-invalid", `expected ${expected} for \`defineApp\`, found \`${found}\``);
   };

@@ -7,6 +7,8 @@ import process from "node:process";
 
 import { type BuildResult, context, type Message, type Plugin } from "esbuild";
 
+import { mistakesOf } from "./check/mistakes.js";
+
 /** Builds an application, and prints the result. Returns false after an error. With `watch`, it builds at each change. */
 export async function buildApp(source: string, given: string | undefined, watch: boolean): Promise<boolean> {
   const out = given ?? `${source.replace(/\.[cm]?[jt]sx?$/, "")}.js`;
@@ -34,19 +36,22 @@ export async function buildApp(source: string, given: string | undefined, watch:
 }
 
 /** The text of a module, or else the errors of its build. */
-interface Built {
+export interface Built {
   text?: string;
   errors: string[];
 }
 
 /** Returns a bundler that passes each result to `finish`, and writes no file. */
 export function bundler(source: string, out: string, finish: (built: Built) => void | Promise<void>) {
-  const read = (result: BuildResult): Built => {
+  const read = async (result: BuildResult): Promise<Built> => {
     for (const warning of result.warnings) console.error(`warning: ${described(warning)}`);
     if (result.errors.length > 0) return { errors: result.errors.map(described) };
     try {
       for (const input of Object.keys(result.metafile?.inputs ?? {})) warnOfVariables(input);
-      return { text: moduleOf(result, source, out), errors: [] };
+      const text = moduleOf(result, source, out);
+      const { errors, warnings } = await mistakesOf(text);
+      for (const warning of warnings) console.error(`warning: ${source}: ${warning}`);
+      return errors.length > 0 ? { errors: errors.map((error) => `${source}: ${error}`) } : { text, errors };
     } catch (error) {
       return { errors: [(error as Error).message] };
     }
@@ -58,7 +63,7 @@ export function bundler(source: string, out: string, finish: (built: Built) => v
       build.onResolve({ filter: /^(https?:)?\/\// }, ({ path }) => ({
         errors: [{ text: `expected a file or an installed package, found the address "${path}"` }],
       }));
-      build.onEnd((result) => finish(read(result)));
+      build.onEnd(async (result) => finish(await read(result)));
     },
   };
   return context({

@@ -46,6 +46,7 @@ export class ChangingQuery {
   #next: LiveRows<unknown> | undefined;
   #last: LiveRows<unknown> | undefined;
   #standIn: { last: LiveResult<unknown>; shown: LiveResult<unknown> } | undefined;
+  #failed: LiveResult<unknown> = LOADING;
 
   constructor(source: Source, changed: () => void) {
     this.#source = source;
@@ -56,7 +57,17 @@ export class ChangingQuery {
     return (this.#last ?? this.#next ?? LOADING).rows;
   }
 
+  /** The result, which has the error in place of throwing it. It is the same object until something has changed. */
   get result(): LiveResult<unknown> {
+    try {
+      return this.#result();
+    } catch (error) {
+      if (error !== this.#failed.error) this.#failed = { ...LOADING, isLoading: false, error: error as Error };
+      return this.#failed;
+    }
+  }
+
+  #result(): LiveResult<unknown> {
     if (!this.#last) return this.#next?.result ?? LOADING;
     const { result } = this.#last;
     if (result !== this.#standIn?.last) this.#standIn = { last: result, shown: standingIn(result) };

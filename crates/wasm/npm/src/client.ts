@@ -3,11 +3,12 @@ import { coded, counted } from "./border.js";
 import type { Condition } from "./condition.js";
 import { type Upcasters, type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
-import type { AtTime, Cell, Decider, Outcome, ReadOptions, Signal, Why } from "./exports.js";
-import { type SavedRows, firstOf } from "./first.js";
-import type { Added, Connection, Expected, News } from "./host.js";
+import type { AtTime, Cell, Outcome, ReadOptions, Signal, Why } from "./exports.js";
+import { firstOf } from "./first.js";
+import type { Added, Connection, News } from "./host.js";
 import { partsOf } from "./input.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./inquiries.js";
+import { isOutdated } from "./keep/commands.js";
 import { Handover } from "./keep/handover.js";
 import type { Keep } from "./keep/option.js";
 import type { Keeping, PendingCommand, RejectedCommand, StorageState, Submitted } from "./keep/state.js";
@@ -18,62 +19,23 @@ import { later } from "./later.js";
 import { Listeners } from "./listeners.js";
 import type { LiveQuery } from "./live.js";
 import { type Token, currentLogin } from "./login.js";
+import type { OpenOptions, SendOptions, SentCommand } from "./options.js";
+import { Usage } from "./outdated.js";
+import { type PageChange, watchPage } from "./page.js";
 import { planOf } from "./plan.js";
-import type { PageWorker } from "./platform.js";
 import { Queries } from "./queries.js";
 import { applied, summaryOf } from "./change.js";
 import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates } from "./query.js";
-import { type Check, checker } from "./schema.js";
+import { inVersion, submittedOf, withReason } from "./sending.js";
 import { type Running, start } from "./start.js";
-import { type Asked, type Table, keyOf } from "./table.js";
+import type { Asked, Table } from "./table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./typing.js";
 import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./typing.js";
 import { Warnings } from "./warnings.js";
 
 type AnyQuery = RowQuery<AnyRow, Condition> | SelectQuery;
 
-export interface OpenOptions {
-  /**
-   * The result of `defineApp`, in place of `views`, `upcasters` and `deciders`. If it has functions, the engine runs
-   * beside them, unless `worker` is one whose file calls `serve(app)` of `everview/worker`.
-   */
-  app?: App | undefined;
-  /**
-   * The views: an object, or the text of a definitions file (TOML or JSON). By default, those of the Everview server
-   * that is followed.
-   */
-  views?: string | Views | undefined;
-  /** Converts events of old versions for `views` that are an object. */
-  upcasters?: Upcasters | undefined;
-  /** The rules that commands are decided by, as on the server. The engine then runs beside them, not in a worker. */
-  deciders?: readonly Decider[] | undefined;
-  /**
-   * False to run the engine beside your code. By default, it runs in a worker where there is one. A page whose policy
-   * refuses workers from a `blob:` can start one from the file `everview/worker.js`, and pass it.
-   */
-  worker?: boolean | PageWorker | undefined;
-  /** The user for whom the events of an Everview server and unsent commands are kept, so that the page works offline. */
-  keep?: Keep | undefined;
-  /** The rows that came with the page, from `fetchRows` of `everview/rows`. They show until the engine has caught up. */
-  rows?: readonly SavedRows[] | undefined;
-}
-
-/** A command, as `post` gets it. */
-export interface SentCommand {
-  type: string;
-  stream: string;
-  data: unknown;
-  /** The idempotency key: the same for each attempt. */
-  key: string;
-}
-
-export interface SendOptions {
-  /** The events that the command will presumably cause. They show until those of the server arrive. */
-  expect?: Expected | readonly Expected[] | undefined;
-  key?: string | undefined;
-  /** Ends the wait and takes back what is shown. A command that was sent may still be done. */
-  signal?: Signal | undefined;
-}
+export type { OpenOptions, SendOptions, SentCommand };
 
 interface FollowOptions {
   token?: Token | undefined;
@@ -81,22 +43,13 @@ interface FollowOptions {
   start?: "first" | "snapshot" | undefined;
 }
 
-/** Returns the words with which a node begins to say that the data of a command is invalid. */
-const placeOf = (type: string, field = "") => `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}`;
-
-/** Gives a node's error for invalid data the `reason` that a form can show. */
-function withReason(error: Error & { field?: string }, type: string): Error {
-  return Object.assign(error, { reason: error.message.split(placeOf(type, error.field)).at(-1) });
-}
-
-/** The events of a page after which the network may be back. A worker does not get them. */
-const WAKING = ["online", "visibilitychange"];
-
 /** Live tables over events, at any position of them. */
 export class Everview<Types extends AppTypes = any> {
   #engine!: Running;
   #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
-  #check!: Check;
+  #app: App | undefined;
+  #usage!: Usage;
+  #unwatchPage: (() => void) | undefined;
   #keep: Keep | undefined;
   #keeping: Keeping = { pending: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
   #handover = new Handover(() => this.#listeners.call());
@@ -112,9 +65,14 @@ export class Everview<Types extends AppTypes = any> {
   #seeking: Promise<void> | undefined;
   #token: Token | undefined;
   #warnings = new Warnings(() => this.ignored());
-  #wake = () => void this.#engine.call("wake").catch(() => undefined);
+  #notePage = (change: PageChange) => void this.#engine.call("notePage", change).catch(() => undefined);
 
   private constructor() {}
+
+  /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */
+  get [Symbol.toStringTag](): string {
+    return "Everview";
+  }
 
   /**
    * Starts an engine with views. Their types are inferred, or are those of `npx everview types`: `open<Types>(…)`.
@@ -131,7 +89,8 @@ export class Everview<Types extends AppTypes = any> {
     const rendered = rows === undefined ? undefined : firstOf(rows);
     const opened = new Everview();
     const last = keep === undefined ? undefined : opened.#openStore(keep, definitions.text ?? "");
-    opened.#check = checker(options.app?.commands);
+    opened.#app = options.app;
+    opened.#usage = new Usage(Object.keys(options.app?.views ?? {}));
     opened.#queries = new Queries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
     const begin = async () => {
       const engine = await start(worker, (news) => opened.#take(news));
@@ -149,7 +108,7 @@ export class Everview<Types extends AppTypes = any> {
     const isNow = typeof worker === "object";
     opened.#engine = rendered || last ? later(begin, isNow, (error) => opened.#end(error.message)) : await begin();
     await last?.ready();
-    if (last) opened.#wake();
+    if (last) opened.#notePage("wake");
     return opened;
   }
 
@@ -193,7 +152,7 @@ export class Everview<Types extends AppTypes = any> {
     return this.#handover.pending;
   }
 
-  /** The kept commands that have failed while no `send` waited for them. Each stays until `dismiss` gets its key. */
+  /** The commands that have failed while no `send` waited, or that a new release has refused. Each stays until `dismiss` or `resend`. */
   get rejected(): readonly RejectedCommand[] {
     return this.#keeping.rejected;
   }
@@ -216,6 +175,27 @@ export class Everview<Types extends AppTypes = any> {
   /** Removes a command from `rejected`, in all tabs. */
   dismiss(key: string): Promise<void> {
     return this.#engine.call("dismiss", key);
+  }
+
+  /**
+   * Moves a command from `rejected` to `pending`, with a new key. With `data`, it gets that and this page's version.
+   * If it fails again, it returns to `rejected`.
+   *
+   * Throws as `send` does, and `argument-invalid` if there is no such command.
+   */
+  async resend(key: string, data?: unknown): Promise<Outcome> {
+    const old = this.rejected.find((command) => command.key === key && command.type);
+    if (!old) throw coded("argument-invalid", `expected the key of a command in \`rejected\`, found ${key}`);
+    // Two clicks or tabs make the same key, so it is done once.
+    const next = key.replace(/(?:~(\d+))?$/, (_, count = 0) => `~${Number(count) + 1}`);
+    const command = { type: old.type, stream: old.stream, data: JSON.stringify(data ?? old.data ?? {}), key: next };
+    const submitted = data === undefined ? inVersion(command, old.version) : submittedOf(this.#app, command);
+    return (await Promise.all([this.#decide(old.type, { ...submitted, isResent: true }), this.dismiss(key)]))[0];
+  }
+
+  /** Follows with the token that its function returns now, as after the user has joined a group. */
+  renewToken(): Promise<void> {
+    return this.#engine.call("renewToken");
   }
 
   /** Calls a function when one of the properties above has changed. Returns a function that ends this. */
@@ -257,7 +237,8 @@ export class Everview<Types extends AppTypes = any> {
   live({ dates = [], ...query }: AnyQuery): LiveQuery<unknown> {
     const number = (this.#last += 1);
     const unwatch = () => void this.#engine.call("unwatch", number).catch(() => undefined);
-    const live = this.#queries.open(number, keyOf(query), dates, unwatch);
+    const live = this.#queries.open(number, query, dates, unwatch);
+    this.#usage.noteQuery(query);
     // Its errors come with its rows.
     void this.#engine.call("watch", number, query).catch((error) => this.#queries.fail(number, error));
     return live;
@@ -403,7 +384,7 @@ export class Everview<Types extends AppTypes = any> {
   follow(url: string | URL | readonly (string | URL)[], { token, signal, start }: FollowOptions = {}): Promise<void> {
     const whole = (one: string | URL) => new URL(one, globalThis.location?.href).href;
     const address = Array.isArray(url) ? url.map(whole) : whole(url as string | URL);
-    for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
+    this.#unwatchPage ??= watchPage(this.#notePage);
     return this.#during(signal, async (wait) => {
       this.#token = token;
       this.#handover.follow([address].flat());
@@ -439,20 +420,13 @@ export class Everview<Types extends AppTypes = any> {
   ): Promise<unknown> {
     const { call } = this.#engine;
     const expected = expect && JSON.stringify([expect].flat());
-    const command = { type, stream, data: JSON.stringify(data), key };
-    this.#checkData(type, command.data);
-    const rejected = (reason: string) => coded("command-rejected", reason);
-    if (!post) {
-      const outcome = await this.#during(signal, (wait) => this.#submit(wait, { command, expected, time: Date.now() }, signal)).catch((error) => {
-        throw error?.code === "command-invalid" ? withReason(error, type) : error;
-      });
-      if (outcome.status === "rejected") throw rejected(outcome.reason);
-      return outcome;
-    }
-    const reason = await call("show", command, expected);
-    if (reason !== undefined) throw rejected(reason);
+    const submitted = { ...submittedOf(this.#app, { type, stream, data: JSON.stringify(data), key }), expected };
+    this.#warnings.expect();
+    if (!post) return this.#decide(type, submitted, signal);
+    const reason = await call("show", submitted.command, expected);
+    if (reason !== undefined) throw coded("command-rejected", reason);
     try {
-      const answer = await this.#during(signal, () => post({ type, stream, data, key }));
+      const answer = await this.#during(signal, () => post({ type: submitted.command.type, stream, data, key }));
       if (answer instanceof Response && !answer.ok) {
         throw coded("server-refused", `the server answers ${answer.status}`, answer);
       }
@@ -465,7 +439,7 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /**
-   * Returns probable mistakes, a sentence each: refused records, event types that no view reads, rows that queries
+   * Returns probable mistakes, a sentence each: exceptions of rules, refused records, event types that no view reads, rows that queries
    * lack, spellings of PostgreSQL that mean something else, and names in views that no event has. In development, the
    * console shows each once.
    */
@@ -476,7 +450,7 @@ export class Everview<Types extends AppTypes = any> {
   /** Ends the engine and its connection. Rows stay as they are. */
   close(): void {
     this.#warnings.end();
-    for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
+    this.#unwatchPage?.();
     this.#closeStore?.().catch(() => undefined);
     this.#engine.end(coded("closed", "this Everview was closed"));
     this.#queries.stopKeeping();
@@ -498,6 +472,19 @@ export class Everview<Types extends AppTypes = any> {
     return last;
   }
 
+  /** Lets the followed server decide a command, and throws unless that accepts it. */
+  async #decide(type: string, submitted: Submitted, signal?: AbortSignal): Promise<Outcome> {
+    const outcome = await this.#during(signal, (wait) => this.#submit(wait, submitted, signal)).catch((error) => {
+      if (isOutdated(submitted, error?.code) && !submitted.isResent) {
+        this.#usage.noteRefusal(type);
+        this.#take({ ...this.#state, queries: [], tokens: [], keeping: undefined });
+      }
+      throw error?.code === "command-invalid" ? withReason(error, submitted.command.type) : error;
+    });
+    if (outcome.status === "rejected") throw coded("command-rejected", outcome.reason);
+    return outcome;
+  }
+
   #submit(wait: number, submitted: Submitted, signal: AbortSignal | undefined): Promise<Outcome> {
     const { call } = this.#engine;
     const answer = call("send", wait, submitted);
@@ -505,19 +492,6 @@ export class Everview<Types extends AppTypes = any> {
     login.then((known) => call("giveLogin", wait, known)).catch(() => undefined);
     const abort = () => void call("abort", wait).catch(() => undefined);
     return this.#handover.track({ submitted, login, signal, abort }, answer);
-  }
-
-  /** Throws as a server does if the schema of a command refuses its data, which is JSON. */
-  #checkData(type: string, data = "{}"): void {
-    let checked: ReturnType<Check>;
-    try {
-      checked = this.#check(type, JSON.parse(data));
-    } catch (error) {
-      throw coded("command-undecided", String((error as Error)?.message ?? error), error);
-    }
-    if (checked.problem === undefined) return;
-    const { field, problem } = checked;
-    throw Object.assign(coded("command-invalid", placeOf(type, field) + problem), { field, reason: problem });
   }
 
   /** Runs a wait until it ends or a signal aborts it. */
@@ -544,6 +518,7 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   async #find(query: Asked, position?: number, aggregates?: string): Promise<Table> {
+    this.#usage.noteQuery(query);
     const table = await this.#engine.call("find", query, position, aggregates);
     if (table.leftOut) this.#warnings.expect();
     return table;
@@ -584,6 +559,7 @@ export class Everview<Types extends AppTypes = any> {
     if (keeping?.storage) void witness(this.#keep!, keeping.unsent);
     for (const number of tokens) void this.#giveToken(number);
     const before = this.#state;
+    state.connection = this.#usage.describe(state.connection, state.outdatedViews);
     const [one, other] = [before.connection, state.connection];
     if (JSON.stringify(one) === JSON.stringify(other)) state.connection = one;
     this.#state = state;

@@ -1,9 +1,11 @@
 // `connect`, which loads the data of time zones when definitions name one.
 
+import { Crowd } from "./crowd.js";
 import { connect as follow, lacksZones } from "./everview_bg.js";
 import type { ConnectOptions, Live } from "./exports.js";
 import { giveZones } from "./load.js";
 import { currentLogin, loginOf } from "./login.js";
+import { watchPage } from "./page.js";
 import { loadZones } from "./parts.js";
 
 async function prepare(definitions: string): Promise<void> {
@@ -19,7 +21,8 @@ async function prepare(definitions: string): Promise<void> {
  * `argument-invalid`, or the code of the server's answer if it refuses.
  */
 export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
-  const begin = () => follow(url, options, { prepare, loginOf, currentLogin }) as Promise<Live>;
+  const begin = () =>
+    follow(url, options, { prepare, loginOf, currentLogin, watchPage, crowd: new Crowd() }) as Promise<Live>;
   const views = options?.views;
   return typeof views === "string" && lacksZones(views) ? prepare(views).then(begin) : begin();
 }

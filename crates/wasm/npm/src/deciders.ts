@@ -1,15 +1,36 @@
-// The deciders of an application, as an engine takes them.
+// The deciders of an application, as an engine takes them. The server runs this file too.
 
-import type { App } from "./app.js";
-import type { ContextDecider } from "./exports.js";
-import { checker } from "./schema.js";
+import { checker, eventChecker } from "./schema.js";
+import { type Conversions, converted, versionedTypes } from "./versions.js";
 
-/** Returns the deciders with the check of their data. By that property, an engine also knows to give them upcast events. */
-export function decidersOf({ commands, writes, deciders = [] }: App): readonly ContextDecider[] {
+interface Rules<Decider> {
+  commands?: Readonly<Record<string, object>> | undefined;
+  conversions?: Conversions | undefined;
+  events?: Readonly<Record<string, object>> | undefined;
+  writes?: object | undefined;
+  deciders?: readonly Decider[] | undefined;
+}
+
+/** Returns the deciders with what `decider.js` needs of their application. By `~check`, an engine also knows to give them upcast events. */
+export function decidersOf<Decider extends Record<"source" | "initial" | "evolve" | "decide", unknown>>({
+  commands,
+  conversions,
+  events,
+  writes,
+  deciders = [],
+}: Rules<Decider>): Decider[] {
+  const check = checker(commands);
+  const shared = {
+    "~check": (type: string, data: unknown, version: number) =>
+      check(type, converted(type, version, data, conversions)),
+    "~checkEvent": events && eventChecker(events),
+    "~versions": (type: string) => versionedTypes(type, conversions),
+    "~writes": writes,
+  };
   return deciders.map((decider) => {
     // The engine says what is wrong with a decider.
     if (Object(decider) !== decider) return decider;
     const { source, initial, evolve, decide } = decider;
-    return { source, initial, evolve, decide, "~check": checker(commands), "~writes": writes };
+    return { ...({ source, initial, evolve, decide } as Decider), ...shared };
   });
 }

@@ -74,6 +74,8 @@ export interface Definitions {
   projectors: readonly (readonly [name: string, projector: Projector])[];
   /** The names of the functions that the worker must have imported itself. */
   imported?: string;
+  /** For an application: the text with its slices, which a node's snapshot has too. */
+  ofNode?: string | undefined;
 }
 
 /** Separates views that are functions from those that can be written down. */

@@ -8,6 +8,7 @@ export { Everview, type OpenOptions, type SendOptions, type SentCommand } from "
 export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } from "./definitions.js";
 export type { EventInput } from "./events.js";
 export type { Added, Connection, Expected } from "./host.js";
+export type { Outdated } from "./outdated.js";
 export type { Keep } from "./keep/option.js";
 export type { PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
 export type { LiveResult, SavedRows } from "./first.js";

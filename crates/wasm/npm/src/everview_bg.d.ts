@@ -9,6 +9,8 @@ export function followWith(engine: object, options: object): Promise<unknown>;
 export function showPosted(engine: object, command: object, expected: string | undefined): string | undefined;
 export function forgetUser(engine: object): void;
 export function notePosted(engine: object, key: string, stage: number): boolean;
+export function predictedRejections(engine: object): string;
+export function ruleExceptions(engine: object): string[];
 export function findRows(engine: object, query: object, position?: number, aggregates?: string): import("./table.js").Table;
 export function pollList(engine: object, number: number, query: object): import("./change.js").Change | undefined;
 export function closeList(engine: object, number: number): void;

@@ -11,6 +11,8 @@ export interface LiveResult<Row> extends Summary {
   readonly isLoading: boolean;
   /** False for rows that were kept or came with the page, and while a followed server is not `live`. */
   readonly isCurrent: boolean;
+  /** In Vue and Svelte, present if the query has failed. In React, the error is thrown. */
+  readonly error?: Error & { code?: string };
 }
 
 export const LOADING: LiveResult<never> = { rows: [], isLoading: true, isCurrent: false };

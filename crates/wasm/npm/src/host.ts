@@ -2,8 +2,9 @@
 
 import type { App } from "./app.js";
 import { coded } from "./border.js";
+import { Crowd } from "./crowd.js";
 import type { Definitions } from "./definitions.js";
-import { findRows, followWith, forgetUser, notePosted, showPosted } from "./everview_bg.js";
+import { findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, Live, LoadProgress, Outcome, ReadOptions } from "./exports.js";
 import type { HostedEngine } from "./hosted.js";
@@ -14,6 +15,8 @@ import type { Keeping, Submitted } from "./keep/state.js";
 import { loginOf } from "./login.js";
 import { Messages } from "./messages.js";
 import { QueryNotices } from "./notices.js";
+import type { Outdated } from "./outdated.js";
+import type { PageChange } from "./page.js";
 import { withImported } from "./plan.js";
 import { type Asked, type Table, withTexts } from "./table.js";
 import { type Watch, Watched } from "./watched.js";
@@ -37,6 +40,8 @@ export interface Connection {
   readonly node?: string;
   /** Present while the log of a node is loaded, and while the engine is at least 1,000 events behind. */
   readonly progress?: LoadProgress;
+  /** Present if the node runs another version of something that this page uses of its `app`. */
+  readonly outdated?: Outdated;
 }
 
 /** The state of the engine, with the changes since it was last told. */
@@ -50,6 +55,8 @@ export interface News {
   connection: Connection | undefined;
   /** True while the views are still those of definitions that the followed node has replaced. */
   hasOldViews?: boolean | undefined;
+  /** The views of the application whose rows differ from the node's. */
+  outdatedViews?: readonly string[] | undefined;
   /** Changes by the numbers of queries. */
   queries: (readonly [number, Watch])[];
   /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
@@ -68,7 +75,9 @@ type Following = HostedEngine & Pick<Live, "close" | "serverPosition" | "state">
   __connection: KeptConnection & {
     isPartial: boolean | undefined;
     hasOldViews: boolean | undefined;
-    wake(): void;
+    outdatedViews: string[];
+    notePage(change: PageChange): void;
+    renew(): void;
     sync(key: string, signal: AbortSignal): Promise<unknown>;
   };
 };
@@ -145,11 +154,11 @@ export class Host {
     const state = this.#following?.state;
     const progress = state?.progress && { progress: state.progress };
     const node = this.#node && { node: this.#node.state.node };
-    const keeping = this.#keeper.news();
+    const keeping = this.#keeper.news(predictedRejections(this.#engine));
     const tokens = this.#untoldTokens.splice(0);
     const reloads = state?.reloads ?? 0;
-    const hasOldViews = this.#node?.__connection.hasOldViews;
-    return { position, head, confirmed, serverPosition, reloads, hasOldViews, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping, wantsZones: this.#zones.news() };
+    const { hasOldViews, outdatedViews } = this.#node?.__connection ?? {};
+    return { position, head, confirmed, serverPosition, reloads, hasOldViews, outdatedViews, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping, wantsZones: this.#zones.news() };
   }
 
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
@@ -204,7 +213,7 @@ export class Host {
     }
     this.#engine.define(text);
     if (this.#isOpening && !this.#node) this.#following?.define(text);
-    this.#definitions = { ...this.#definitions, text };
+    this.#definitions = { ...this.#definitions, text, ofNode: undefined };
   }
 
   seek(position: number): void {
@@ -243,7 +252,7 @@ export class Host {
     // A node writes its audit into every log with logins, and few applications read it.
     const types = this.#engine.ignoredTypes().filter((type) => !type.startsWith("everview."));
     const unread = types.map((type) => `no view reads events of the type \`${type}\``);
-    return [...refused, ...unread, ...this.#notices.sentences(this.#engine), ...this.#engine.notices()];
+    return [...ruleExceptions(this.#engine), ...refused, ...unread, ...this.#notices.sentences(this.#engine), ...this.#engine.notices()];
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
@@ -252,7 +261,8 @@ export class Host {
     forgetUser(this.#engine);
     const token = given === true ? () => this.#askForToken() : given;
     const engine = new Engine() as HostedEngine as Following;
-    this.#prepare(engine);
+    const { ofNode } = this.#definitions;
+    this.#prepare(engine, start === "snapshot" ? ofNode : undefined);
     let messages: Messages;
     const read = (bytes: Uint8Array, isFirst: boolean) => {
       if (isFirst) messages = new Messages();
@@ -275,7 +285,7 @@ export class Host {
       else this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, token, watch, found, start, loginOf, prepare: this.#zones.prepare };
+    const options = { addresses: [url].flat(), hasViews, app: ofNode, token, watch, found, start, loginOf, crowd: new Crowd(), prepare: this.#zones.prepare };
     this.#following = engine;
     const opening = this.#during(wait, async (signal) => {
       const loading = this.#keeper.load(options.addresses, () => engine.__connection?.user);
@@ -345,9 +355,14 @@ export class Host {
     this.#waits.get(wait)?.abort();
   }
 
-  wake(): void {
+  renewToken(): void {
+    this.#following?.__connection?.renew();
+  }
+
+  notePage(change: PageChange): void {
+    this.#following?.__connection?.notePage(change);
+    if (change === "leave") return;
     this.#zones.wake();
-    this.#following?.__connection?.wake();
     this.#keeper.outbox.wake();
   }
 
@@ -359,9 +374,8 @@ export class Host {
     this.#isClosed = true;
   }
 
-  #prepare(engine: HostedEngine): void {
-    const { text, projectors } = this.#definitions;
-    projectors.forEach(([name, projector]) => engine.register(name, projector));
+  #prepare(engine: HostedEngine, text = this.#definitions.text): void {
+    this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, projector));
     if (text !== undefined) engine.define(text);
     this.#deciders.forEach((decider) => engine.registerDecider(decider));
   }

@@ -66,6 +66,11 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     this.isReady = first !== undefined;
   }
 
+  /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */
+  get [Symbol.toStringTag](): string {
+    return "LiveQuery";
+  }
+
   get rows(): readonly Row[] {
     if (this.#problem) throw this.#problem;
     return this.#result.rows;

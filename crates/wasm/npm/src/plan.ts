@@ -7,6 +7,7 @@ import { decidersOf } from "./deciders.js";
 import { type Definitions, definitionsOf } from "./definitions.js";
 import type { ContextDecider } from "./exports.js";
 import type { PageWorker } from "./platform.js";
+import { upcastersOf } from "./versions.js";
 
 export interface Plan {
   definitions: Definitions;
@@ -22,9 +23,11 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): Plan {
       "expected either the result of `defineApp` for `app`, or `views`, `upcasters` and `deciders`",
     );
   }
-  const { views, upcasters } = app ?? given;
   const deciders = app ? decidersOf(app) : (given.deciders ?? []);
-  const definitions = definitionsOf(views, upcasters);
+  const definitions = app ? definitionsOf(app.views, upcastersOf(app)) : definitionsOf(given.views, given.upcasters);
+  if (typeof app?.views === "object") {
+    definitions.ofNode = JSON.stringify({ ...JSON.parse(`${definitions.text}`), slices: app.slices });
+  }
   if (definitions.projectors.length + deciders.length === 0) return { definitions, deciders, worker };
   if (!app || typeof worker !== "object") return { definitions, deciders, worker: false };
   return { definitions: { ...definitions, projectors: [], imported: functionNames(app) }, deciders: [], worker };

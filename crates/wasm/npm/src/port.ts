@@ -88,6 +88,13 @@ export function serve<News>(
   };
 }
 
+/** Returns a copy of lists and plain objects. The proxies that Vue and Svelte make of them cannot be posted. */
+function withoutProxies(value: unknown): unknown {
+  if (Array.isArray(value)) return Array.from(value, withoutProxies);
+  if (Object(value) !== value || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value as object).map(([name, part]) => [name, withoutProxies(part)]));
+}
+
 /** Returns a function that calls the methods of an object, and one that ends this. */
 export function remote<Target, News>(port: Port, take: (news: News) => void): [Remote<Target>, (error: Error) => void] {
   const waiting = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();
@@ -107,7 +114,12 @@ export function remote<Target, News>(port: Port, take: (news: News) => void): [R
   const ask: Remote<Target> = (name, ...values) =>
     new Promise((resolve, reject) => {
       if (ended) throw ended;
-      port.postMessage({ call: (last += 1), name, values });
+      last += 1;
+      try {
+        port.postMessage({ call: last, name, values });
+      } catch {
+        port.postMessage({ call: last, name, values: withoutProxies(values) });
+      }
       waiting.set(last, { resolve, reject });
     });
   const end = (error: Error) => {

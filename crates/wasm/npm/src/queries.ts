@@ -4,12 +4,17 @@ import type { First } from "./first.js";
 import type { News } from "./host.js";
 import type { LastRows } from "./last.js";
 import { LiveRows, type Standing } from "./live.js";
-import type { Table } from "./table.js";
+import { reads } from "./outdated.js";
+import { type Asked, keyOf, type Table } from "./table.js";
 import type { Watch } from "./watched.js";
 
-type State = Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews">;
+type State = Pick<
+  News,
+  "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "outdatedViews"
+>;
 
 interface Query {
+  asked: Asked;
   key: string;
   live: LiveRows<unknown>;
   /** The first rows, until the engine has taken over. */
@@ -41,7 +46,8 @@ export class Queries {
     if (last) globalThis.addEventListener?.("visibilitychange", this.#leave);
   }
 
-  open<Row>(number: number, key: string, dates: readonly string[], unwatch: () => void): LiveRows<Row> {
+  open<Row>(number: number, asked: Asked, dates: readonly string[], unwatch: () => void): LiveRows<Row> {
+    const key = keyOf(asked);
     const [rendered, kept] = [this.#rendered.get(key), this.#last?.found.get(key)?.first];
     const newest = kept && kept.position >= (rendered?.position ?? 0) ? kept : rendered;
     const first = this.#wasLive || (this.#isLoaded && !this.#isBehind(newest)) ? undefined : newest;
@@ -52,7 +58,7 @@ export class Queries {
       unwatch();
     };
     const live = new LiveRows<Row>(dates, close, first, rendered);
-    this.#all.set(number, { key, live, first });
+    this.#all.set(number, { asked, key, live, first });
     return live;
   }
 
@@ -158,8 +164,9 @@ export class Queries {
     };
   }
 
-  #standing({ first }: Query, isLive: boolean): Standing {
-    if (isLive) return this.#state.hasOldViews ? "stale" : "current";
+  #standing({ asked, first }: Query, isLive: boolean): Standing {
+    const { hasOldViews, outdatedViews } = this.#state;
+    if (isLive) return hasOldViews || outdatedViews?.some((view) => reads(asked, view)) ? "stale" : "current";
     if (this.#hasFailed) return "stale";
     if (!this.#isLoaded) return this.#holds ? "held" : "partial";
     return this.#isBehind(first) ? "held" : "stale";

@@ -1,4 +1,4 @@
-// Checks the data of commands by their Standard Schemas. The server runs this file too, so it imports nothing.
+// Checks the data of commands and events by their Standard Schemas. The server runs this file too, so it imports nothing.
 
 /** The output of a schema, or the first thing that it refuses. `field` is a path such as `lines.0.sku`; empty for the whole. */
 export type Checked = { value: unknown; problem?: undefined } | { field: string; problem: string };
@@ -12,11 +12,57 @@ interface Result {
   then?: Promise<unknown>["then"];
 }
 
+interface StandardSchema {
+  "~standard": { vendor?: string; validate(data: unknown): Result };
+  validateSync(data: unknown): unknown;
+}
+
+function validate(schema: StandardSchema, data: unknown): Result {
+  if (schema["~standard"].vendor !== "yup") return schema["~standard"].validate(data);
+  // The standard method of yup always returns a promise.
+  try {
+    return { value: schema.validateSync(data) };
+  } catch (error) {
+    const { name, message, path = "" } = error as Error & { path?: string };
+    if (name !== "ValidationError") throw error;
+    return { issues: [{ message, path: path.match(/[^.[\]]+/g) ?? [] }] };
+  }
+}
+
+/** Returns a function that throws for an event which does not fit an application's `events`. */
+export function eventChecker(events: Readonly<Record<string, object>>): (type: string, data: unknown) => void {
+  const check = checker(events);
+  return (type, data) => {
+    if (!Object.hasOwn(events, type)) {
+      throw new TypeError(`expected one of the events ${Object.keys(events).join(", ")}, found \`${type}\``);
+    }
+    const checked = check(type, data);
+    if (checked.problem !== undefined) {
+      throw new TypeError(
+        `the event \`${type}\` is invalid: ${checked.field && `field \`${checked.field}\`: `}${checked.problem}`,
+      );
+    }
+    const unknown = droppedField(data, checked.value);
+    if (unknown !== undefined) throw new TypeError(`the schema of the event \`${type}\` has no field \`${unknown}\``);
+  };
+}
+
+/** Returns the path of a field that a schema has left out of its output, as most do with one that they do not know. */
+function droppedField(input: unknown, output: unknown): string | undefined {
+  if (Object(input) !== input || Object(output) !== output) return undefined;
+  for (const [name, value] of Object.entries(input as object)) {
+    if (!(name in (output as object))) return name;
+    const inner = droppedField(value, Reflect.get(output as object, name));
+    if (inner !== undefined) return `${name}.${inner}`;
+  }
+  return undefined;
+}
+
 /** Returns the check for an application's `commands`. It accepts a type without a schema, and throws for an asynchronous one. */
 export function checker(commands: Readonly<Record<string, object>> = {}): Check {
   return (type, data) => {
     if (!Object.hasOwn(commands, type)) return { value: data };
-    const result = (commands[type] as { "~standard": { validate(data: unknown): Result } })["~standard"].validate(data);
+    const result = validate(commands[type] as StandardSchema, data);
     if (result.then) {
       // Nobody waits for it, and an unhandled rejection would end Node.js.
       result.then(undefined, () => {});

@@ -20,6 +20,8 @@ export interface ConnectionState {
   readonly node: string | undefined;
   /** Present while the client catches up. */
   readonly progress?: NonNullable<Connection["progress"]>;
+  /** Present if the node runs another version of something that this page uses. */
+  readonly outdated?: NonNullable<Connection["outdated"]>;
   /** The number of commands that wait for the server. */
   readonly pending: number;
 }
@@ -31,7 +33,7 @@ const states = new WeakMap<Source, ConnectionState>();
 
 /** Returns the same object until something has changed. */
 export function connectionOf(source: Source): ConnectionState {
-  const { status = "connecting", problem, node, progress } = source.connection ?? {};
+  const { status = "connecting", problem, node, progress, outdated } = source.connection ?? {};
   const before = states.get(source) ?? CONNECTING;
   const isFirst = before.status === "connecting" && status === "reconnecting" && problem === undefined;
   const now: ConnectionState = {
@@ -39,6 +41,7 @@ export function connectionOf(source: Source): ConnectionState {
     problem,
     node,
     ...(progress && { progress }),
+    ...(outdated && { outdated }),
     pending: source.pending?.length ?? 0,
   };
   if (JSON.stringify(before) === JSON.stringify(now)) return before;

@@ -61,13 +61,26 @@ export function useTimeline(everview: Everview): Readable<Timeline> {
 }
 
 function storeOf<Value>(source: Source, query: Asked | Readable<Asked>, read: (live: ChangingQuery) => Value): Readable<Value> {
+  const listeners = new Listeners();
+  // The subscribers share one query, so that `get` finds the rows of the others.
+  let open: { live: ChangingQuery; unfollow: (() => void) | undefined; stops: Set<() => void> } | undefined;
   return {
     subscribe(run) {
-      const listeners = new Listeners();
-      const live = new ChangingQuery(source, () => listeners.call());
-      const unfollow = "subscribe" in query ? query.subscribe((next) => live.set(next)) : void live.set(query);
+      if (!open) {
+        const live = new ChangingQuery(source, () => listeners.call());
+        const unfollow = "subscribe" in query ? query.subscribe((next) => live.set(next)) : void live.set(query);
+        open = { live, unfollow, stops: new Set() };
+      }
+      const { live, unfollow, stops } = open;
       const stop = told({ subscribe: (listener) => listeners.add(listener) }, () => read(live), run);
-      return () => (stop(), unfollow?.(), live.close());
+      stops.add(stop);
+      return () => {
+        stop();
+        if (!stops.delete(stop) || stops.size > 0) return;
+        open = undefined;
+        unfollow?.();
+        live.close();
+      };
     },
   };
 }

@@ -1,6 +1,7 @@
 // The types that follow from definitions, and the checks of calls against them.
 
 import type { Nested } from "./cell.js";
+import type { TypedRows } from "./columns.js";
 import type { Condition } from "./condition.js";
 import type { Cell } from "./exports.js";
 import type { RowQuery } from "./query.js";
@@ -27,12 +28,14 @@ export interface Cells {
   json: Nested;
 }
 
-type Flat<Fields> = { [Name in keyof Fields]: Fields[Name] } & {};
-type Each<OneOrList> = OneOrList extends readonly (infer One)[] ? One : OneOrList;
-type Trimmed<Text> = Text extends `${" " | "\n"}${infer Rest}` | `${infer Rest}${" " | "\n"}` ? Trimmed<Rest> : Text;
+export type Flat<Fields> = { [Name in keyof Fields]: Fields[Name] } & {};
+export type Each<OneOrList> = OneOrList extends readonly (infer One)[] ? One : OneOrList;
+export type Trimmed<Text> = Text extends `${" " | "\n"}${infer Rest}` | `${infer Rest}${" " | "\n"}`
+  ? Trimmed<Rest>
+  : Text;
 type Punctuation = " " | "\n" | "(" | "[" | "'" | '"' | "+" | "-" | "*" | "/" | "%" | "|" | "=" | "<" | ">" | ":";
-type IsPath<Text> = Text extends "" | `${string}${Punctuation}${string}` | `${number}` ? false : true;
-type LastField<Path> = Path extends `${string}.${infer Rest}` ? LastField<Rest> : Path;
+export type IsPath<Text> = Text extends "" | `${string}${Punctuation}${string}` | `${number}` ? false : true;
+export type LastField<Path> = Path extends `${string}.${infer Rest}` ? LastField<Rest> : Path;
 type Unindexed<Path> = Path extends `${infer Start}[${number}].${infer Rest}` ? Unindexed<`${Start}.${Rest}`> : Path;
 
 /** The column of a part of a key: the field that it reads, or else `Unnamed`. */
@@ -99,14 +102,16 @@ export interface Schema<Input = unknown, Output = Input> {
   };
 }
 
-/** The data of commands, from their schemas. */
+/** The data of commands or events, from their schemas. */
 export type DataOf<Commands> = [Commands] extends [object]
   ? { -readonly [Name in keyof Commands]: Commands[Name] extends Schema<infer Input, unknown> ? Input : unknown }
   : Unknown;
 
 /** The types that can be inferred from the result of `defineApp`. */
 export type TypesOf<App> = {
-  views: RowsOf<App extends { views: infer Views } ? Views : undefined>;
+  views: App extends { views: infer Views extends object; events: infer Events extends object }
+    ? TypedRows<Views, DataOf<Events>>
+    : RowsOf<App extends { views: infer Views } ? Views : undefined>;
   commands: DataOf<App extends { commands: infer Commands } ? Commands : undefined>;
 };
 

@@ -1,10 +1,9 @@
 import type { MaybeRefOrGetter, ShallowRef } from "vue";
-import { computed, getCurrentInstance, onMounted, onScopeDispose, shallowRef, toValue, watchEffect } from "vue";
+import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffect } from "vue";
 
 import { ChangingQuery } from "./changing.js";
 import type { Everview } from "./client.js";
 import { LOADING, type LiveResult } from "./first.js";
-import type { LiveRows } from "./live.js";
 import type { SelectQuery } from "./query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
@@ -43,35 +42,48 @@ export function useLiveQuery<Row extends object = AnyRow, Name extends string = 
   query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
 ): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
 export function useLiveQuery(source: Source, query: MaybeRefOrGetter<Asked>): Readonly<ShallowRef<LiveResult<unknown>>> {
-  return refOf(source, query, ({ result }) => result);
+  return refOf(source, query, (result) => result);
 }
 
 /** Returns the state of the connection, and the number of pending commands. */
 export function useConnection(source: Everview | Rows): Readonly<ShallowRef<ConnectionState>> {
   const [state, isHydrating] = [shallowRef(connectionOf(source)), useHydrating()];
-  onScopeDispose(source.subscribe(() => (state.value = connectionOf(source))));
+  onEnd(source.subscribe(() => (state.value = connectionOf(source))));
   return computed(() => (isHydrating.value ? CONNECTING : state.value));
 }
 
 /** Returns a ref with the position that the rows show, the last one, and whether the rows follow new events. */
 export function useTimeline(everview: Everview): Readonly<ShallowRef<Timeline>> {
   const timeline = shallowRef(timelineOf(everview));
-  onScopeDispose(everview.subscribe(() => (timeline.value = timelineOf(everview))));
+  onEnd(everview.subscribe(() => (timeline.value = timelineOf(everview))));
   return timeline;
 }
 
 function refOf<Value>(
   source: Source,
   query: MaybeRefOrGetter<Asked>,
-  read: (live: Pick<LiveRows<unknown>, "rows" | "result">) => Value,
+  read: (result: LiveResult<unknown>) => Value,
 ): Readonly<ShallowRef<Value>> {
-  const [value, isHydrating] = [shallowRef(read({ rows: LOADING.rows, result: LOADING })) as ShallowRef<Value>, useHydrating()];
-  const take = () => (value.value = read(isHydrating.value ? { rows: live.rendered.rows, result: live.rendered } : live));
+  const [value, isHydrating] = [shallowRef(read(LOADING)) as ShallowRef<Value>, useHydrating()];
+  const failure = shallowRef<unknown>();
+  const take = () => {
+    const result = isHydrating.value ? live.rendered : live.result;
+    value.value = read(result);
+    failure.value = result.error;
+  };
   const live = new ChangingQuery(source, take);
   watchEffect(() => live.set(toValue(query)));
-  // Unlike the end of a scope, that of an effect also comes on a server.
-  watchEffect((onCleanup) => onCleanup(() => live.close()));
+  // Only errors in calls from Vue reach `onErrorCaptured` and `errorHandler`.
+  watchEffect(() => {
+    if (failure.value) throw failure.value;
+  });
+  onEnd(() => live.close());
   return value;
+}
+
+/** Unlike the end of a scope, that of an effect also comes on a server. */
+function onEnd(end: () => void): void {
+  watchEffect((onCleanup) => onCleanup(end));
 }
 
 /** Returns a ref that is true while a component must look as a server renders it. */

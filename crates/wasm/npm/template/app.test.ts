@@ -1,28 +1,26 @@
-import { Everview } from "everview";
+import { TestApp } from "everview/testing";
 import { expect, onTestFinished, test } from "vitest";
-import app from "./app.ts";
+import type tasks from "./app.ts";
 
-// With `post`, a command needs no node: the rules decide here, and its events show in the views.
-// A rule that throws leaves the decision to `post`, so check the rows too.
-const locally = { post: async () => {} };
-
+/** Starts a node with the application and an empty log. */
 async function open() {
-  const db = await Everview.open({ app });
-  onTestFinished(() => db.close());
-  return db;
+  const app = await TestApp.open<typeof tasks>("app.ts");
+  onTestFinished(() => app.close());
+  return app;
 }
 
 test("a task is finished only once", async () => {
-  const db = await open();
-  await db.send("Add", "task-1", { title: "Write a rule" }, locally);
-  await db.send("Finish", "task-1", {}, locally);
+  const app = await open();
+  await app.given({ type: "TaskAdded", stream: "task-1", data: { title: "Write a rule" } });
 
-  expect(await db.query({ view: "tasks" })).toMatchObject([{ title: "Write a rule", is_done: true }]);
-  await expect(db.send("Finish", "task-1", {}, locally)).rejects.toThrow("the task is not open");
+  await app.as("tester").send("Finish", "task-1");
+
+  expect(await app.rows("tasks")).toMatchObject([{ title: "Write a rule", is_done: true }]);
+  await expect(app.as("tester").send("Finish", "task-1")).rejects.toThrow("the task is not open");
 });
 
 test("a task needs a title", async () => {
-  const db = await open();
+  const app = await open();
 
-  await expect(db.send("Add", "task-1", { title: " " }, locally)).rejects.toThrow("the title is empty");
+  await expect(app.as("tester").send("Add", "task-1", { title: " " })).rejects.toThrow("the title is empty");
 });

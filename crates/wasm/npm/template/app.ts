@@ -17,6 +17,10 @@ export default defineApp({
     Add: v.object({ title: v.pipe(v.string(), v.trim(), v.nonEmpty("the title is empty"), v.maxLength(200)) }),
     Finish: v.object({}),
   },
+  events: {
+    TaskAdded: v.object({ title: v.string() }),
+    TaskFinished: v.object({}),
+  },
   deciders: [
     {
       source: "/tasks",

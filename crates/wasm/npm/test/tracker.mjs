@@ -7,8 +7,8 @@ import { join } from "node:path";
 
 import { event, Server } from "./server.mjs";
 
-const SECRET = "a secret of the issuer and of the node";
-const ACCESS = "[tokens]\nissuer = 'login'\naudience = 'tracker'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
+export const SECRET = "a secret of the issuer and of the node";
+export const ACCESS = "[tokens]\nissuer = 'login'\naudience = 'tracker'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
 
 export const VIEWS = `
 [views.members]
@@ -31,8 +31,8 @@ members = "SELECT user, subject FROM members"
 `;
 
 /** Returns a token that expires after some seconds. */
-export function tokenOf(sub, role = "user", seconds = 3_600) {
-  const claims = { iss: "login", aud: "tracker", sub, role, exp: Date.now() / 1000 + seconds };
+export function tokenOf(sub, role = "user", seconds = 3_600, more = {}) {
+  const claims = { ...more, iss: "login", aud: "tracker", sub, role, exp: Date.now() / 1000 + seconds };
   const parts = [{ alg: "HS256" }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
   return [...parts, createHmac("sha256", SECRET).update(parts.join(".")).digest("base64url")].join(".");
 }

@@ -1,5 +1,6 @@
 //! Tests in a browser: of the dashboard, the example application and the tutorial.
 
+use std::env;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -43,6 +44,15 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
 pub(super) fn tracker(gate: &mut Gate) -> Result<()> {
     tracker::install(&gate.package()?)?;
     shell::run(node::command(tracker::FOLDER, "node")?.arg("node_modules/typescript/bin/tsc"))?;
+    let mut tests = node::command(tracker::FOLDER, "node")?;
+    // The package looks for the program there.
+    let path = env::var_os("PATH").unwrap_or_default();
+    let folders = [rust::server()?.with_file_name("")].into_iter().chain(env::split_paths(&path));
+    shell::run(
+        tests
+            .args(["node_modules/vitest/vitest.mjs", "run"])
+            .env("PATH", env::join_paths(folders)?),
+    )?;
     gate.run(Runner::Playwright, &mut of_example("tracker.spec.ts")?)
 }
 

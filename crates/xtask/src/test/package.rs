@@ -22,7 +22,19 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         ["package", "border", "live", "everview", "network", "sources", "predictions", "tokens"];
     test.args(names.map(|name| format!("test/{name}.test.mjs")));
     test.args(
-        ["app", "deciders", "types", "first", "rows"].map(|name| format!("test/{name}.test.mjs")),
+        [
+            "app",
+            "deciders",
+            "types",
+            "first",
+            "rows",
+            "versions",
+            "queue",
+            "connections",
+            "testing",
+            "frameworks",
+        ]
+        .map(|name| format!("test/{name}.test.mjs")),
     );
     test.args(
         ["rules", "build", "same", "behind", "zones", "nested", "roads", "dev", "init"]
@@ -43,7 +55,10 @@ pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
         packages::install(&["webkit2gtk-driver", "xvfb", "xauth", "dbus-x11"])?;
     }
     let mut test = in_consumer(gate, &format!("{}/test/hosts", npm::SOURCES))?;
-    gate.run(Runner::Node, test.arg("hosts.test.mjs").env("EVERVIEW", rust::server()?))
+    gate.run(
+        Runner::Node,
+        test.args(["hosts.test.mjs", "libraries.test.mjs"]).env("EVERVIEW", rust::server()?),
+    )
 }
 
 /// Runs the tests of clusters, with the package as their client.

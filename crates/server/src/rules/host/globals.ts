@@ -1,5 +1,9 @@
 // The globals of rules: nothing that differs between nodes, and what schemas need beyond the language.
 
+import { prepareDate, prepareIntl, prepareRandom } from "./clock.js";
+import { prepareData } from "./data.js";
+import { define, LOCALE, refuse, wellFormed } from "./define.js";
+
 /** The functions of the node. */
 export interface Natives {
   print(text: string): void;
@@ -13,51 +17,8 @@ export interface Natives {
   isStopped(): boolean;
 }
 
-const UNITS = ["FullYear", "Month", "Date", "Day", "Hours", "Minutes", "Seconds", "Year"];
-const LOCALE = "depends on the machine's language";
-
-function define(owner: object, name: string, value: unknown) {
-  Object.defineProperty(owner, name, { value, writable: true, configurable: true });
-}
-
 function forbid(owner: object, names: string[], reason: string) {
-  for (const name of names.filter((known) => known in owner)) {
-    define(owner, name, () => {
-      throw new Error(`rules cannot use \`${name}\`, which ${reason}`);
-    });
-  }
-}
-
-function prepareDate() {
-  const [Native, parseLocal] = [Date, Date.parse];
-  const parse = (value: unknown) => {
-    const text = String(value).trim();
-    if (/^[+-]?\d{4,6}(-\d\d){0,2}$|z$|gmt|utc?\b|\b[ecmp][sd]t\b|:\d\d(\.\d+)? ?[+-]\d\d/i.test(text)) {
-      return parseLocal(text);
-    }
-    return parseLocal(/\dT\d/.test(text) ? `${text}Z` : `${text} GMT`);
-  };
-  const noClock = () => {
-    throw new Error("rules have no clock: use the `time` of the command");
-  };
-  const Utc = new Proxy(Native, {
-    apply: noClock,
-    construct(_, given, target) {
-      if (given.length === 0) noClock();
-      if (given.length > 1) throw new Error("rules have no local time: use `new Date(Date.UTC(…))`");
-      const [value] = given;
-      const isText = typeof value === "string" || Array.isArray(value);
-      return Reflect.construct(Native, [isText ? parse(value) : value], target);
-    },
-  });
-  define(Native, "now", noClock);
-  define(Native, "parse", parse);
-  define(Native.prototype, "constructor", Utc);
-  define(globalThis, "Date", Utc);
-  const local = [...UNITS.flatMap((unit) => [`get${unit}`, `set${unit}`]), "getTimezoneOffset"];
-  forbid(Native.prototype, [...local, "toDateString", "toTimeString"], "is in local time: use the UTC methods");
-  // Schemas put dates into their messages.
-  define(Native.prototype, "toString", Native.prototype.toUTCString);
+  for (const name of names.filter((known) => known in owner)) define(owner, name, () => refuse(name, reason));
 }
 
 function prepareUrl({ parseUrl }: Natives) {
@@ -131,13 +92,10 @@ function prepareLongCalls({ isStopped }: Natives) {
   }
 }
 
-const wellFormed = (value: unknown) => (String(value) as string & { toWellFormed(): string }).toWellFormed();
-
 export function prepareGlobals(natives: Natives) {
   for (const name of ["performance", "WeakRef", "FinalizationRegistry", "SharedArrayBuffer", "Atomics", "navigator"]) {
     Reflect.deleteProperty(globalThis, name);
   }
-  forbid(Math, ["random"], "differs from node to node: send the value with the command");
   forbid(String.prototype, ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"], LOCALE);
   for (const { prototype } of [Number, BigInt, Array, Date, Object.getPrototypeOf(Uint8Array)]) {
     forbid(prototype, ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"], LOCALE);
@@ -145,6 +103,9 @@ export function prepareGlobals(natives: Natives) {
   // An error may come from deep in a library.
   Reflect.set(Error, "stackTraceLimit", 32);
   prepareDate();
+  prepareIntl();
+  prepareRandom();
+  prepareData();
   prepareUrl(natives);
   prepareConsole(natives);
   prepareLongCalls(natives);

@@ -1,9 +1,11 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
 import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/cell.js";
+import { decidersOf } from "../../../../wasm/npm/src/deciders.js";
 import { checkDeclarations, PARTS } from "../../../../wasm/npm/src/declarations.js";
-import { checker } from "../../../../wasm/npm/src/schema.js";
+import { type Conversions, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/versions.js";
 import { Decider } from "../../../../wasm/src/decider.js";
+import { setClock } from "./clock.js";
 import { describe } from "./describe.js";
 import { type Natives, prepareGlobals } from "./globals.js";
 import { Watch } from "./watch.js";
@@ -14,13 +16,15 @@ const MOST_ROWS = 1_000;
 interface Functions {
   source: string;
   initial(): unknown;
-  evolve(state: unknown, event: unknown): unknown;
+  evolve(state: unknown, event: { time?: string }): unknown;
   decide: Record<string, object>;
 }
 
 interface App {
   views?: Record<string, { project?: unknown; on?: object } | undefined>;
-  upcasters?: object;
+  upcasters?: Record<string, { to: string }>;
+  events?: Record<string, object>;
+  conversions?: Conversions;
   slices?: object;
   reactions?: object;
   commands?: Record<string, { "~standard"?: { validate?: unknown } }>;
@@ -59,13 +63,14 @@ function check(app: App) {
 }
 
 /** Returns the parts that become definitions. */
-function definitionsOf({ views = {}, upcasters, slices, reactions }: App) {
+function definitionsOf(app: App) {
+  const { views = {}, slices, reactions } = app;
   const declared = Object.entries(views).filter(([name, view]) => {
     const isCode = [view?.project, ...Object.values(view?.on ?? {})].some((part) => typeof part === "function");
     if (isCode) console.log(`the view \`${name}\` is a function, so only pages have it`);
     return !isCode;
   });
-  const parts = { views: Object.fromEntries(declared), upcasters, slices, reactions };
+  const parts = { views: Object.fromEntries(declared), upcasters: upcastersOf(app), slices, reactions };
   return JSON.stringify(parts, (name, value) => {
     if (typeof value === "function") throw new TypeError(`expected data for \`${name}\`, found a function`);
     return value;
@@ -91,6 +96,7 @@ export function start(natives: Natives) {
 
   /** Takes the state out, so that a failure leaves none that is half done. */
   function take(index: number, key: string, isNew: boolean) {
+    setClock({});
     const state = isNew ? deciders[index].initial() : states.get(key);
     states.delete(key);
     return state;
@@ -101,22 +107,27 @@ export function start(natives: Natives) {
     open(app: App) {
       check(app);
       const given = app.deciders ?? [];
-      deciders = given.map((functions) => {
+      deciders = decidersOf(app).map((rules, index) => {
+        const functions = given[index];
         // The node's log is never rewound, so it keeps states by cheaper means than `Decider`.
         const initial = typeof functions?.initial === "function" ? () => current : undefined;
-        const { source, evolve, decide } = functions ?? {};
-        const decider = new Decider({ source, initial, evolve, decide, "~writes": app.writes }, checker(app.commands));
-        return { initial: () => functions.initial(), evolve: evolve.bind(functions), decider };
+        const evolve: Functions["evolve"] = (state, event) => {
+          setClock(event);
+          return functions.evolve(state, event);
+        };
+        return { initial: () => functions.initial(), evolve, decider: new Decider({ ...rules, initial }) };
       });
       const described = given.map(({ source, evolve, decide }) => ({
         source,
         evolve: placeOf(evolve),
-        commands: Object.entries(decide).map(([name, code]) => ({
-          name,
-          place: placeOf(code),
-          schema: describe(app.commands?.[name]),
-          crosses_groups: app.writes?.[name] === "any-group",
-        })),
+        commands: Object.entries(decide).flatMap(([type, code]) =>
+          versionedTypes(type, app.conversions).map((name, at, all) => ({
+            name,
+            place: placeOf(code),
+            schema: at === all.length - 1 ? describe(app.commands?.[type]) : { deprecated: true },
+            crosses_groups: app.writes?.[type] === "any-group",
+          })),
+        ),
       }));
       return JSON.stringify({ definitions: definitionsOf(app), deciders: described, critical: app.critical ?? [] });
     },
@@ -141,12 +152,16 @@ export function start(natives: Natives) {
       const watch = mayKeep ? new Watch() : undefined;
       current = watch ? watch.lend(state) : state;
       rows = 0;
+      setClock(command);
       const decided = decider.decide(command, "[]", row);
       current = undefined;
       if (!watch?.isUnchanged()) return `-${decided}`;
       states.set(key, state);
       return `+${decided}`;
     },
+
+    /** Returns the JSON Schema of a schema, for the checks of `npx everview build`. */
+    describe,
 
     forget(key: string) {
       states.delete(key);

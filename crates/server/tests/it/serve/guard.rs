@@ -103,11 +103,16 @@ fn every_address_needs_a_key_with_the_right_role() {
                 || method == "POST" && path == "/boards"
                 || path.starts_with("/reactions")
                 || matches!(&**path, "/metrics" | "/cluster/leader" | "/cluster/remove")
-                || path.starts_with("/application/");
+                || path.starts_with("/app");
+            // The commands of a batch are refused one by one.
             let reads = method == "GET"
                 || matches!(
                     &**path,
-                    "/slice" | "/boards/answer" | "/boards/tiles" | "/definitions/dry-run"
+                    "/slice"
+                        | "/commands"
+                        | "/boards/answer"
+                        | "/boards/tiles"
+                        | "/definitions/dry-run"
                 );
             let expected = [!reads || operates, operates, erases, false];
             let refused = [&viewer, &writer, &operator, &admin].map(|key| status(key) == 403);

@@ -80,7 +80,9 @@ fn every_operation_has_a_name_of_its_own_and_a_shape_for_each_json_response() {
     let has_shape = |content: &Value| {
         let reference = content["schema"]["$ref"].as_str();
         let schema = reference.and_then(|it| document.pointer(&it[1..]));
-        schema.is_some_and(|it| it["properties"].is_object() || it["oneOf"].is_array())
+        schema.is_some_and(|it| {
+            it["properties"].is_object() || it["oneOf"].is_array() || it["allOf"].is_array()
+        })
     };
     let mut names = BTreeSet::new();
 

@@ -127,7 +127,7 @@ fn a_module_with_an_error_leaves_the_old_one_running() {
     for (bad, words) in [
         (module("Tell: () => ) "), "app.js:5: SyntaxError"),
         (format!("\nnothing();{good}"), "app.js:2: ReferenceError"),
-        (format!("\nDate.now();{good}"), "app.js:2: Error: rules have no clock"),
+        (format!("\n[1].toLocaleString();{good}"), "app.js:2: Error: rules cannot use"),
         (format!("import 'node:fs';{good}"), "npx everview build"),
         (format!("await new Promise(() => {{}});{good}"), "never comes"),
         (String::new(), "default export"),

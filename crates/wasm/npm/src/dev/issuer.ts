@@ -18,16 +18,26 @@ export class Issuer {
     this.#secret = existsSync(file) ? readFileSync(file, "utf8") : randomBytes(32).toString("hex");
   }
 
-  /** Returns the path of the file. */
-  writeAccessFile(): string {
+  /** Returns the path of the file. `settings` are further lines of `[tokens]`. */
+  writeAccessFile(settings = ""): string {
     const file = join(this.#folder, "access.toml");
     writeFileSync(join(this.#folder, "secret"), this.#secret, { mode: 0o600 });
-    writeFileSync(file, `[tokens]\nissuer = "${NAME}"\naudience = "${NAME}"\nalgorithm = "HS256"\nkeys = "secret"\n`);
+    writeFileSync(
+      file,
+      `[tokens]\nissuer = "${NAME}"\naudience = "${NAME}"\nalgorithm = "HS256"\nkeys = "secret"\n${settings}`,
+    );
     return file;
   }
 
-  token(user: string, role: string): string {
-    const claims = { iss: NAME, aud: NAME, sub: user, role, exp: Math.floor(Date.now() / 1_000) + TOKEN_SECONDS };
+  token(user: string, role: string, more?: object): string {
+    const claims = {
+      ...more,
+      iss: NAME,
+      aud: NAME,
+      sub: user,
+      role,
+      exp: Math.floor(Date.now() / 1_000) + TOKEN_SECONDS,
+    };
     const text = [{ alg: "HS256" }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
     return [...text, createHmac("sha256", this.#secret).update(text.join(".")).digest("base64url")].join(".");
   }

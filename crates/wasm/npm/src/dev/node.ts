@@ -1,14 +1,13 @@
 // The node of `everview dev`: its process and its module.
 
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import process from "node:process";
-import { createInterface } from "node:readline";
 
-import { cannotRun, findProgram } from "../program.js";
+import { findProgram } from "../program.js";
 import { NodeFolder } from "./folder.js";
 import type { Issuer } from "./issuer.js";
-import { parseLine, print, printError, printLine } from "./output.js";
+import { print, printError, printLine } from "./output.js";
+import { spawnNode } from "./process.js";
 
 /** A built module, with the name of its source. */
 interface Module {
@@ -123,33 +122,19 @@ export class DevNode {
   }
 
   /** Starts the process, and resolves to its URL. */
-  #spawn(): Promise<string> {
-    // A variable such as EVERVIEW_LOG could name the store of a real node, which would then get each edit.
-    const variables = Object.entries(process.env).filter(([name]) => !/^EVERVIEW_(?!WEBHOOK_|REACTION_)/i.test(name));
-    const words = [
-      ...["serve", "--dev", "--listen", "127.0.0.1:0", "--log-format", "json"],
-      ...this.#folder.prepare(this.#program),
-      ...this.#webhooks.map((host) => `--allow-webhook=${host}`),
-    ];
-    // With `--dev`, the node ends when this process does, since its input closes.
-    const child = spawn(this.#program, words, { env: Object.fromEntries(variables) });
+  async #spawn(): Promise<string> {
+    const webhooks = this.#webhooks.map((host) => `--allow-webhook=${host}`);
+    const { child, url } = spawnNode(this.#program, [...this.#folder.prepare(this.#program), ...webhooks], printLine);
     this.#process = child;
-    return new Promise((resolve, reject) => {
-      createInterface({ input: child.stderr }).on("line", (text) => {
-        const line = parseLine(text);
-        printLine(line);
-        if (line.message !== "the node has started") return;
-        const unwatch = this.#folder.watchDeletion(() => this.url && this.start().catch(printError));
-        child.on("close", unwatch);
-        resolve(`http://${line.address}`);
-      });
-      child.on("error", (error) => reject(cannotRun(this.#program, error)));
-      child.on("close", (status, signal) => {
-        if (this.url) print(`The node has ended (${signal ?? `status ${status}`})`);
-        this.url = undefined;
-        const hint = status === 2 ? ". Is it older than the npm package?" : "";
-        reject(new Error(`${this.#program} has not started${hint}`));
-      });
+    child.on("close", (status, signal) => {
+      if (this.url) print(`The node has ended (${signal ?? `status ${status}`})`);
+      this.url = undefined;
     });
+    await url;
+    child.on(
+      "close",
+      this.#folder.watchDeletion(() => this.url && this.start().catch(printError)),
+    );
+    return url;
   }
 }

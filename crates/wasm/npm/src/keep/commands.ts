@@ -1,5 +1,6 @@
 // The records of commands, which a page and its engine both write. docs/formats.md describes them.
 
+import { plainType } from "../versions.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 import { nameOf, type Store } from "./store.js";
 
@@ -29,8 +30,24 @@ export type Withdrawal = Pick<PendingCommand, "key" | "time">;
 
 const parse = (text: string | undefined) => JSON.parse(text ?? "null") ?? undefined;
 
-export function shownOf({ command: { type, stream, data, key }, time }: Pick<Sent, "command" | "time">) {
-  return { type, stream, data: JSON.parse(data ?? "null"), key, time };
+export function shownOf({
+  command: { type, stream, data, key },
+  time,
+  version = 1,
+}: Pick<Sent, "command" | "time" | "version">) {
+  return {
+    type,
+    stream,
+    data: JSON.parse(data ?? "null"),
+    key,
+    time,
+    ...(version > 1 && { type: plainType(type), version }),
+  };
+}
+
+/** Returns true if an error of a node shows that it has another version of a command than the page. */
+export function isOutdated({ version }: Submitted, code: string | undefined): boolean {
+  return version !== undefined && (code === "command-unknown" || code === "command-invalid");
 }
 
 /** Returns the address of a node without a filter, so that commands outlast a change of it. */
@@ -59,6 +76,21 @@ export async function readCommands(store: Store, only?: string): Promise<Found> 
 
 export async function putCommand(store: Store, sent: Sent): Promise<void> {
   await store.put(COMMANDS, `${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent));
+}
+
+/** Notes the failure of a command, unless it is gone because the tab that sent it has been told meanwhile. */
+export async function putFailure(store: Store, name: string, failure: Failure): Promise<void> {
+  await store.replace(
+    `${COMMANDS}.${name}`,
+    new Map(Object.entries({ sent: undefined, failure: JSON.stringify(failure) })),
+  );
+}
+
+export function removeCommands(store: Store, names: string[]): Promise<void> {
+  return store.removeAll(
+    COMMANDS,
+    names.flatMap((name) => [`${name}.sent`, `${name}.failure`]),
+  );
 }
 
 /** Removes a command that waits, and notes that for the tab that has sent it. Returns false if there is none. */

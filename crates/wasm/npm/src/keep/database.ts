@@ -163,6 +163,10 @@ export async function openDatabase(name: string, end: (error: Error) => void): P
         for (const [one, bytes] of wanted) if (bytes) records.put(bytes, one);
         return [];
       }),
+    remove: (all) =>
+      within("readwrite", async (records) => {
+        for (const one of all) records.delete(one);
+      }),
     close: () => database.close(),
   };
 }

@@ -81,6 +81,14 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
     }
     return (await readdir(path)).filter((name) => name.startsWith(prefix)).sort();
   };
+  const syncFolder = async () => {
+    // Windows cannot open a folder.
+    const folder = await open(path, "r").catch(() => undefined);
+    await folder
+      ?.sync()
+      .catch(unless("EPERM"))
+      .finally(() => folder.close());
+  };
   return {
     key: await crypto.subtle.importKey("raw", secret, CIPHER, false, USES),
     async read(prefix) {
@@ -99,13 +107,12 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       for (const [name, bytes] of wanted)
         if (bytes) await put(name, bytes).catch(found.has(name) ? unless("ENOENT") : undefined);
       for (const name of found) if (!wanted.has(name)) await remove(name);
-      // Windows cannot open a folder.
-      const folder = await open(path, "r").catch(() => undefined);
-      await folder
-        ?.sync()
-        .catch(unless("EPERM"))
-        .finally(() => folder.close());
+      await syncFolder();
       return [];
+    },
+    async remove(all) {
+      for (const name of all) await remove(name);
+      await syncFolder();
     },
     close() {},
   };

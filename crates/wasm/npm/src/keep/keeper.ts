@@ -6,7 +6,7 @@ import { serverOf } from "./commands.js";
 import { KeptLog, type Source } from "./log.js";
 import type { Keep } from "./option.js";
 import { type Destination, Outbox, type SendControl, type Target } from "./outbox.js";
-import type { Keeping, Submitted } from "./state.js";
+import type { Keeping, PendingCommand, Submitted } from "./state.js";
 import { Storage } from "./storage.js";
 import { placeOf } from "./store.js";
 
@@ -25,6 +25,7 @@ export class Keeper {
   #destination: Destination | undefined;
   #hasNews = false;
   #isOpen = true;
+  #rejections = "[]";
 
   constructor(changed: () => void) {
     this.#changed = () => {
@@ -34,9 +35,15 @@ export class Keeper {
     this.outbox = new Outbox(this.#changed);
   }
 
-  /** Returns the state if it has changed. */
-  news(): Keeping | undefined {
-    if (!this.#hasNews || !this.#isOpen) return undefined;
+  /** Returns the state if it has changed. `rejections` is the result of `predictedRejections`. */
+  news(rejections: string): Keeping | undefined {
+    if ((!this.#hasNews && rejections === this.#rejections) || !this.#isOpen) return undefined;
+    this.#rejections = rejections;
+    const reasons = new Map<string, string>(JSON.parse(rejections));
+    const withRejection = (command: PendingCommand) => {
+      const rejection = reasons.get(command.key);
+      return rejection === undefined ? command : { ...command, rejection };
+    };
     this.#hasNews = false;
     const [{ pending, rejected, held }, own] = [this.outbox, this.#storage];
     const storage = own && {
@@ -46,7 +53,7 @@ export class Keeper {
     };
     // After an eviction, the next visit tells of the commands that were only in memory.
     const unsent = held + pending.filter(({ isKept }) => isKept || own?.isEvicted).length;
-    return { pending, rejected, storage, unsent, removals: own?.removals ?? 0 };
+    return { pending: pending.map(withRejection), rejected, storage, unsent, removals: own?.removals ?? 0 };
   }
 
   /** Opens the storage. `expected` is the number of commands that it had at the last visit. */

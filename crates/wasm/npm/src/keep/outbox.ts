@@ -8,9 +8,12 @@ import {
   channelOf,
   type Failure,
   type Found,
+  isOutdated,
   putCommand,
+  putFailure,
   readCommands,
   readWithdrawals,
+  removeCommands,
   type Sent,
   shownOf,
   type Withdrawal,
@@ -26,6 +29,9 @@ const UPKEEP = "upkeep";
 
 /** The first and the longest pause before commands are written again, in milliseconds. */
 const RETRY_MS = { first: 500, longest: 60_000 };
+
+/** The most commands that are predicted in one task, so that a page with a long queue can draw in between. */
+const TURN_COMMANDS = 100;
 
 /** A record whose absence shows that the store is new. */
 const MARK = ["mark", "mark"] as const;
@@ -101,7 +107,7 @@ export class Outbox {
   #target: Target | undefined;
   #destination: Destination | undefined;
   #entries = new Set<Entry>();
-  /** The commands that wait for a destination, with the functions that settle their `send`. */
+  /** The commands that wait for a destination or their turn, with the functions that settle their `send`. */
   #early = new Map<Queued, { resolve(outcome: Promise<Outcome>): void; reject(error: Error): void }>();
   /** The commands and withdrawals in the storage when it was last read. */
   #found: Found = new Map();
@@ -113,6 +119,9 @@ export class Outbox {
   #rejected = new Map<string, RejectedCommand>();
   /** The rejections that the storage has not taken. */
   #unwritten = new Map<string, RejectedCommand>();
+  /** The commands that have ended, until the storage is told of them together. */
+  #ended: { commands: Map<Sent, Failure | undefined>; done: Promise<void> } | undefined;
+  #turn: ReturnType<typeof setTimeout> | undefined;
   #order = 0;
   #isReading = false;
   #isClosed = false;
@@ -241,6 +250,7 @@ export class Outbox {
     };
     signal.addEventListener("abort", () => entry.stop.abort());
     const outcome = this.#carryOut(entry);
+    this.#dispatchSome();
     if (this.#isWithdrawn(entry)) entry.stop.abort();
     return outcome;
   }
@@ -333,21 +343,35 @@ export class Outbox {
     this.#storage?.note("the kept events had to make room for a command");
   }
 
-  /** Passes a command to the destination, now or when there is one. */
-  #dispatch(entry: Queued): Promise<Outcome> {
-    const { sent, login, written, stop } = entry;
-    if (!this.#destination) {
-      return new Promise((resolve, reject) => {
-        const end = (error: Error) => this.#early.delete(entry) && reject(error);
-        this.#early.set(entry, { resolve, reject: end });
-        stop.signal.addEventListener("abort", () => end(coded("aborted", "the wait was aborted")));
-      });
+  /** Resolves to the outcome of a command, once `dispatchSome` has passed it on. */
+  #awaitTurn(entry: Queued): Promise<Outcome> {
+    return new Promise((resolve, reject) => {
+      const end = (error: Error) => this.#early.delete(entry) && reject(error);
+      this.#early.set(entry, { resolve, reject: end });
+      entry.stop.signal.addEventListener("abort", () => end(coded("aborted", "the wait was aborted")));
+    });
+  }
+
+  #dispatchSome(): void {
+    const destination = this.#destination;
+    if (!destination || this.#turn) return;
+    for (const [entry, { resolve }] of [...this.#early].slice(0, TURN_COMMANDS)) {
+      this.#early.delete(entry);
+      resolve(this.#dispatch(entry, destination));
     }
-    if (!isFor(sent, this.#destination))
+    if (this.#early.size === 0) return;
+    this.#turn = setTimeout(() => {
+      this.#turn = undefined;
+      this.#dispatchSome();
+    });
+  }
+
+  #dispatch({ sent, login, written, stop }: Queued, destination: Destination): Promise<Outcome> {
+    if (!isFor(sent, destination))
       return Promise.reject(
         coded("user-changed", "expected the token of the user who sent the command, found another"),
       );
-    return this.#destination.send(sent.command, { signal: stop.signal, login, written }, sent.expected);
+    return destination.send(sent.command, { signal: stop.signal, login, written }, sent.expected);
   }
 
   async #carryOut(entry: Queued): Promise<Outcome> {
@@ -368,11 +392,12 @@ export class Outbox {
       // It waits in the storage for the next connection of its user, or another tab has settled it.
       if (isHeld || (failure?.code === "aborted" && !isOwn)) return void this.#taken.delete(key);
       if (!failure) this.#channel?.postMessage(key);
-      // Otherwise a page that opens offline would have neither the command nor its events.
-      if (!failure) await this.#destination?.save();
-      if (this.#storage) await this.#settle(sent, isOwn ? undefined : failure);
+      // The form that has sent it cannot mend it, but the page of the new release can.
+      const stays = !isOwn || isOutdated(sent, failure?.code) || (sent.isResent && failure?.code !== "aborted");
+      if (this.#storage) await this.#settle(sent, stays ? failure : undefined);
+      else if (failure && stays) this.#unwritten.set(key, { ...shownOf(sent), ...failure });
     };
-    const outcome = await this.#dispatch(entry).catch(async (error) => {
+    const outcome = await this.#awaitTurn(entry).catch(async (error) => {
       await settle({
         code: error.code,
         reason: error.message,
@@ -385,28 +410,43 @@ export class Outbox {
   }
 
   /** Removes a command from the storage, or notes its failure there. */
-  async #settle(sent: Sent, failure: Failure | undefined): Promise<void> {
-    const name = await nameOf(sent.command.key).catch(() => "");
+  #settle(sent: Sent, failure: Failure | undefined): Promise<void> {
+    if (!this.#ended) {
+      const commands = new Map<Sent, Failure | undefined>();
+      this.#ended = { commands, done: this.#settleAll(commands) };
+    }
+    this.#ended.commands.set(sent, failure);
+    return this.#ended.done;
+  }
+
+  async #settleAll(commands: Map<Sent, Failure | undefined>): Promise<void> {
+    // More commands end while the storage is busy.
+    await this.#storage?.run(undefined, async () => {});
+    this.#ended = undefined;
+    // Otherwise a page that opens offline would have neither a command nor its events.
+    await this.#destination?.save();
+    const names = await Promise.all(
+      Array.from(commands.keys(), ({ command: { key } }) => nameOf(key).catch(() => key)),
+    );
+    const all = Array.from(commands, ([sent, failure], at) => ({ sent, failure, name: names[at] }));
     const isDone = await this.#storage?.run(UPKEEP, async (store) => {
-      if (failure) {
-        // Nothing is written if the tab that sent it has been told meanwhile.
-        await store.replace(
-          `${COMMANDS}.${name}`,
-          new Map([
-            ["sent", undefined],
-            ["failure", JSON.stringify(failure)],
-          ]),
-        );
-        await this.#read(store);
-      } else {
-        await store.remove(COMMANDS, name);
+      const over = all.filter(({ failure }) => !failure);
+      await removeCommands(
+        store,
+        over.map(({ name }) => name),
+      );
+      for (const { name, sent } of over) {
         for (const known of [this.#found, this.#rejected]) known.delete(name);
         this.#taken.delete(sent.command.key);
       }
+      for (const { name, failure } of all) if (failure) await putFailure(store, name, failure);
+      if (over.length < all.length) await this.#read(store);
       this.#channel?.postMessage(undefined);
       return true;
     });
-    if (failure && !isDone) this.#unwritten.set(name, { ...shownOf(sent), ...failure });
+    for (const { sent, failure, name } of all) {
+      if (failure && !isDone) this.#unwritten.set(name, { ...shownOf(sent), ...failure });
+    }
     this.#changed();
   }
 
@@ -458,9 +498,10 @@ export class Outbox {
       // `pending` has the order of the queue.
       this.#entries.delete(entry);
       this.#entries.add(entry);
-      if (early) early.resolve(this.#dispatch(entry));
+      if (early) this.#early.set(entry, early);
       // Its failure is in `rejected`.
       else this.#carryOut(entry).catch(() => undefined);
     }
+    this.#dispatchSome();
   }
 }

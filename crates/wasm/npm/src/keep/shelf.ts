@@ -20,6 +20,7 @@ export interface Shelf {
    * them are missing, nothing is written, and their names are returned.
    */
   write(prefix: string, records: Map<string, Bytes | undefined>): Promise<string[]>;
+  remove(names: string[]): Promise<void>;
   close(): void;
 }
 

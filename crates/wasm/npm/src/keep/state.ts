@@ -5,6 +5,10 @@ export interface Submitted {
   command: Command;
   expected: string | undefined;
   time: number;
+  /** Its version, if the page's application decides it. The type of `command` includes it. */
+  version?: number | undefined;
+  /** True if it was in `rejected`, to which it returns if it fails again. */
+  isResent?: boolean;
 }
 
 /** A command that the server has not decided, or whose events have not arrived. */
@@ -18,10 +22,14 @@ export interface PendingCommand {
   readonly time: number;
   /** True once it is in the storage, so that it outlives this page. */
   readonly isKept: boolean;
+  /** The version of its data. It is present from 2 on. */
+  readonly version?: number;
+  /** Present while the page's own decider rejects it, with the reason. The server has the last word. */
+  readonly rejection?: string;
 }
 
-/** A command that has failed while no `send` waited for it, as after a reload. */
-export interface RejectedCommand extends Omit<PendingCommand, "isKept"> {
+/** A command that has failed while no `send` waited for it, as after a reload, or that a new release has refused. */
+export interface RejectedCommand extends Omit<PendingCommand, "isKept" | "rejection"> {
   /** The code that `send` would have thrown. With `command-lost`, the storage has lost it, and its type and stream are empty. */
   readonly code: string;
   readonly reason: string;

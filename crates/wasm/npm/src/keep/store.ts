@@ -76,6 +76,11 @@ export class Store {
     await this.#shelf.write(`${part}.${name}`, new Map());
   }
 
+  /** Removes the texts with these whole names in one step. */
+  removeAll(part: string, names: string[]): Promise<void> {
+    return this.#shelf.remove(names.map((name) => `${part}.${name}`));
+  }
+
   /**
    * Makes these the only texts of a part. Those that are undefined stay as they are. If some of them are missing,
    * nothing is written, and their names are returned.

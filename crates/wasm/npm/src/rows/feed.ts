@@ -2,7 +2,9 @@
 
 import { coded } from "../border.js";
 import { type Change, summaryOf } from "../change.js";
+import { Crowd } from "../crowd.js";
 import type { Connection } from "../host.js";
+import { type PageChange, watchPage } from "../page.js";
 import { type Asked, fromJson } from "../table.js";
 import type { Watch } from "../watched.js";
 import { currentOf, type Failure, HEARTBEAT_MS, type List, listsOf, type Token } from "./request.js";
@@ -13,7 +15,8 @@ const STALE_MS = 3 * HEARTBEAT_MS;
 /** The first silence after which a node is left, and the first pause after all have failed. Both double. */
 const [SILENCE_MS, PAUSE_MS, LONGEST_MS] = [5_000, 500, 30_000];
 
-const HINT = "without HTTP/2, a browser opens only 6 connections to a host, and each query needs one";
+/** The pause between two requests of a query that polls. */
+const POLL_MS = 1_000;
 
 export interface Options {
   nodes: readonly string[];
@@ -37,6 +40,11 @@ export class Feed {
   #isClosed = false;
   /** Ends the request or the pause. */
   #interrupt: (() => void) | undefined;
+  /** Ends a pause, since the network may be back. */
+  #wake: (() => void) | undefined;
+  #isAway = false;
+  #crowd = new Crowd();
+  #unwatchPage = watchPage((change) => this.#notePage(change));
 
   constructor(query: Asked, position: number, options: Options) {
     this.#query = query;
@@ -46,12 +54,32 @@ export class Feed {
     queueMicrotask(() => void this.#run());
   }
 
-  /** Ends a pause, since the network may be back. */
-  wake: () => void = () => undefined;
-
   close(): void {
     this.#isClosed = true;
+    this.#unwatchPage();
+    this.#crowd.leave();
     this.#interrupt?.();
+  }
+
+  #notePage(change: PageChange): void {
+    if (change !== "wake") this.#isAway = change === "leave";
+    if (this.#isAway) {
+      this.#crowd.leave();
+      this.#interrupt?.();
+    } else {
+      this.#crowd.noteUse();
+      this.#wake?.();
+    }
+  }
+
+  /** Follows a node until that fails. A request that ends for a new token or for other pages is no failure. */
+  async #follow(node: string): Promise<Failure | undefined> {
+    while (!this.#isClosed) {
+      if (this.#isAway) this.#tell({ status: "reconnecting", problem: undefined });
+      const end = this.#isAway ? LONGEST_MS : await this.#attempt(node);
+      if (typeof end === "number") await this.#pause(end, true);
+      else if (!this.#isAway) return end;
+    }
   }
 
   async #run(): Promise<void> {
@@ -61,9 +89,8 @@ export class Feed {
       const soonest = Math.min(...nodes.map((one) => this.#resting.get(one) ?? 0));
       if ((this.#resting.get(node) ?? 0) > Math.max(soonest, performance.now())) continue;
       if (soonest > performance.now()) await this.#pause(soonest - performance.now(), false);
-      if (this.#isClosed) return;
-      const failure = await this.#attempt(node);
-      if (this.#isClosed) return;
+      const failure = await this.#follow(node);
+      if (!failure || this.#isClosed) return;
       const { code, message, status = 0, pause = 0 } = failure;
       const mayPass = status < 400 || status === 429 || status > 500 || (status === 401 && typeof token === "function");
       this.#failures += 1;
@@ -87,12 +114,12 @@ export class Feed {
       const timer = setTimeout(resolve, this.#isClosed ? 0 : milliseconds);
       const end = () => resolve(clearTimeout(timer));
       this.#interrupt = end;
-      if (mayWake) this.wake = end;
+      if (mayWake) this.#wake = end;
     });
   }
 
-  /** Follows a node until that fails. */
-  async #attempt(node: string): Promise<Failure> {
+  /** Makes a request. Returns its failure, or else the pause before the next one. */
+  async #attempt(node: string): Promise<Failure | number> {
     const request = new AbortController();
     const patience = this.#doubled(SILENCE_MS, this.#failures);
     let timers: ReturnType<typeof setTimeout>[] = [];
@@ -111,8 +138,18 @@ export class Feed {
     try {
       expect("the function for the token has not answered");
       const token = await Promise.race([currentOf(this.#options.token), aborted]);
-      expect(`${node} does not answer${node.startsWith("http:") && globalThis.document ? ` (${HINT})` : ""}`);
-      for await (const list of listsOf(node, this.#query, { token, after: this.#position, signal: request.signal })) {
+      expect(`${node} does not answer`);
+      const sent = performance.now();
+      let expiry = Infinity;
+      const onExpiry = (left: number) => {
+        expiry = sent + left - HEARTBEAT_MS;
+      };
+      for await (const list of listsOf(node, this.#query, {
+        token,
+        after: this.#position,
+        signal: request.signal,
+        onExpiry,
+      })) {
         const change = list && this.#changeOf(list, length);
         if (change)
           length = change.rows.reduce((sum, part) => sum + (Array.isArray(part) ? 1 : part.to - part.from), 0);
@@ -122,9 +159,11 @@ export class Feed {
           if (performance.now() - since > HEARTBEAT_MS / 2) this.#failures = 0;
           this.#refusals = 0;
           this.#tell({ status: "live", problem: undefined, node }, change);
+          if (!request.signal.aborted && this.#crowd.mustPoll(node)) return POLL_MS;
         }
         expect(`${node} is silent`);
       }
+      if (length >= 0 && expiry <= performance.now()) return 0;
       throw coded("server-unreachable", `${node} has ended its answer`);
     } catch (error) {
       return (request.signal.aborted ? request.signal.reason : error) as Failure;

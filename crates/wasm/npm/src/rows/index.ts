@@ -26,9 +26,6 @@ export interface RowsOptions {
   rows?: readonly SavedRows[] | undefined;
 }
 
-/** The events of a page after which the network may be back. */
-const WAKING = ["online", "visibilitychange"];
-
 /** The rows of a node's views, as they change. Each live query has a connection. */
 // biome-ignore lint/suspicious/noExplicitAny: it allows every name, as for `Everview`
 export class Rows<Types extends AppTypes = any> {
@@ -40,15 +37,17 @@ export class Rows<Types extends AppTypes = any> {
   #feeds = new Map<Feed, Pick<LiveRows<unknown>, "show" | "close">>();
   #connection: Connection | undefined;
   #listeners = new Listeners();
-  #wake = () => {
-    for (const feed of this.#feeds.keys()) feed.wake();
-  };
 
   /** Throws `argument-invalid`. */
   constructor(nodes: Nodes, { token, rows }: RowsOptions = {}) {
     this.#nodes = addressesOf(nodes);
     this.#token = token;
     this.#rendered = firstOf(rows);
+  }
+
+  /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */
+  get [Symbol.toStringTag](): string {
+    return "Rows";
   }
 
   /** The state of the connections: `live` only if all are. Undefined without a query, and before their first news. */
@@ -89,7 +88,6 @@ export class Rows<Types extends AppTypes = any> {
     };
     const feed = new Feed(query, rendered?.position ?? 0, { nodes: this.#nodes, token: this.#token, changed });
     this.#feeds.set(feed, live);
-    for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
     return live;
   }
 
@@ -108,7 +106,6 @@ export class Rows<Types extends AppTypes = any> {
   }
 
   #update(): void {
-    if (this.#feeds.size === 0) for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
     const all = Array.from(this.#feeds.keys(), (feed) => feed.connection);
     // A query that has just begun is loading, and says nothing about the connection yet.
     const worst = all.find((one) => one && one.status !== "live") ?? all.find((one) => one);

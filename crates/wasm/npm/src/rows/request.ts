@@ -70,14 +70,20 @@ export async function currentOf(token: Token | undefined): Promise<string | null
   }
 }
 
-/**
- * Yields the lists of a node, and undefined for other signs of life. `after` is the position of the rows that the client
- * has. Throws a `Failure`.
- */
+interface ListRequest {
+  token: string | null | undefined;
+  /** The position of the rows that the client has. */
+  after: number;
+  signal: AbortSignal;
+  /** Gets the milliseconds until the token expires. */
+  onExpiry?(left: number): void;
+}
+
+/** Yields the lists of a node, and undefined for other signs of life. Throws a `Failure`. */
 export async function* listsOf(
   node: string,
   { view, where, orderBy, offset, limit, count }: Asked,
-  { token, after, signal }: { token: string | null | undefined; after: number; signal: AbortSignal },
+  { token, after, signal, onExpiry }: ListRequest,
 ): AsyncGenerator<List | undefined> {
   // Nodes of earlier releases refuse these two.
   const paging = { offset: offset || undefined, count: count || undefined };
@@ -97,6 +103,7 @@ export async function* listsOf(
       const detail = `expected rows from ${node}, found the status ${answer.status} with ${kind || "no type"}`;
       throw Object.assign(refusal(problem, detail), { pause: Math.max(pause || 0, 0) });
     }
+    onExpiry?.(Number(answer.headers.get("everview-expires-in") ?? Infinity));
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
     let [begun, name] = ["", ""];
     for (let read = await reader.read(); !read.done; read = await reader.read()) {

@@ -28,9 +28,7 @@ fn a_failure_costs_only_its_command_and_names_its_line() {
         ("const on = () => { Promise.resolve().then(on) }; on(); return []", TOO_LONG),
         ("import('node:fs'); return []", "rules cannot wait for promises"),
         ("for (;;) row('names', 1)", "RangeError: expected a command to read at most"),
-        ("Date.now()", "Error: rules have no clock"),
-        ("new (new Date(0).constructor)()", "Error: rules have no clock"),
-        ("new Date(0).getHours()", "Error: rules cannot use `getHours`"),
+        ("new Intl.NumberFormat().format(1)", "Error: rules cannot use `Intl`"),
         ("Math.random()", "Error: rules cannot use `random`"),
         ("(1).toLocaleString()", "Error: rules cannot use `toLocaleString`"),
         ("performance.now()", "ReferenceError: performance"),
@@ -119,4 +117,13 @@ fn addresses_and_dates_are_read_alike_on_every_node() {
            new Date('no').getTime(), new Date(0) instanceof Date, atob('YQ==')].join() })",
     ));
     assert_eq!(node.reason("Tell"), "http://xn--tda.example/b?c,false,60000,86400000,NaN,true,a");
+}
+
+#[test]
+fn now_is_the_time_of_the_command_and_local_time_is_utc() {
+    let node = Node::with_app(&module(
+        "Tell: (_, __, { time }) => ({ rejected:
+           [Date.now() - Date.parse(time), new Date() - Date.now(), new Date(1970, 0, 1, 5).getTime(), new Date(0).getHours()].join() })",
+    ));
+    assert_eq!(node.reason("Tell"), "0,0,18000000,0");
 }

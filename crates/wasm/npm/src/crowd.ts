@@ -1,0 +1,55 @@
+// Without HTTP/2, a browser has six connections to a host for all its tabs. So the streams that were used last stay
+// open, and the others poll. No tab depends on another: one that hears nothing keeps its stream.
+
+/** The most streams that stay open. The other connections are for commands, files and those who poll. */
+const MAX_STREAMS = 3;
+
+/** The least time between two messages of a stream, and the silence after which it counts as ended, in milliseconds. */
+const TELL_MS = 300;
+const SILENCE_MS = 3_000;
+
+/** One stream among those of a site's pages. */
+export class Crowd {
+  #id = Math.random();
+  #used = Date.now();
+  #told = 0;
+  #channel: BroadcastChannel | undefined;
+  #others = new Map<number, { origin: string; used: number; heard: number }>();
+
+  /** Puts it before the others. */
+  noteUse(): void {
+    this.#used = Date.now();
+  }
+
+  /** Returns true if it has to poll. Call it whenever bytes come from a URL, since hidden tabs get few timers. */
+  mustPoll(url: string): boolean {
+    if (!url.startsWith("http:") || !("isSecureContext" in globalThis && "BroadcastChannel" in globalThis))
+      return false;
+    const { origin } = new URL(url);
+    const now = performance.now();
+    this.#channel ??= this.#listen();
+    let ahead = 0;
+    for (const [id, other] of this.#others) {
+      if (now - other.heard > SILENCE_MS) this.#others.delete(id);
+      else if (other.origin === origin && (other.used - this.#used || id - this.#id) > 0) ahead += 1;
+    }
+    if (ahead < MAX_STREAMS && now - this.#told > TELL_MS) {
+      this.#told = now;
+      this.#channel.postMessage({ id: this.#id, origin, used: this.#used });
+    }
+    return ahead >= MAX_STREAMS;
+  }
+
+  /** Ends its part until the next `mustPoll`. A message would keep its page out of the back button's cache. */
+  leave(): void {
+    this.#channel?.postMessage({ id: this.#id });
+    this.#channel?.close();
+    this.#channel = undefined;
+  }
+
+  #listen(): BroadcastChannel {
+    const channel = new BroadcastChannel("everview-streams");
+    channel.onmessage = ({ data }) => this.#others.set(data?.id, { ...data, heard: performance.now() });
+    return channel;
+  }
+}

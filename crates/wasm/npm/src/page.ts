@@ -1,0 +1,27 @@
+// The events of a page that matter to its connections. A worker does not get them.
+
+/**
+ * `wake`: the network may be back. `leave`: the browser keeps the page for its back button, or freezes it, and would
+ * keep its connections too. `return`: it runs again.
+ */
+export type PageChange = "wake" | "leave" | "return";
+
+const CHANGES: Record<string, PageChange> = {
+  online: "wake",
+  visibilitychange: "wake",
+  pagehide: "leave",
+  freeze: "leave",
+  pageshow: "return",
+  resume: "return",
+};
+
+/** Calls a function at each change. Returns a function that ends this. */
+export function watchPage(listener: (change: PageChange) => void): () => void {
+  const tell = ({ type }: Event) => listener(CHANGES[type]);
+  // Some of them go to the document, and do not bubble.
+  const options = { capture: true };
+  for (const name in CHANGES) globalThis.addEventListener?.(name, tell, options);
+  return () => {
+    for (const name in CHANGES) globalThis.removeEventListener?.(name, tell, options);
+  };
+}

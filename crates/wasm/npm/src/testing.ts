@@ -1,0 +1,225 @@
+// `everview/testing`: tests an application on a real node, with a clock that only the test moves.
+
+import { setTimeout as pause } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+
+import type { App, EventOf } from "./app.js";
+import { coded } from "./border.js";
+import { type Built, bundler } from "./build.js";
+import { load } from "./check/load.js";
+import { newId } from "./events.js";
+import { Everview } from "./everview.node.js";
+import { eventChecker } from "./schema.js";
+import { TestNode, TIMEOUT_MS } from "./testing/node.js";
+import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./typing.js";
+import { latestVersion, versionedType } from "./versions.js";
+
+/** The most pieces of work that `work` lists for a reaction. */
+const MAX_WORK = 1_000;
+
+/** The rights of a user beside their name. */
+export interface TestLogin {
+  /** By default `user` if the application has slices, and else `writer`. */
+  role?: "user" | "viewer" | "writer" | "operator" | "admin";
+  /** The groups in their token. */
+  groups?: readonly string[];
+  /** The claims that rules get as `user.claims`. */
+  claims?: Readonly<Record<string, unknown>>;
+}
+
+export interface TestOptions {
+  /** The time at which the clock stands first. By default, it is the start of 2026 in UTC. */
+  time?: Date | string;
+  /** The users who have more than a name. Any other name is a user too. */
+  users?: Readonly<Record<string, TestLogin>>;
+}
+
+/** An event with its stream. */
+export type TestEvent<Module> = EventOf<
+  0 extends 1 & Module ? undefined : Module extends { events: infer Events } ? Events : undefined
+> & { stream: string };
+
+/** The work of a reaction that is not done yet. */
+export interface OpenWork {
+  reaction: string;
+  row: AnyRow;
+  /** The time at which it is due, as an ISO text. */
+  due: string | null;
+  /** Present if it has failed or is held. */
+  reason?: string;
+}
+
+type Types<Module> = 0 extends 1 & Module ? Unknown : TypesOf<Module>;
+
+/** Somebody who uses the application. */
+export interface TestUser<Module> {
+  /**
+   * Sends a command, and returns its events. With `version`, it comes from an older page.
+   *
+   * Throws as `Everview.send` does. An exception of a rule has its message and line.
+   */
+  send<Name extends string>(
+    type: CommandName<Types<Module>, Name>,
+    stream: string,
+    ...rest: Sent<CommandData<Types<Module>, Name>, undefined>
+  ): Promise<TestEvent<Module>[]>;
+  send(type: string, stream: string, data: unknown, options: { version: number }): Promise<TestEvent<Module>[]>;
+  /** Returns the rows that their page shows. */
+  rows<Name extends string>(view: ViewName<Types<Module>, Name>): Promise<RowOf<Types<Module>, Name>[]>;
+}
+
+/** An application on a node of its own. Each call resolves when all work that is due has been done. */
+export class TestApp<Module = Unknown> {
+  #node = new TestNode();
+  #app: App = {};
+  #users: NonNullable<TestOptions["users"]>;
+  #time = new Date(0);
+
+  private constructor({ users = {} }: TestOptions) {
+    this.#users = users;
+  }
+
+  /**
+   * Builds the module in a file, and starts a node with it and an empty log. `open<typeof app>` gives it the types.
+   *
+   * Throws `app-invalid` with the errors of `npx everview build`.
+   */
+  static async open<Module = Unknown>(file: string | URL, options: TestOptions = {}): Promise<TestApp<Module>> {
+    const test = new TestApp<Module>(options);
+    const logins = Object.values(test.#users);
+    const claims = [...new Set(logins.flatMap((login) => Object.keys(login.claims ?? {})))];
+    const groups = logins.some((login) => login.groups) ? 'claims.groups = "groups"\n' : "";
+    try {
+      await test.#node.start(`${groups}claims.deciders = ${JSON.stringify(claims)}\n`);
+      await test.setTime(options.time ?? "2026-01-01T00:00:00Z");
+      await test.release(file);
+    } catch (error) {
+      await test.close();
+      throw error;
+    }
+    return test;
+  }
+
+  /** The rows that reactions have posted so far. None has left this machine. */
+  get posts(): { reaction: string; row: unknown }[] {
+    return [...this.#node.posts];
+  }
+
+  /** Replaces the module by another version. The log stays. */
+  async release(file: string | URL): Promise<void> {
+    const text = await build(typeof file === "string" ? file : fileURLToPath(file.href));
+    await this.#node.release(text);
+    this.#app = load(text).app;
+    await this.work();
+  }
+
+  /** Appends events without asking the rules. Throws for one that does not fit the application's `events`. */
+  async given(...events: TestEvent<Module>[]): Promise<void> {
+    const { events: schemas, deciders } = this.#app;
+    const all = (events as TestEvent<Unknown>[]).map(({ type, stream, data = {} }) => {
+      if (schemas) eventChecker(schemas)(type, JSON.parse(JSON.stringify(data)));
+      const source = deciders?.[0]?.source ?? "/test";
+      return { specversion: "1.0", id: newId(), source, type, subject: stream, time: this.#time, data };
+    });
+    if (all.length > 0) await this.#node.request("/events", { method: "POST", body: JSON.stringify(all) });
+    await this.work();
+  }
+
+  /** Returns the user with a name. */
+  as(name: string): TestUser<Module> {
+    const token = () => {
+      const { role = this.#app.slices ? "user" : "writer", groups = [], claims } = this.#users[name] ?? {};
+      return this.#node.issuer.token(name, role, { ...claims, groups });
+    };
+    const send = (type: string, stream: string, data: unknown = {}, options?: { version: number }) => {
+      const version = options?.version ?? latestVersion(type, this.#app.conversions);
+      return this.#send(versionedType(type, version), stream, data, token());
+    };
+    return { send, rows: (view: string) => this.#rows(view, token()) } as TestUser<Module>;
+  }
+
+  /** Returns the rows of a view over all events. */
+  rows<Name extends string>(view: ViewName<Types<Module>, Name>): Promise<RowOf<Types<Module>, Name>[]> {
+    return this.#rows(view, this.#node.issuer.token("developer", "admin")) as never;
+  }
+
+  /** Sets the clock. It stops at each deadline on the way, so that work is done at its own time. */
+  async setTime(time: Date | string): Promise<void> {
+    const target = new Date(time).getTime();
+    if (Number.isNaN(target)) throw coded("argument-invalid", `expected a time, found ${time}`);
+    let open = await this.work();
+    do {
+      const deadlines = open.map(({ due }) => Date.parse(`${due}`)).filter((due) => due > this.#time.getTime());
+      this.#time = new Date(Math.min(target, ...deadlines));
+      await this.#node.setClock(this.#time);
+      open = await this.work();
+    } while (this.#time.getTime() < target);
+  }
+
+  /** Moves the clock on. */
+  advance({ days = 0, hours = 0, minutes = 0, seconds = 0 }): Promise<void> {
+    return this.setTime(new Date(this.#time.getTime() + 1_000 * (seconds + 60 * (minutes + 60 * (hours + 24 * days)))));
+  }
+
+  /** Returns the work of reactions that is due later, has failed or is held. */
+  async work(): Promise<OpenWork[]> {
+    const timeout = AbortSignal.timeout(TIMEOUT_MS);
+    for (let before: string | undefined; this.#app.reactions; await pause(1)) {
+      const text = await this.#node.request(`/reactions?limit=${MAX_WORK}`);
+      const open = (JSON.parse(text).reactions as { name: string; work: OpenWork[] }[]).flatMap(({ name, work }) =>
+        work.map(({ row, due = null, reason }) => ({ reaction: name, row, due, ...(reason && { reason }) })),
+      );
+      const busy = open.find(({ due, reason }) => !reason && (!due || new Date(due) <= this.#time));
+      // The events of work that has just ended may make more.
+      if (!busy && text === before) return open;
+      if (timeout.aborted) throw coded("aborted", `the reactions have not come to rest: ${JSON.stringify(busy)}`);
+      before = text;
+    }
+    return [];
+  }
+
+  /** Ends the node, and deletes its log. */
+  close(): Promise<void> {
+    return this.#node.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #send(type: string, stream: string, data: unknown, token: string): Promise<unknown[]> {
+    const path = `/commands/${encodeURIComponent(type)}?${new URLSearchParams({ stream })}`;
+    const response = await this.#node
+      .request(path, { method: "POST", body: JSON.stringify(data) }, token)
+      .catch(async (error) => {
+        throw error.code === "command-undecided" ? coded(error.code, await this.#node.exception(type, stream)) : error;
+      });
+    const { positions } = JSON.parse(response);
+    await this.work();
+    if (positions.length === 0) return [];
+    const lines = (await this.#node.request(`/events?after=${positions[0] - 1}`)).split("\n", positions.length);
+    return lines.map((line) => JSON.parse(line)).map(({ type, subject, data }) => ({ type, stream: subject, data }));
+  }
+
+  async #rows(view: string, token: string): Promise<AnyRow[]> {
+    const page = await Everview.open({ worker: false });
+    try {
+      await page.follow(this.#node.url, { token });
+      return await page.query({ view });
+    } finally {
+      page.close();
+    }
+  }
+}
+
+async function build(file: string): Promise<string> {
+  let built: Built = { errors: [] };
+  const builder = await bundler(file, "everview-test.js", (result) => {
+    built = result;
+  });
+  // Its errors are in `built`.
+  await builder.rebuild().catch(() => undefined);
+  await builder.dispose();
+  if (built.text === undefined) throw coded("app-invalid", built.errors.join("\n"));
+  return built.text;
+}

@@ -1,0 +1,71 @@
+// The proxies of Vue, and the errors and subscribers of Vue and Svelte.
+
+import assert from "node:assert/strict";
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { createRenderer, createSSRApp, reactive, ref } from "vue";
+import { renderToString } from "vue/server-renderer";
+
+import { Everview, inPackage } from "./ledger.mjs";
+import { until } from "./network.mjs";
+import { Project } from "./project.mjs";
+
+async function open(context) {
+  const db = await Everview.open({ views: { sums: { key: "subject", on: { Added: {} } } } });
+  context.after(() => db.close());
+  await db.add({ type: "Added", subject: "a" });
+  return db;
+}
+
+test("Vue leaves the package's objects alone, and its proxies reach a worker", async (context) => {
+  const db = await open(context);
+  const live = reactive(ref(db).value.live({ view: "sums" }));
+  await until(() => live.rows.length === 1);
+
+  const posted = [];
+  const [call] = (await inPackage("port.js")).remote({
+    postMessage: (message) => posted.push(structuredClone(message)),
+  });
+  void call("find", reactive({ key: ["a", 1n] }));
+  assert.deepEqual(posted[0].values, [{ key: ["a", 1n] }]);
+});
+
+test("Vue gets the error of a query, and a server's rendering leaves no listener", async (context) => {
+  const { folder } = new Project(context);
+  symlinkSync(join(import.meta.dirname, "../node_modules/vue"), join(folder, "node_modules/vue"), "junction");
+  const { useConnection, useLiveQuery } = await import(pathToFileURL(join(folder, "node_modules/everview/vue.js")));
+  const db = await open(context);
+  const using = (use) => ({ setup: () => void use(), render: () => null });
+  const results = [];
+  const errors = [];
+  const { createApp } = createRenderer({ createComment: () => ({}), insert() {} });
+  const app = createApp(using(() => results.push(useLiveQuery(db, { view: "smus" }))));
+  app.config.errorHandler = ({ code }) => errors.push(code);
+  app.mount({});
+  await until(() => errors.length > 0);
+  assert.deepEqual(
+    [errors, results[0].value.isLoading, results[0].value.error.code],
+    [["view-unknown"], false, "view-unknown"],
+  );
+
+  const listeners = new Set();
+  const source = { subscribe: (listener) => listeners.add(listener) && (() => listeners.delete(listener)) };
+  await renderToString(createSSRApp(using(() => useConnection(source))));
+  assert.equal(listeners.size, 0);
+});
+
+test("a store of Svelte has the error of its query, and the same rows for all subscribers", async (context) => {
+  const { useLive, useLiveQuery } = await inPackage("svelte.js");
+  const db = await open(context);
+  const results = [];
+  useLiveQuery(db, { view: "smus" }).subscribe((result) => results.push(result));
+  const rows = useLive(db, { view: "sums" });
+  rows.subscribe(() => {});
+  await db.query({ view: "sums" });
+
+  assert.deepEqual([results.at(-1).isLoading, results.at(-1).error.code], [false, "view-unknown"]);
+  rows.subscribe((value) => results.push(value))();
+  assert.deepEqual(results.at(-1), [{ subject: "a" }]);
+});

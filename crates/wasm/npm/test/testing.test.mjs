@@ -1,0 +1,79 @@
+// The schemas of events in `tsc`, in the build and on the node of `everview/testing`.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+
+import { EVERVIEW, Project } from "./project.mjs";
+
+const APP = readFileSync(join(import.meta.dirname, "consumer/events.ts"), "utf8");
+const BUILD = [EVERVIEW, "build", "app.ts"];
+const TSC =
+  "node_modules/typescript/bin/tsc --noEmit --strict --target es2022 --module preserve --skipLibCheck app.ts".split(
+    " ",
+  );
+
+function changed(right, wrong) {
+  assert.ok(APP.includes(right), right);
+  return APP.replace(right, wrong);
+}
+
+test("schemas type deciders and rows", (context) => {
+  const project = new Project(context);
+  project.write("app.ts", APP);
+  assert.equal(project.run(TSC), "");
+  for (const mistake of [
+    ['type: "Dropped"', 'type: "Droped"'],
+    ["{ cents, by:", "{ cents, bye:"],
+    ["sum + data.cents", "sum + data.cent"],
+    ['=== "Spent"', '=== "Spend"'],
+  ]) {
+    project.write("app.ts", changed(...mistake));
+    project.run(TSC, 1);
+  }
+});
+
+test("the build fails for misspelt names, and only warns without schemas", (context) => {
+  const project = new Project(context);
+  project.write("app.ts", APP);
+  assert.equal(project.run(BUILD), "The application is in app.js\n");
+  for (const [right, wrong, told, warned] of [
+    ["Dropped: { delete", "Droped: { delete", /on.Droped: expected one of the events/, /no view reads `Dropped`/],
+    ['"data.memo"', '"data.meno"', /views.debts.on.Spent: the event has no field `data.meno`/],
+    ['key: "data.by"', 'key: "data.who"', /no field `data.who`/],
+    ['type: "Dropped"', 'type: "Droped"', /writes `Droped`/],
+    ["AVG(cents)", "AVG(cent)", /no column `cent`/, /no column `cent`/],
+    ["Drop: v.object", "Undo: v.null(), Drop: v.object", /`Undo` has no decider/, /`Undo` has no decider/],
+    ["> 50", "> Math.random()", /`Spend` uses `Math.random`/],
+    ["export default", "crypto.randomUUID();\nexport default", /app.ts:\d+: a node cannot load the module: .*crypto/],
+  ]) {
+    project.write("app.ts", changed(right, wrong));
+    assert.match(project.run(BUILD, 1), told);
+    if (!warned) continue;
+    project.write("app.ts", changed(right, wrong).replace(/events: \{.*?\n {2}\},/s, ""));
+    assert.match(project.run(BUILD), warned);
+  }
+});
+
+test("a test has users, claims and the exceptions of rules, and no misspelt event is stored", async (context) => {
+  const project = new Project(context);
+  project.write("app.ts", APP);
+  const { TestApp } = await import(pathToFileURL(join(project.folder, "node_modules/everview/testing.js")));
+  const app = await TestApp.open(join(project.folder, "app.ts"), {
+    users: { ann: { claims: { nick: "a" } }, vic: { role: "viewer" } },
+  });
+  context.after(() => app.close());
+  const spend = (user, more) => app.as(user).send("Spend", "flat", { cents: 5, more });
+
+  assert.deepEqual(await spend("ann"), [{ type: "Spent", stream: "flat", data: { cents: 5, by: "a" } }]);
+  await assert.rejects(spend("vic"), { code: "not-allowed" });
+  await assert.rejects(spend("ann", { meno: "x" }), /app.ts:\d+.*`Spent` has no field `meno`/);
+  await assert.rejects(spend("ann", { memo: 1 }), /`Spent` is invalid: field `memo`/);
+  await assert.rejects(app.given({ type: "Setled", stream: "flat" }), /found `Setled`/);
+  await app.advance({ hours: 36 });
+  await app.given({ type: "Settled", stream: "flat", data: { cents: 2 } });
+  const [{ cents, settled_at }] = await app.rows("debts");
+  assert.deepEqual([cents, settled_at], [3, "2026-01-02T12:00:00.000Z"]);
+});
