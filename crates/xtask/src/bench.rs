@@ -78,6 +78,8 @@ enum Bench {
     Rules,
     /// A page's scripts, second visit and clicks in Chromium, beside two other programs.
     Visit,
+    /// The time in which a page sends 2,000 commands that have waited, and its longest task.
+    Queue,
     /// The time until the dashboard of a node with this many events shows right rows.
     FirstRows,
     /// A node with a log of this many events and of ten times as many, beside the first release.
@@ -161,6 +163,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Visit) && options.wants_who("everview-chromium") {
         visit::run(size, &mut report)?;
+    }
+    if options.wants(Bench::Queue) && options.wants_who("everview-chromium") {
+        visit::queue(size, &mut report)?;
     }
     if options.wants(Bench::FirstRows) && options.wants_who("everview-chromium") {
         visit::first_rows(size, &mut report)?;

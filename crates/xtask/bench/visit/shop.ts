@@ -20,7 +20,7 @@ on.ItemAdded.add = { cents = "data.quantity * data.price_cents" }
 streams = "SELECT subject, region FROM orders"
 `;
 
-function tokenOf(role: string): string {
+export function tokenOf(role: string): string {
   const claims = { iss: "bench", aud: "shop", sub: "ann", role, groups: ["own"], exp: Date.now() / 1000 + 7_200 };
   const parts = [{ alg: "HS256" }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
   return [...parts, createHmac("sha256", SECRET).update(parts.join(".")).digest("base64url")].join(".");

@@ -21,10 +21,11 @@ type Body = fn(&Report) -> String;
 /// The sections whose numbers of events are always the same.
 const CHANGE: &str = "One more event as views grow";
 const RULES: &str = "Rules in TypeScript";
+const QUEUE: &str = "A long queue of commands";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 13] = [
+const SECTIONS: [(&str, Body); 14] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
@@ -34,7 +35,8 @@ const SECTIONS: [(&str, Body); 13] = [
     ("Simulated clusters", simulator),
     (RULES, rules),
     (VISIT, visit),
-    ("The dashboard of a long log", first_rows),
+    (QUEUE, |report| with_goals(report, &visit::QUEUE)),
+    ("The dashboard of a long log", |report| with_goals(report, &visit::FIRST_ROWS)),
     ("A node as its log grows", growth),
     ("Erasures", erasure),
     ("Sizes", sizes),
@@ -47,6 +49,7 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let (written, after) = rest.split_once(END).context("the end marker is missing")?;
     let (how, how_visited) = (how(size)?, how(Size { events: 20_000, ..size })?);
     let how_decided = self::how(Size { events: 10_000, ..size })?;
+    let how_queued = self::how(Size { events: 2_000, ..size })?;
     let how_changed =
         self::how(Size { events: 10_000, rounds: size.rounds.min(change::MOST_ROUNDS) })?;
     let sections = SECTIONS.map(|(title, body)| match body(report) {
@@ -54,6 +57,7 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
         body if title == CHANGE => format!("## {title}\n\n{how_changed}\n\n{body}\n"),
         body if title == RULES => format!("## {title}\n\n{how_decided}\n\n{body}\n"),
         body if title == VISIT => format!("## {title}\n\n{how_visited}\n\n{body}\n"),
+        body if title == QUEUE => format!("## {title}\n\n{how_queued}\n\n{body}\n"),
         body => format!("## {title}\n\n{how}\n\n{body}\n"),
     });
     let text = format!("{before}{BEGIN}\n{}{END}{after}", sections.concat());
@@ -229,9 +233,9 @@ fn simulator(report: &Report) -> String {
     out
 }
 
-fn first_rows(report: &Report) -> String {
+fn with_goals(report: &Report, figures: &[(&str, &str, &str, &str)]) -> String {
     let mut out = String::new();
-    for (bench, unit, goal, words) in visit::FIRST_ROWS {
+    for (bench, unit, goal, words) in figures {
         if let Some(row) = report.get(bench, visit::PROGRAMS[0]) {
             let _ = writeln!(out, "| {words} | {unit} | {goal} | {} |", number(row));
         }

@@ -48,6 +48,26 @@ pub(super) const FIRST_ROWS: [(&str, &str, &str, &str); 9] = [
     ("table-rows", "ms", "1,500", "reload: right rows of a table with a row for every fifth event"),
 ];
 
+/// The figures of a page with 2,000 waiting commands, in the same form.
+pub(super) const QUEUE: [(&str, &str, &str, &str); 3] = [
+    ("queue-time", "ms", "10,000", "from going online until every `send` has resolved"),
+    ("queue-task", "ms", "50", "the longest task of the page meanwhile"),
+    ("queue-decisions", "calls", "–", "decisions of the page's decider, with the first 2,000"),
+];
+
+/// Builds the package and the server, and measures a long queue.
+pub(super) fn queue(size: Size, report: &mut Report) -> Result<()> {
+    let mut script = node::command(FOLDER, "npm")?;
+    script.args(["run", "--silent", "queue", "--"]).arg(npm::build()?);
+    shell::run(&mut shell::cargo("build --release --package everview-server"))?;
+    script.arg(project::target("release/everview")).arg(size.rounds.to_string());
+    let figures = measured("queue", script.env("CHROMIUM", chromium::require()?.browser))?;
+    for (name, unit, ..) in QUEUE {
+        report.add(name, PROGRAMS[0], figures.figure(name), unit);
+    }
+    Ok(())
+}
+
 /// Builds the server with its dashboard, fills its log, and measures the dashboard's visits.
 pub(super) fn first_rows(size: Size, report: &mut Report) -> Result<()> {
     let mut script = node::command(FOLDER, "npm")?;
