@@ -18,6 +18,8 @@ class EverviewError(Exception):
 
 def selection(source: str, where: str | None = None, order: str | None = None, limit: int | None = None) -> object:
     """Returns the `selection` of `engine.wit`."""
+    if limit is not None and not 0 <= limit < 2**32:
+        raise ValueError(f"expected a limit from 0 to {2**32 - 1}, found {limit}")
     return SimpleNamespace(source=source, filter=where, order=order, limit=limit)
 
 

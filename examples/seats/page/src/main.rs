@@ -26,13 +26,14 @@ fn main() -> Result<(), Error> {
 fn StatusLine() -> impl IntoView {
     let connection = use_connection();
     let words = move || match (connection.read().status, connection.read().pending) {
-        (Status::Closed, _) => connection.get().problem.unwrap_or_default(),
+        (Status::Closed, _) => "Disconnected".into(),
+        _ if connection.read().position < connection.read().head => "In the past".into(),
         (Status::Live, 0) => "Live".into(),
         (Status::Live, _) => "Saving…".into(),
         (_, 0) => "Connecting…".into(),
         (_, pending) => format!("Connecting… Not saved yet: {pending}"),
     };
-    view! { <p role="status">{words}</p> }
+    view! { <p role="status">{words}</p> <small>{move || connection.get().problem}</small> }
 }
 
 #[component]

@@ -6,6 +6,7 @@ fn main() -> Result<()> {
     let running = Server::new("seats.log")
         .listen(([127, 0, 0, 1], 4350).into())
         .allow_origin("http://127.0.0.1:8090")
+        .allow_origin("http://localhost:8090")
         .domain(seats::domain())
         .first_definitions(seats::VIEWS)
         .start()?;
