@@ -5,6 +5,7 @@ import * as v from "valibot";
 const companyOf = (user: string) => user.match(/@([^@]+)$/)?.[1];
 const name = v.pipe(v.string(), v.trim(), v.nonEmpty("the text is empty"), v.maxLength(120, "the text is too long"));
 const email = v.pipe(v.string(), v.maxLength(120), v.email("that is no email address"));
+const status = v.picklist(["todo", "doing", "done"]);
 
 export default defineApp({
   views: {
@@ -14,7 +15,7 @@ export default defineApp({
       key: "subject",
       on: {
         IssueCreated: { set: { project: "data.project", title: "data.title", status: "'todo'", created_at: "time" } },
-        IssueMoved: { set: { status: "data.to" } },
+        IssueMoved: { set: { status: "data.status" } },
         IssueAssigned: { set: { assignee: "data.to" } },
         ReminderSet: { set: { remind_at: "data.at", is_due: "false" } },
         ReminderRang: { set: { remind_at: "NULL", is_due: "true" } },
@@ -37,11 +38,24 @@ export default defineApp({
     AddMember: v.object({ user: email }),
     RemoveMember: v.object({ user: email }),
     Create: v.object({ project: v.string(), title: name }),
-    Move: v.object({ to: v.picklist(["todo", "doing", "done"]) }),
+    Move: v.object({ status }),
     Assign: v.object({ to: v.nullable(email) }),
     Remind: v.object({ seconds: v.nullable(v.pipe(v.number(), v.minValue(0), v.maxValue(366 * 86_400))) }),
     Ring: v.object({}),
   },
+  events: {
+    ProjectCreated: v.object({ name }),
+    MemberAdded: v.object({ user: v.string() }),
+    MemberRemoved: v.object({ user: v.string() }),
+    IssueCreated: v.object({ project: v.string(), title: name }),
+    IssueMoved: v.object({ status }),
+    IssueAssigned: v.object({ to: v.nullable(email) }),
+    ReminderSet: v.object({ at: v.nullable(v.string()) }),
+    ReminderRang: v.object({}),
+  },
+  // Version 1 called the status `to`: in the stored events, and in the commands of its pages.
+  upcasters: { "IssueMoved.v1": { to: "IssueMoved", rename: { to: "status" } } },
+  conversions: { "Move.v1": ({ to }) => ({ status: to }) },
   // The node refuses commands for streams outside the sender's slice. These rules guard the others, and new ones.
   deciders: [
     {

@@ -18,7 +18,7 @@ export function Board({ project, issues, count, open, isLive }: BoardProps) {
   const drop = (event: DragEvent, to: (typeof STATUSES)[number][0]) => {
     event.preventDefault();
     const issue = issues.find(({ subject }) => subject === event.dataTransfer.getData("issue"));
-    if (issue && issue.status !== to) db.send("Move", issue.subject, { to }).catch(report);
+    if (issue && issue.status !== to) db.send("Move", issue.subject, { status: to }).catch(report);
   };
   return (
     <div className="board">

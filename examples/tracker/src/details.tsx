@@ -44,7 +44,7 @@ export function Details({ issue, members, isLive }: { issue: Issue; members: str
                 type="radio"
                 name="status"
                 checked={issue.status === to}
-                onChange={() => db.send("Move", subject, { to }).catch(report)}
+                onChange={() => db.send("Move", subject, { status: to }).catch(report)}
               />
               <i className={`sign ${to}`} /> {label}
             </label>

@@ -5,17 +5,18 @@ import { counted, Icon } from "./parts.tsx";
 
 /** Says "Saved" only while the server answers and has every change. */
 export function Status() {
-  const { status, problem, pending } = useConnection(db);
+  const { status, problem, pending, outdated } = useConnection(db);
   const isKept = useSyncExternalStore(db.subscribe, () => db.storage?.status !== "memory");
   const changes = counted(pending, "change");
   const unsent = pending === 0 ? "" : `, ${changes} ${isKept ? "to send" : "only in this tab"}`;
   const [sign, text] = {
+    outdated: ["away", `Out of date${unsent}: reload the page`],
     live: pending === 0 ? ["ok", "Saved"] : problem ? ["away", `Waiting${unsent}`] : ["busy", `Saving ${changes}`],
     connecting: ["busy", `Connecting${unsent}`],
     stale: ["away", `Offline${unsent}`],
     reconnecting: ["away", `Offline${unsent}`],
     closed: ["down", `Disconnected${unsent}: reload the page`],
-  }[status];
+  }[outdated ? "outdated" : status];
   return (
     <p className={`status ${sign}`} role="status" title={problem}>
       {text}

@@ -67,7 +67,7 @@ export async function addSamples(node: string) {
   // In rounds, so that the whole board moves with the slider.
   for (const round of [0, 1, 2]) {
     for (const { owner, stream, assignee = owner, moves } of issues) {
-      if (moves[round]) await send(assignee, "Move", stream, { to: moves[round] });
+      if (moves[round]) await send(assignee, "Move.v2", stream, { status: moves[round] });
     }
   }
   await send(lead, "Remind", "issue-3", { seconds: 0 });
