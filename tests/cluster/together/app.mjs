@@ -53,6 +53,13 @@ export function application({ version, receiver }) {
       streams: `SELECT subject, team FROM accounts ${hidesClosed ? "WHERE closed IS NULL" : ""}
         UNION SELECT subject, subject AS team FROM members`,
     },
+    // Each version has its own `Deposit`, so a page gets its amount through only if that passes every later conversion.
+    conversions: Object.fromEntries(
+      Array.from({ length: version }, (_, at) => [
+        `Deposit.v${at + 1}`,
+        ({ [at ? `cents${at}` : "cents"]: cents, ...data }) => ({ ...data, [`cents${at + 1}`]: cents }),
+      ]),
+    ),
     writes: { Transfer: "any-group" },
     deciders: [
       {
@@ -61,7 +68,8 @@ export function application({ version, receiver }) {
         evolve: (balance, { type, data }) => (type in signs ? balance + signs[type] * data.cents : balance),
         decide: {
           Open: (_, data) => accept("Opened", data),
-          Deposit: (_, data) => (isAmount(data.cents) ? accept("Deposited", data) : { rejected: "no amount" }),
+          Deposit: (_, { [`cents${version || ""}`]: cents, ...data }) =>
+            isAmount(cents) ? accept("Deposited", { ...data, cents }) : { rejected: "no amount" },
           Withdraw: (balance, data) => (data.cents <= balance ? accept("Withdrawn", data) : { rejected: "overdraft" }),
           Transfer: (balance, data) => (data.cents <= balance ? legs(data) : { rejected: "overdraft" }),
           Claim: (_, data, { row }) => (row("names", data.name) ? { rejected: "taken" } : accept("Claimed", data)),

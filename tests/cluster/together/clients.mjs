@@ -90,3 +90,16 @@ export class PageClient {
     this.db.close();
   }
 }
+
+/** Returns the kind of page that has the views and commands of one version of the application. */
+export function pageOfVersion(version) {
+  return class VersionPage extends PageClient {
+    static async open(keep) {
+      return Object.assign(new VersionPage(), { db: await Everview.open({ app: application({ version }), keep }) });
+    }
+
+    send({ data: { cents, ...data }, ...command }) {
+      return super.send({ ...command, data: { ...data, [`cents${version || ""}`]: cents } });
+    }
+  };
+}

@@ -82,6 +82,13 @@ test("the tutorial leads from an empty folder to the tracker", async ({ context,
       await expect(column(await visit("http://localhost:5173"), "done")).toContainText("Dark mode is due");
     },
     async () => {
+      const page = await visit("http://localhost:5173");
+      await column(page, "doing").getByRole("button", { name: "Dark mode" }).click();
+      await expect(page.getByRole("status")).toHaveText("live, 0 to send");
+      await expect(column(page, "done")).toContainText("Dark mode");
+      await expect(page.getByRole("link")).toHaveCount(0);
+    },
+    async () => {
       const page = await visit("http://127.0.0.1:4310");
       await page.getByRole("button", { name: "lead@acme.example" }).click();
       await expect(page.getByRole("heading", { name: "Online shop" })).toBeVisible();

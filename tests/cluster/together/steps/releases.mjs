@@ -2,9 +2,11 @@
 
 import assert from "node:assert/strict";
 
+import { pageOfVersion } from "../clients.mjs";
+import { Device } from "../device.mjs";
 import { changeVersion, releaseNext } from "../operator.mjs";
 import { eventually } from "../patience.mjs";
-import { EVERYBODY } from "../world.mjs";
+import { EVERYBODY, SHARED } from "../world.mjs";
 import { killedLeader } from "./faults.mjs";
 
 /** Closes an account, which each change of the version then takes out of all slices or brings back. */
@@ -17,6 +19,37 @@ export const release = {
     await closeAccount(world);
     await releaseNext(world);
     await closeAccount(world);
+  },
+};
+
+/** One page stays open during a release. Another has a long queue offline, which the next version's page sends. */
+export const pagesOfTheVersionBefore = {
+  async run(world) {
+    const { bank, ledger } = world;
+    const [online, offline] = [0, 1].map(() => {
+      const user = { name: world.newName("guest"), teams: [EVERYBODY] };
+      return new Device(ledger, {
+        user,
+        Client: pageOfVersion(ledger.version),
+        keep: { user: user.name, folder: bank.newPath("kept") },
+      });
+    });
+    await Promise.all([online.start(bank.nodes), offline.start(bank.nodes)]);
+    assert.equal(online.client.state.outdated, undefined);
+    const goOnline = offline.goOffline();
+    for (let cents = 0; cents < 20; cents += 1) offline.send("Deposit", SHARED, { cents });
+    await releaseNext(world);
+
+    online.send("Deposit", SHARED, { cents: 1 });
+    await eventually("the page is outdated", () => assert.deepEqual(online.client.state.outdated.views, ["accounts"]));
+    assert.equal(online.client.lists.teams.isCurrent, false);
+    offline.Client = pageOfVersion(ledger.version);
+    await offline.reload();
+    offline.send("Deposit", SHARED, { cents: 2 });
+    goOnline();
+    await Promise.all([online.settle(), offline.settle()]);
+    await eventually("the new page is current", () => offline.client.lists.teams.isCurrent);
+    for (const device of [online, offline]) device.close();
   },
 };
 
