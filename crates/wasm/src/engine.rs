@@ -365,7 +365,15 @@ impl Engine {
         receive: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
         let (follows, from) = (self.follows(), self.inner.position());
-        let received = self.take(receive)?;
+        let has_pending = self.commands.outbox.pending().next().is_some();
+        let received = self.take(|engine| {
+            let received = receive(engine);
+            // Otherwise the outbox would fold their events, and then return to this playhead.
+            if follows && has_pending {
+                engine.seek(engine.head());
+            }
+            received
+        })?;
         self.came(from, bytes);
         self.is_behind = follows;
         // Derived views are settled at a checkpoint anyway.

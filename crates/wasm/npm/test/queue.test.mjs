@@ -99,3 +99,26 @@ test("a pending command says why the page rejects it, as its stream and the rows
   await rejections("no more,no more");
   assert.deepEqual(await db.query({ view: "debts" }), [{ subject: "b", sum: 5_000 }]);
 });
+
+test("a pending command is decided again when an earlier one no longer writes the row that it has read", async (context) => {
+  const site = await Site.open(context);
+  const db = await site.page();
+  site.network.leave();
+  const commands = [
+    ["Spend", "a", { euros: 1 }],
+    ["Close", "all", {}],
+    ["Spend", "b", { euros: 1 }],
+  ];
+  const sent = Promise.allSettled(commands.map((command) => db.send(...command)));
+  await until(() => db.pending[2]?.rejection);
+  globalThis.decisions = 0;
+
+  await db.withdraw(db.pending[0].key);
+  await until(() => db.pending.length === 2);
+  assert.deepEqual([db.pending[1].rejection, globalThis.decisions], ["no more", 0]);
+  await db.withdraw(db.pending[0].key);
+  await until(() => db.pending.length === 1 && !db.pending[0].rejection);
+
+  site.network.isAway = false;
+  assert.equal((await sent)[2].status, "fulfilled");
+});

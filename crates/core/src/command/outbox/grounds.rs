@@ -1,7 +1,7 @@
 //! The grounds of a prediction: its stream, and the rows that its decider has read. While these are the same, it
 //! need not be decided again.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::RefCell;
@@ -29,6 +29,15 @@ pub(super) enum RowLookup {
 }
 
 impl RowLookup {
+    /// Returns true if an event of one of these types can change the answer.
+    pub(super) fn depends_on(&self, event_types: &BTreeSet<String>, engine: &Engine) -> bool {
+        let basis = engine.basis(&[match self {
+            Self::Key { view, .. } => view.as_str(),
+            Self::Range { range, .. } => range.view(),
+        }]);
+        event_types.iter().any(|event_type| basis.reads(event_type))
+    }
+
     pub(super) fn has_same_answer(&self, engine: &mut Engine) -> bool {
         match self {
             Self::Key { view, key, row } => engine.row_with(view, key).as_ref() == Ok(row),

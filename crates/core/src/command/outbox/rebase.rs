@@ -1,21 +1,31 @@
 //! Puts the pending commands back behind the confirmed events.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::grounds::{RecordingStore, StreamSummary};
+use super::grounds::{RecordingStore, RowLookup, StreamSummary};
 use super::{Outbox, Pending, PendingEntry};
 use crate::command::store::UserStore;
 use crate::{CommandBus, Digest, Engine, Outcome};
 
+impl PendingEntry {
+    fn lookups(&self) -> &[RowLookup] {
+        self.grounds.as_ref().map_or(&[], |grounds| &grounds.lookups)
+    }
+}
+
 impl Outbox {
     /// Shows the pending commands again, and returns those that are confirmed. Their events are folded in one go,
-    /// unless a decider needs rows.
+    /// unless a decider has read rows that they can change.
     pub(super) fn rebase(&mut self, engine: &mut Engine, bus: &CommandBus) -> Vec<Pending> {
         let playhead = Some(engine.position()).filter(|it| *it < engine.head());
         let mut streams = BTreeMap::<String, StreamSummary>::new();
         let mut confirmed = Vec::new();
+        if self.entries.iter().any(|entry| !entry.lookups().is_empty()) {
+            engine.seek(engine.head());
+        }
+        let mut unfolded_types = BTreeSet::<String>::new();
         for mut entry in core::mem::take(&mut self.entries) {
             let name = &entry.pending.decided.stream;
             let read = || StreamSummary::of(engine.log(), name, self.position);
@@ -25,8 +35,11 @@ impl Outbox {
                 continue;
             }
             let head = engine.head();
-            let repeated = self.repeat(&entry, stream.digest, engine);
-            if let Some(outcome) = repeated {
+            if entry.lookups().iter().any(|lookup| lookup.depends_on(&unfolded_types, engine)) {
+                engine.seek(head);
+                unfolded_types.clear();
+            }
+            if let Some(outcome) = self.repeat(&entry, stream.digest, engine) {
                 entry.pending.prediction = Ok(outcome);
             } else {
                 self.decide_again(&mut entry, stream.digest, engine, bus);
@@ -36,6 +49,7 @@ impl Outbox {
             }
             self.hide_half(&mut entry, engine, head);
             for event in entry.grounds.iter().flat_map(|grounds| &grounds.events) {
+                unfolded_types.insert(event.event_type.clone());
                 if let Some(stream) = streams.get_mut(&event.subject) {
                     stream.add(&event.event_type, &event.data, self.user());
                 }
@@ -70,9 +84,8 @@ impl Outbox {
         let grounds = entry.grounds.as_ref().filter(|grounds| grounds.stream == stream)?;
         let mut outcome = entry.pending.prediction.clone().ok()?;
         let head = engine.head();
-        if !grounds.lookups.is_empty() {
-            engine.seek(head);
-            grounds.lookups.iter().all(|lookup| lookup.has_same_answer(engine)).then_some(())?;
+        if !grounds.lookups.iter().all(|lookup| lookup.has_same_answer(engine)) {
+            return None;
         }
         if let Outcome::Accepted { positions, .. } = &mut outcome {
             let log = engine.log_mut();
