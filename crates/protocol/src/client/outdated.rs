@@ -7,8 +7,8 @@ use everview_core::{Clause, Definitions, Engine, TableDefinition, Upcaster, View
 
 use crate::definitions::slices::{expressions, is_about_rights};
 
-/// Returns the views of an engine whose rows would differ with a node's definitions. Further views, columns and
-/// indexes make no difference.
+/// Returns the views of an engine whose rows would differ with a node's definitions. Further views and indexes make no
+/// difference, nor do further columns that cannot quarantine an event.
 pub(super) fn views(engine: &Engine, theirs: &Definitions, are_of_module: bool) -> Vec<String> {
     let own = engine.definitions();
     let differs = |view: &View<'_>| match (own.view(view.name()), theirs.view(view.name())) {
@@ -42,7 +42,7 @@ fn listed(types: &str) -> impl Iterator<Item = &str> {
     types.split(',').map(str::trim)
 }
 
-/// Returns the clauses for a type of event, without their changes to other columns.
+/// Returns the clauses for a type of event, without those changes to other columns that cannot fail.
 fn clauses(
     table: &TableDefinition,
     event_type: &str,
@@ -51,12 +51,20 @@ fn clauses(
     let applies = move |types: &str| listed(types).any(|it| it == event_type || it == "*");
     table.on.iter().filter(move |(types, _)| applies(types)).map(|(_, clause)| {
         let mut clause = clause.clone();
-        for changes in [&mut clause.set, &mut clause.add, &mut clause.max, &mut clause.min] {
-            changes.retain(|(column, _)| columns.contains(column));
-        }
-        clause.append.retain(|(column, _)| columns.contains(column));
+        let matters = |column: &String| {
+            columns.contains(column)
+                || table.columns.iter().any(|(name, it)| name == column && it.column_type.is_some())
+        };
+        clause.set.retain(|(column, value)| matters(column) || !is_field_or_constant(value));
+        clause.add.retain(|(column, value)| matters(column) || value.parse::<i32>().is_err());
         clause
     })
+}
+
+fn is_field_or_constant(expression: &str) -> bool {
+    let mut outside_quotes = expression.split('\'').step_by(2).flat_map(str::bytes);
+    outside_quotes
+        .all(|byte| !byte.is_ascii() || byte.is_ascii_alphanumeric() || b"_.".contains(&byte))
 }
 
 /// Returns true if the node folds the events of a table view into one that the engine lacks. Otherwise a view that
@@ -139,6 +147,9 @@ mod tests {
         for (theirs, expected) in [
             (with("indexes = ['cents']\non.Spent.set.memo = 'data.memo'"), ""),
             (with("[views.more]\nkey = 'id'\non.Spent = {}"), ""),
+            (with("on.Spent.add.count = '1'\non.Spent.set.state = \"'to do'\""), ""),
+            (with("on.Spent.set.share = '100 / data.cents'"), "total debts"),
+            (with("on.Spent.set.memo = 'data.memo'\ncolumns.memo.type = 'text'"), "total debts"),
             (upcast("rename.note = 'memo'"), ""),
             (upcast("rename.cents = 'amount'"), "total debts"),
             (with("on.Settled.add.cents = 'data.cents'"), "total debts"),
