@@ -195,13 +195,13 @@ async fn files_are_encrypted_and_do_not_outlive_an_erasure_or_another_history() 
         [false, true].map(|is_sealed| Rig::new(VIEWS, 96 << 10, is_sealed));
     for rig in [&mut plain, &mut sealed] {
         rig.append(&mut rng, 3_000).await;
-        // A stop writes no snapshot for so few events.
-        while !rig.files().iter().any(|file| file.parent().unwrap().ends_with("views.snapshots")) {
+        // On a busy machine, the last snapshot may be in the outline's first block, which a start reads whole.
+        while rig.last_snapshot() < 2_048 {
             rig.append(&mut rng, 10).await;
         }
         rig.restart();
         compare_head(rig).await;
-        assert!(rig.events_read() < 3_000);
+        assert!(rig.events_read() < rig.whole.engine.head().get());
     }
     assert!(has_name(&plain) && !has_name(&sealed));
 

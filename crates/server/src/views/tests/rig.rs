@@ -226,6 +226,15 @@ impl Rig {
         files
     }
 
+    /// Returns the position of the last finished snapshot, or 0.
+    pub(super) fn last_snapshot(&self) -> u64 {
+        let folder = self.folder.path().join("views.snapshots");
+        let position = |file: PathBuf| {
+            file.strip_prefix(&folder).ok()?.to_str()?.split_once('-')?.0.parse().ok()
+        };
+        self.files().into_iter().filter_map(position).max().unwrap_or(0)
+    }
+
     pub(super) fn disk_bytes(&self) -> u64 {
         self.files().iter().flat_map(fs::metadata).map(|about| about.len()).sum()
     }
