@@ -34,8 +34,10 @@ pub(crate) struct CommandChange {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 enum CommandFate {
-    /// Some or all of its data would be refused or dropped.
+    /// Some or all of its data would be refused.
     Refused,
+    /// It would be accepted without one of its fields.
+    Trimmed,
     /// A function converts it, whose result is not known.
     Converted,
     /// Its schema cannot be described.
@@ -48,13 +50,19 @@ impl AppDescription {
         let (change, reason) = match self.commands().find(|it| it.name == name).map(|it| &it.schema)
         {
             None => (CommandFate::Refused, "the module has no decider or conversion for it".into()),
+            Some(new) if old["deprecated"] == true && new == old => return None,
             Some(new) if new["deprecated"] == true => {
                 (CommandFate::Converted, "a function of `conversions` takes it".into())
             }
-            Some(new) if *new == json!({}) => {
+            Some(new) if *new == json!({}) || old["deprecated"] == true => {
                 (CommandFate::Unknown, "it has no schema that can be compared".into())
             }
-            Some(new) => (CommandFate::Refused, refusal(old, new, "data")?),
+            Some(new) => match refusal(old, new, "data") {
+                Some(reason) => (CommandFate::Refused, reason),
+                None => {
+                    (CommandFate::Trimmed, format!("`data{}` would be dropped", dropped(old, new)?))
+                }
+            },
         };
         Some(CommandChange { r#type: name, change, reason })
     }
@@ -86,9 +94,29 @@ fn refusal(old: &Value, new: &Value, path: &str) -> Option<String> {
     let mut fields = old["properties"].as_object().into_iter().flatten();
     let of_field = fields.find_map(|(name, old)| match new.get("properties")?.get(name) {
         Some(new) => refusal(old, new, &field(name)),
-        None => Some(format!("`{}` would be dropped", field(name))),
+        None => (new["additionalProperties"] == false)
+            .then(|| format!("`{}` is unknown now", field(name))),
     });
     of_field.or_else(|| refusal(&old["items"], &new["items"], &format!("{path}[]")))
+}
+
+/// Returns the path of a field that only the old schema has.
+fn dropped(old: &Value, new: &Value) -> Option<String> {
+    if old == new {
+        return None;
+    }
+    if let Some(options) = options(old) {
+        return options.iter().find_map(|option| dropped(option, new));
+    }
+    if let Some(options) = options(new) {
+        return dropped(old, options.iter().find(|option| refusal(old, option, "").is_none())?);
+    }
+    let mut fields = old["properties"].as_object().into_iter().flatten();
+    let of_field = fields.find_map(|(name, old)| match new.get("properties")?.get(name) {
+        Some(new) => Some(format!(".{name}{}", dropped(old, new)?)),
+        None => Some(format!(".{name}")),
+    });
+    of_field.or_else(|| Some(format!("[]{}", dropped(&old["items"], &new["items"])?)))
 }
 
 fn options(schema: &Value) -> Option<&Vec<Value>> {

@@ -49,7 +49,7 @@ export function bundler(source: string, out: string, finish: (built: Built) => v
     try {
       for (const input of Object.keys(result.metafile?.inputs ?? {})) warnOfVariables(input);
       const text = moduleOf(result, source, out);
-      const { errors, warnings } = await mistakesOf(text);
+      const { errors, warnings } = await mistakesOf(text, dirname(out));
       for (const warning of warnings) console.error(`warning: ${source}: ${warning}`);
       return errors.length > 0 ? { errors: errors.map((error) => `${source}: ${error}`) } : { text, errors };
     } catch (error) {

@@ -21,8 +21,13 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
 }: Rules<Decider>): Decider[] {
   const check = checker(commands);
   const shared = {
-    "~check": (type: string, data: unknown, version: number) =>
-      check(type, converted(type, version, data, conversions)),
+    "~check": (type: string, data: unknown, version: number) => {
+      const latest = converted(type, version, data, conversions);
+      const checked = check(type, latest);
+      if (latest === data || checked.problem !== undefined) return checked;
+      const field = lostField(data, latest, checked.value);
+      return field === undefined ? checked : { field, problem: "a conversion writes it, but the schema leaves it out" };
+    },
     "~checkEvent": events && eventChecker(events),
     "~versions": (type: string) => versionedTypes(type, conversions),
     "~writes": writes,
@@ -33,4 +38,11 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
     const { source, initial, evolve, decide } = decider;
     return { ...({ source, initial, evolve, decide } as Decider), ...shared };
   });
+}
+
+/** Returns a field that a conversion has added and the schema has left out, unless that has transformed the data. */
+function lostField(sent: unknown, converted: unknown, checked: unknown): string | undefined {
+  const [before, input, output] = [sent, converted, checked].map((it) => Object.keys(Object(it)));
+  if (Object(checked).constructor !== Object || output.some((name) => !input.includes(name))) return undefined;
+  return input.find((name) => !before.includes(name) && !output.includes(name));
 }

@@ -50,13 +50,29 @@ interface Upcasting<Upcaster> {
   deciders?: readonly { source: string }[] | undefined;
 }
 
+const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
+
+/** Returns the fields that an upcaster takes away. */
+export function takenFields({ rename, split, remove = [] }: UpcasterSteps): string[] {
+  return Object.keys({ ...rename, ...split }).concat(remove);
+}
+
+/** Returns the fields that an upcaster writes. */
+export function madeFields(steps: UpcasterSteps): string[] {
+  return [
+    ...Object.values(steps.rename ?? {}),
+    ...Object.values(steps.split ?? {}).flatMap(({ into }) => into),
+    ...Object.keys({ ...steps.default, ...steps.compute }),
+  ];
+}
+
 /**
  * Returns the upcasters of an application, so that they convert the old events of its deciders too. Such an event
  * has no number, and a stored one cannot get any. So its fields tell its version.
  */
 export function upcastersOf<Upcaster extends UpcasterSteps>({ upcasters, deciders = [] }: Upcasting<Upcaster>) {
   if (!upcasters || deciders.length === 0) return upcasters;
-  const sources = [...new Set(deciders.map((decider) => `'${String(decider?.source).replaceAll("'", "''")}'`))].sort();
+  const sources = [...new Set(deciders.map((decider) => literal(String(decider?.source))))].sort();
   const numberOf = (from: string) => Number(from.match(/\.v(\d+)$/)?.[1] ?? 0);
   // An event takes the first upcaster that fits, and an old one has the marks of later versions too.
   const all = Object.entries(upcasters).sort(([one], [other]) => numberOf(one) - numberOf(other));
@@ -77,18 +93,15 @@ export function upcastersOf<Upcaster extends UpcasterSteps>({ upcasters, decider
 
 /** Returns conditions that hold for no event which has passed an upcaster. `chain` has it and the later ones. */
 function marksOf(upcaster: UpcasterSteps, chain: UpcasterSteps[]): string[] {
-  const taken = ({ rename, split, remove = [] }: UpcasterSteps) => Object.keys({ ...rename, ...split }).concat(remove);
-  const made = chain.flatMap((steps) => [
-    ...Object.values(steps.rename ?? {}),
-    ...Object.values(steps.split ?? {}).flatMap(({ into }) => into),
-    ...Object.keys({ ...steps.default, ...steps.compute }),
-  ]);
+  const made = chain.flatMap(madeFields);
   const path = (field: string) => `data."${field.replaceAll('"', '""')}"`;
-  const present = taken(upcaster).filter((field) => !made.includes(field));
+  const present = takenFields(upcaster).filter((field) => !made.includes(field));
   // A new event may lack a field too. That does no harm only if all else leaves such an event as it is.
   const isHarmless = chain.every(
-    (steps) => !steps.compute && !steps.split && !taken(steps).some((it) => made.includes(it)),
+    (steps) => !steps.compute && !steps.split && !takenFields(steps).some((it) => made.includes(it)),
   );
   const absent = isHarmless ? Object.keys(upcaster.default ?? {}) : [];
-  return [...present.map((it) => `${path(it)} IS NOT NULL`), ...absent.map((it) => `${path(it)} IS NULL`)];
+  // Unlike a path, `->` tells a field with null from a missing one.
+  const has = (field: string) => `data -> ${literal(`$."${field}"`)} IS NOT NULL`;
+  return [...present.map(has), ...absent.map((it) => `${path(it)} IS NULL`)];
 }

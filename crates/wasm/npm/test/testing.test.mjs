@@ -46,6 +46,7 @@ test("the build fails for misspelt names, and only warns without schemas", (cont
     ['type: "Dropped"', 'type: "Droped"', /writes `Droped`/],
     ["AVG(cents)", "AVG(cent)", /no column `cent`/, /no column `cent`/],
     ["Drop: v.object", "Undo: v.null(), Drop: v.object", /`Undo` has no decider/, /`Undo` has no decider/],
+    ["events: {", 'upcasters: { "Spent.v1": { to: "Spent", rename: { note: "meno" } } }, events: {', /v1: .*`meno`/],
     ["> 50", "> Math.random()", /`Spend` uses `Math.random`/],
     ["export default", "crypto.randomUUID();\nexport default", /app.ts:\d+: a node cannot load the module: .*crypto/],
   ]) {
@@ -55,6 +56,18 @@ test("the build fails for misspelt names, and only warns without schemas", (cont
     project.write("app.ts", changed(right, wrong).replace(/events: \{.*?\n {2}\},/s, ""));
     assert.match(project.run(BUILD), warned);
   }
+});
+
+test("the build takes code that only looks like a mistake, and warns of an upcaster that skips events", (context) => {
+  const project = new Project(context);
+  const own =
+    '> (() => { const fetch = (it) => it.data; const limit = { type: "limit", data: 50 }; return fetch(limit); })()';
+  project.write("app.ts", changed("> 50", own));
+  assert.equal(project.run(BUILD), "The application is in app.js\n");
+
+  const upcaster = '{ to: "Spent", rename: { note: "memo" }, compute: { by: "subject" } }';
+  project.write("app.ts", changed("events: {", `upcasters: { "Spent.v1": ${upcaster} }, events: {`));
+  assert.match(project.run(BUILD), /computes nothing for old events without note/);
 });
 
 test("a test has users, claims and the exceptions of rules, and no misspelt event is stored", async (context) => {

@@ -113,6 +113,43 @@ test("a dry run names the commands and rows that would differ, to operators, and
   assert.deepEqual(await changes("export default {}"), ["Close refused", "Spend refused"]);
   for (const token of [member(), tokenOf("w", "writer")]) assert.equal((await dryRun(moduleOf(), token)).status, 403);
   assert.deepEqual(await site.sums(), [2]);
+
+  const optional = moduleOf({ ...CENTS, converts: false }).replace("required: [field]", "");
+  assert.deepEqual(await changes(optional), ["Close unknown", "Spend trimmed"]);
+  await site.release(CENTS);
+  assert.deepEqual(await changes(moduleOf(CENTS)), ["Close unknown"]);
+  assert.deepEqual(await changes(moduleOf()), ["Close unknown", "Spend unknown", "Spend.v2 refused"]);
+});
+
+test("an old command is refused if its conversion writes a field that the schema leaves out", async (context) => {
+  const site = await Site.open(context);
+  const stripping = moduleOf(CENTS).replace("? { value }", "? { value: { cents: value.cents } }");
+  await site.ask("PUT", "/app", stripping.replace("100 * euros", '100 * euros, meno: "x"'));
+
+  const { code, field } = await site.ask("POST", "/commands/Spend?stream=a", '{"euros":2}');
+
+  assert.deepEqual([code, field], ["command-invalid", "meno"]);
+});
+
+test("a kept command that is rejected is always pending or rejected, in order", async (context) => {
+  const site = await Site.open(context);
+  const old = await site.page({}, { keeps: true });
+  await old.send("Spend", "a", { euros: 1 });
+  site.network.leave();
+  const streams = [..."abcdefghij"];
+  const closed = Promise.allSettled(streams.map((stream) => old.send("Spend", stream, { euros: 20_000 })));
+  await until(() => old.pending[9]?.isKept);
+  old.close();
+  await closed;
+  const db = await site.page({}, { keeps: true });
+  await until(() => db.pending.length === 10);
+  const counts = new Set();
+  db.subscribe(() => counts.add(new Set([...db.pending, ...db.rejected].map(({ key }) => key)).size));
+
+  site.network.isAway = false;
+  await until(() => db.pending.length === 0);
+
+  assert.deepEqual([[...counts], db.rejected.map(({ stream }) => stream)], [[10], streams]);
 });
 
 test("a job sends a command from a snapshot, also with slices and upcasters", async (context) => {
@@ -139,8 +176,8 @@ test("the fields of an event tell its version only where a new event cannot be t
   };
   assert.deepEqual(marks({ default: { c: "1" } }, { rename: { a: "b" } }), [
     'data."c" IS NULL',
-    'data."a" IS NOT NULL',
+    `data -> '$."a"' IS NOT NULL`,
   ]);
   assert.deepEqual(marks({ default: { c: "1" } }, { compute: { a: "2 * data.a" } }), [undefined, undefined]);
-  assert.deepEqual(marks({ rename: { a: "b" } }, { rename: { b: "a" } }), [undefined, 'data."b" IS NOT NULL']);
+  assert.deepEqual(marks({ rename: { a: "b" } }, { rename: { b: "a" } }), [undefined, `data -> '$."b"' IS NOT NULL`]);
 });

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { SourceMap } from "node:module";
+import { join } from "node:path";
 import { createContext, runInContext } from "node:vm";
 
 import type { App } from "../app.js";
@@ -15,7 +16,10 @@ const URL_PARTS = "href origin protocol username password host hostname port pat
 const EXPORTS = /^export \{([^{}]*)\};$(?![\s\S]*^export \{)/m;
 
 export interface JsonSchema {
+  type?: string | string[];
   properties?: Record<string, JsonSchema>;
+  required?: string[];
+  additionalProperties?: JsonSchema | boolean;
   items?: JsonSchema;
   anyOf?: JsonSchema[];
   oneOf?: JsonSchema[];
@@ -33,8 +37,8 @@ export function withLastStatement(text: string, statement: (name: string) => str
   return text.replace(EXPORTS, (_, list) => statement(list.match(/([\w$]+) as default/)?.[1] ?? list.trim()));
 }
 
-/** Throws the error with which a node would refuse the module, after its file and line. */
-export function load(text: string): LoadedApp {
+/** Throws the error with which a node would refuse the module, after its file and line. It is built for `folder`. */
+export function load(text: string, folder = "."): LoadedApp {
   const parseUrl = (url: string, base?: string) => {
     if (!URL.canParse(url, base)) return undefined;
     const parsed = new URL(url, base);
@@ -56,17 +60,17 @@ export function load(text: string): LoadedApp {
     const app = run(text, "built-module");
     return { app, definitions: JSON.parse(open(app)).definitions, describe };
   } catch (error) {
-    throw new Error(`${placeOf(error as Error, text)}a node cannot load the module: ${error}`);
+    throw new Error(`${placeOf(error as Error, text, folder)}a node cannot load the module: ${error}`);
   }
 }
 
-function placeOf({ stack = "" }: Error, text: string): string {
+function placeOf({ stack = "" }: Error, text: string, folder: string): string {
   const encoded = text.slice(text.lastIndexOf("base64,") + "base64,".length);
   const map = new SourceMap(JSON.parse(Buffer.from(encoded, "base64").toString()));
   for (const [, line, column] of stack.matchAll(/built-module:(\d+):(\d+)/g)) {
     const entry = map.findEntry(Number(line) - 1, Number(column) - 1);
     if ("originalSource" in entry && !entry.originalSource.includes("node_modules/everview/"))
-      return `${entry.originalSource}:${entry.originalLine + 1}: `;
+      return `${join(folder, entry.originalSource)}:${entry.originalLine + 1}: `;
   }
   return "";
 }

@@ -3,7 +3,7 @@
 import "../zones.js";
 import { definitionsOf, type TableView } from "../definitions.js";
 import { Engine, init } from "../index.js";
-import { plainType, upcastersOf } from "../versions.js";
+import { madeFields, plainType, takenFields, upcastersOf } from "../versions.js";
 import { type JsonSchema, type LoadedApp, load } from "./load.js";
 
 /** The calls that fail in a node. */
@@ -17,10 +17,10 @@ const NO_CODE = /"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*'|\/\/.*|\/\*[\s\S]*?\*\//g;
  * Returns the mistakes in the text of a built module. Without `events`, all are warnings, since such modules were
  * built before there were checks. Throws if a node could not load it.
  */
-export async function mistakesOf(text: string): Promise<{ errors: string[]; warnings: string[] }> {
-  const loaded = load(text);
-  const mistakes = [...(await inSql(loaded)), ...inViews(loaded), ...inRules(loaded)];
-  const doubts = [...inUpcasters(loaded)];
+export async function mistakesOf(text: string, folder: string): Promise<{ errors: string[]; warnings: string[] }> {
+  const loaded = load(text, folder);
+  const mistakes = [...(await inSql(loaded)), ...inViews(loaded), ...inRules(loaded, text), ...inUpcasters(loaded)];
+  const doubts = [...skippedEvents(loaded)];
   if (loaded.app.events) return { errors: mistakes, warnings: doubts };
   return { errors: [], warnings: [...mistakes, ...doubts, ...unmatchedEvents(loaded)] };
 }
@@ -72,23 +72,26 @@ function pathsIn(part: unknown): string[] {
   return part.replace(/'[^']*'/g, "").match(/(?<![.\w"])data(\.[\p{L}\p{N}_]+)+/gu) ?? [];
 }
 
-function hasPath({ properties, anyOf, oneOf }: JsonSchema, path: string[]): boolean {
+function hasPath({ type, properties, additionalProperties, anyOf, oneOf }: JsonSchema, path: string[]): boolean {
   const options = anyOf ?? oneOf;
   if (options) return options.some((option) => hasPath(option, path));
-  if (!properties || path.length === 0) return true;
-  return Object.hasOwn(properties, path[0]) && hasPath(properties[path[0]], path.slice(1));
+  if (path.length === 0) return true;
+  if (!properties) return type !== "null";
+  return Object.hasOwn(properties, path[0])
+    ? hasPath(properties[path[0]], path.slice(1))
+    : Boolean(additionalProperties);
 }
 
 /** Returns the types that the code of decide functions gives to events, as far as it spells them out. */
 function writtenTypes({ app: { deciders = [] } }: LoadedApp): string[] {
   const code = deciders.flatMap(({ decide }) => Object.values(decide)).join();
   return Array.from(
-    code.matchAll(/\{\s*type: "([^"]+)",\s*data\b|(?:=>|return|\?) \[\s*\{ type: "([^"]+)" \}/g),
+    code.matchAll(/(?<!= |\w: |\w: \[\s*)\{\s*type: "([^"]+)",\s*data\b|(?:=>|return|\?) \[\s*\{ type: "([^"]+)" \}/g),
     (found) => found[1] ?? found[2],
   );
 }
 
-function* inRules(loaded: LoadedApp): Generator<string> {
+function* inRules(loaded: LoadedApp, text: string): Generator<string> {
   const { commands = {}, deciders = [], events } = loaded.app;
   for (const type of Object.keys(commands)) {
     if (!deciders.some(({ decide }) => Object.hasOwn(decide, type))) yield `the command \`${type}\` has no decider`;
@@ -98,7 +101,9 @@ function* inRules(loaded: LoadedApp): Generator<string> {
   }
   for (const [name, code] of deciders.flatMap(({ evolve, decide }) => Object.entries({ evolve, ...decide }))) {
     const call = String(code).replace(NO_CODE, "").match(UNAVAILABLE)?.[0];
-    if (call) yield `\`${name}\` uses \`${call}\`, which rules cannot: send the value with the command`;
+    // If the module used the global too, esbuild would have renamed its own function.
+    if (call && !new RegExp(`\\b(const|let|var|function) ${call.split(".")[0]}\\b`).test(text))
+      yield `\`${name}\` uses \`${call}\`, which rules cannot: send the value with the command`;
   }
 }
 
@@ -114,9 +119,29 @@ function* unmatchedEvents(loaded: LoadedApp): Generator<string> {
   }
 }
 
-function* inUpcasters({ app }: LoadedApp): Generator<string> {
+/** Yields the fields that upcasters write and `events` lacks. */
+function* inUpcasters({ app: { events = {}, upcasters = {} }, describe }: LoadedApp): Generator<string> {
+  const taken = Object.values(upcasters).flatMap(takenFields);
+  for (const [from, upcaster] of Object.entries(upcasters)) {
+    const schema = events[plainType(upcaster.to)];
+    for (const field of schema ? madeFields(upcaster) : []) {
+      if (!taken.includes(field) && !hasPath(describe(schema), [field]))
+        yield `upcasters.${from}: the event has no field \`${field}\``;
+    }
+  }
+}
+
+/** Yields the upcasters that cannot tell all old events from new ones. */
+function* skippedEvents({ app, describe }: LoadedApp): Generator<string> {
   for (const [from, upcaster] of Object.entries((app.deciders?.length && upcastersOf(app)) || {})) {
-    if (upcaster?.version !== undefined || plainType(from) === from) continue;
-    yield `the upcaster \`${from}\` leaves events of the type \`${plainType(from)}\` as they are, since no field tells old ones from new ones: let it rename or remove one, or give it a \`version\``;
+    const type = plainType(from);
+    if (type === from || app.upcasters?.[from].version !== undefined) continue;
+    const { properties = {}, required = [] } = app.events?.[type] ? describe(app.events[type]) : {};
+    const renamed = takenFields(upcaster).map((field) => upcaster.rename?.[field] ?? field);
+    if (upcaster.version === undefined) {
+      yield `the upcaster \`${from}\` leaves events of the type \`${type}\` as they are, since no field tells old ones from new ones: let it rename or remove one, or give it a \`version\``;
+    } else if (upcaster.compute && renamed.every((field) => field in properties && !required.includes(field))) {
+      yield `the upcaster \`${from}\` computes nothing for old events without ${takenFields(upcaster).join(", ")}: give it a \`version\``;
+    }
   }
 }

@@ -308,7 +308,18 @@ export class Outbox {
 
   /** Writes them in order, so that none outlives an earlier one. */
   async #write(store: Store): Promise<void> {
-    for (const entry of this.#queued.filter(({ isUnwritten }) => isUnwritten)) {
+    const unwritten = this.#queued.filter(({ isUnwritten }) => isUnwritten);
+    while (unwritten.length > 0) {
+      // Each notice costs the length of the queue, in every tab.
+      await this.#writeSome(store, unwritten.splice(0, TURN_COMMANDS)).finally(() => {
+        this.#channel?.postMessage(undefined);
+        this.#changed();
+      });
+    }
+  }
+
+  async #writeSome(store: Store, entries: Queued[]): Promise<void> {
+    for (const entry of entries) {
       await entry.login;
       const name = await nameOf(entry.shown.key);
       const first = (await readCommands(store, name)).get(name);
@@ -331,8 +342,6 @@ export class Outbox {
       this.#found.set(name, sent);
       entry.shown = { ...entry.shown, isKept: true };
       entry.isUnwritten = user !== entry.sent.user;
-      this.#channel?.postMessage(undefined);
-      this.#changed();
     }
   }
 
@@ -386,16 +395,21 @@ export class Outbox {
         this.#skipped.add(key);
         this.#destination?.discard();
       }
+      const unlist = () => this.#entries.delete(entry) && this.#changed();
       if (isHeld) await entry.written;
-      this.#entries.delete(entry);
-      this.#changed();
       // It waits in the storage for the next connection of its user, or another tab has settled it.
-      if (isHeld || (failure?.code === "aborted" && !isOwn)) return void this.#taken.delete(key);
+      if (isHeld || (failure?.code === "aborted" && !isOwn)) {
+        unlist();
+        return void this.#taken.delete(key);
+      }
       if (!failure) this.#channel?.postMessage(key);
       // The form that has sent it cannot mend it, but the page of the new release can.
       const stays = !isOwn || isOutdated(sent, failure?.code) || (sent.isResent && failure?.code !== "aborted");
+      // Otherwise it is pending until `rejected` has it, so that no page says in between that all is saved.
+      if (!failure || !stays) unlist();
       if (this.#storage) await this.#settle(sent, stays ? failure : undefined);
       else if (failure && stays) this.#unwritten.set(key, { ...shownOf(sent), ...failure });
+      unlist();
     };
     const outcome = await this.#awaitTurn(entry).catch(async (error) => {
       await settle({
@@ -466,13 +480,13 @@ export class Outbox {
     const destination = this.#destination;
     const waiting: Sent[] = [];
     const rejected: [string, RejectedCommand][] = [];
-    for (const [name, sent] of this.#found) {
+    for (const [name, sent] of [...this.#found].sort(([, one], [, other]) => (one?.order ?? 0) - (other?.order ?? 0))) {
       if (!sent) rejected.push([name, { ...LOST, key: name }]);
       else if (sent.failure && isFor(sent, destination)) rejected.push([name, { ...shownOf(sent), ...sent.failure }]);
       else if (isFor(sent, destination)) waiting.push(sent);
       else if (!sent.failure && isFor({ servers: sent.servers }, destination)) destination?.discard();
     }
-    this.#rejected = new Map(rejected.sort(([, one], [, other]) => one.time - other.time));
+    this.#rejected = new Map(rejected);
     this.#changed();
     if (!destination) return;
     const keys = new Set(waiting.map(({ command }) => command.key));
