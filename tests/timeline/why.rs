@@ -239,6 +239,28 @@ fn a_sum_lists_the_largest_first_and_counts_the_rest() {
 }
 
 #[test]
+fn the_largest_of_thousands_are_found_wherever_they_are() {
+    let text = "views.parts = { key = 'id', on.Put.set.n = 'data.n' }
+        views.whole.sql = 'SELECT SUM(n) AS n FROM parts'";
+    let mut engine = Engine::default();
+    engine.define(&definitions::parse(text).unwrap()).unwrap();
+    for number in 0..3_001 {
+        let event = NewEvent {
+            id: number.to_string(),
+            source: "/shop".into(),
+            event_type: "Put".into(),
+            subject: "s".into(),
+            time: None,
+            data: format!("{{\"n\":{}}}", number * 7 % 3_001),
+        };
+        engine.append(Epoch::new(1), &event).unwrap();
+    }
+    let found = contributions(&engine.why("whole", &[], "n", 3).unwrap());
+    assert_eq!(found.iter().map(|it| &it[..4]).collect::<Vec<_>>(), ["3000", "2999", "2998"]);
+    assert_eq!(engine.why("whole", &[], "n", 0).unwrap().rest, 3_001);
+}
+
+#[test]
 fn tops_joins_and_unions_lead_to_the_rows_they_were_made_of() {
     let mut engine = shop();
     let key = ["north".into()];

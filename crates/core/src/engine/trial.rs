@@ -76,8 +76,9 @@ impl Trial<'_> {
         user: Option<&str>,
     ) -> Result<Option<Breakage>, AppendError> {
         self.last = TrialSavepoint::of(self.engine);
-        let known: BTreeSet<_> =
-            self.errors().map(|(view, key, _)| (view, Key::clone(key))).collect();
+        // `collect` would add a sort to every page's download.
+        let mut known = BTreeSet::<(_, Key)>::new();
+        known.extend(self.errors().map(|(view, key, _)| (view, Key::clone(key))));
         let Engine { log, views, timeline, .. } = &mut *self.engine;
         for (event, _) in events {
             log.append_by(log.epoch(), event, user)?;

@@ -110,22 +110,27 @@ impl Branch {
             by_amount.then_with(|| compare_keys(&a.key, &b.key, dictionary))
         };
         let keep_first = |parts: &mut Vec<RowAmount>, dictionary: &Dictionary| {
-            if parts.len() > most {
-                parts.select_nth_unstable_by(most, |a, b| by_place(a, b, dictionary));
-                parts.truncate(most);
-            }
+            order::sort(parts, |a, b| by_place(a, b, dictionary));
+            parts.truncate(most);
         };
-        let (mut parts, mut count) = (Vec::new(), 0_usize);
+        let (mut parts, mut count) = (Vec::<RowAmount>::new(), 0_usize);
+        // Once the first rows are in order, those behind them need no sorting.
+        let mut has_first = false;
         let mut see = |change: StreamChange<'_>, dictionary: &mut Dictionary| {
             let Some(row) = change.after else { return };
             let mut scope = RowScope { row, dictionary };
             if let Ok(Some(amount)) = group.gives(key, measure, &mut scope) {
-                parts.push(RowAmount { key: change.key.to_vec(), amount });
+                let part = RowAmount { key: change.key.to_vec(), amount };
+                let precedes = |last: &RowAmount| by_place(&part, last, dictionary).is_lt();
+                if !has_first || parts[..most].last().is_some_and(precedes) {
+                    parts.push(part);
+                }
                 count = count.saturating_add(1);
             }
             // A join may have more pairs than there is memory for.
             if parts.len() > most.saturating_mul(2).saturating_add(BATCH) {
                 keep_first(&mut parts, dictionary);
+                has_first = true;
             }
         };
         if let Some(join) = self.joins.last_mut() {
@@ -137,7 +142,6 @@ impl Branch {
             }
         }
         keep_first(&mut parts, context.dictionary);
-        order::sort(&mut parts, |a, b| by_place(a, b, context.dictionary));
         (parts, count.saturating_sub(most))
     }
 

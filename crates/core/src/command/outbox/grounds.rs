@@ -1,10 +1,13 @@
 //! The grounds of a prediction: its stream, and the rows that its decider has read. While these are the same, it
 //! need not be decided again.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::RefCell;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 use crate::command::store::UserStore;
 use crate::command::{
@@ -51,7 +54,7 @@ pub(super) struct StreamSummary {
     /// It leaves out the ids and times of commands' events, so it stays when a server confirms a prediction.
     pub(super) digest: Digest,
     /// The source and the outcome of each confirmed command, by its key.
-    pub(super) outcomes: BTreeMap<String, (String, Outcome)>,
+    pub(super) outcomes: HashMap<String, (String, Outcome), FixedState>,
 }
 
 impl StreamSummary {
@@ -60,7 +63,7 @@ impl StreamSummary {
         let mut events = log.stream(stream).peekable();
         let missing = events.peek().map_or(log.version(stream), |it| it.version.saturating_sub(1));
         let mut summary =
-            Self { digest: Digest::from_u128(missing.into()), outcomes: BTreeMap::new() };
+            Self { digest: Digest::from_u128(missing.into()), outcomes: HashMap::default() };
         for event in events {
             let Some((key, _)) =
                 event.id.strip_prefix("command/").and_then(|it| it.rsplit_once('/'))

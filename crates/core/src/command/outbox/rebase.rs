@@ -1,8 +1,11 @@
 //! Puts the pending commands back behind the confirmed events.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 use super::grounds::{RecordingStore, RowLookup, StreamSummary};
 use super::{Outbox, Pending, PendingEntry};
@@ -20,7 +23,7 @@ impl Outbox {
     /// unless a decider has read rows that they can change.
     pub(super) fn rebase(&mut self, engine: &mut Engine, bus: &CommandBus) -> Vec<Pending> {
         let playhead = Some(engine.position()).filter(|it| *it < engine.head());
-        let mut streams = BTreeMap::<String, StreamSummary>::new();
+        let mut streams = HashMap::<String, StreamSummary, FixedState>::default();
         let mut confirmed = Vec::new();
         if self.entries.iter().any(|entry| !entry.lookups().is_empty()) {
             engine.seek(engine.head());
