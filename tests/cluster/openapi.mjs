@@ -24,6 +24,14 @@ async function documentOf(node) {
   // Clients have to expect new fields, but this node must send none that it does not describe.
   const closed = (_, part) => (part?.properties ? { additionalProperties: false, ...part } : part);
   const document = JSON.parse((await node.ask("/openapi.json")).text, closed);
+  // Each closed part of an `allOf` would refuse the fields of the other.
+  const { schemas } = document.components;
+  const parts = schemas.AppDryRun.allOf.map((part) => (part.$ref ? schemas[part.$ref.split("/").pop()] : part));
+  schemas.AppDryRun = {
+    ...parts[0],
+    properties: Object.assign({}, ...parts.map(({ properties }) => properties)),
+    required: parts.flatMap(({ required }) => required),
+  };
   for (const { name, parameters = [], requestBody, responses } of operationsOf(document)) {
     const [[kind, body] = []] = Object.entries(requestBody?.content ?? {});
     // Schemathesis writes neither TOML nor JavaScript, and would apply the schema of a stream to each of its events.

@@ -48,7 +48,8 @@ test("three commands lead from an empty folder to a live row in two browsers wit
     const read = (file: string) => readFileSync(join(folder, "node_modules/everview", file), "utf8");
     const entries = Object.keys(JSON.parse(read("package.json")).exports).filter((path) => /^\.\/\w+$/.test(path));
     for (const name of entries.map((path) => path.slice(2))) {
-      expect(read(`reference/${name}.md`)).toContain(`# ${name}\n`);
+      // Only the settings of Jest name that one, so it has no declarations.
+      if (name !== "jest") expect(read(`reference/${name}.md`)).toContain(`# ${name}\n`);
       expect(read("docs/reference.md")).toContain(`\`everview/${name}\``);
     }
     expect(read("reference/everview.md")).toMatch(/# Everview\n.*# send\(\)\n.*Sends a command/s);
