@@ -135,7 +135,8 @@ impl Follower {
 
     /// Carries out all that follows from a step in which so many bytes have come.
     fn report(&mut self, engine: &mut Engine, now: Timestamp, bytes: usize) -> Array {
-        let (report, mut done) = (Array::of1(&JsValue::NULL), self.receive(engine, bytes));
+        let report = Array::of1(&JsValue::NULL);
+        let mut done = self.receive(engine, bytes);
         loop {
             if let Err(error) = done {
                 self.client.step(now, ClientInput::Close { problem: Some(&message(&error)) });

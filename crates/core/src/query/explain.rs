@@ -113,7 +113,8 @@ impl Branch {
             order::sort(parts, |a, b| by_place(a, b, dictionary));
             parts.truncate(most);
         };
-        let (mut parts, mut count) = (Vec::<RowAmount>::new(), 0_usize);
+        let mut parts = Vec::<RowAmount>::new();
+        let mut count = 0_usize;
         // Once the first rows are in order, those behind them need no sorting.
         let mut has_first = false;
         let mut see = |change: StreamChange<'_>, dictionary: &mut Dictionary| {

@@ -175,6 +175,49 @@ type Decide<First, Data, Given, Events> = (
   context: ContextOf<Rows<Given, Events>>,
 ) => Decision<Events>;
 
+type FieldOf<Data, Name> = Data extends object ? (Name extends keyof Data ? Data[Name] : never) : never;
+
+/** The paths of written fields that a schema lacks, three deep. The compiler itself allows them in what a function returns. */
+type UnknownFields<Written, Data, Path extends string = ""> = unknown extends Written | Data
+  ? never
+  : Path extends `${string}.${string}.${string}.`
+    ? never
+    : Written extends readonly (infer Item)[]
+      ? UnknownFields<Item, FieldOf<Data, number>, `${Path}0.`>
+      : Written extends Record<string, unknown>
+        ? {
+            [Name in keyof Written & string]: Written[Name] extends undefined
+              ? never
+              : [FieldOf<Data, Name>] extends [never]
+                ? `${Path}${Name}`
+                : UnknownFields<Written[Name], FieldOf<Data, Name>, `${Path}${Name}.`>;
+          }[keyof Written & string]
+        : never;
+
+type MistakesOfEvent<Event, Data> = Event extends { type: infer Type extends keyof Data & string; data: infer Written }
+  ? `the event ${Type} has no field ${UnknownFields<Written, Data[Type]>}`
+  : never;
+
+type WrittenBy<Decide> = Decide extends (...all: never) => infer Decided
+  ? Decided extends readonly (infer Event)[]
+    ? Event
+    : never
+  : never;
+
+type MistakesOfDecider<Decider, Data> = Decider extends { decide: infer Functions }
+  ? MistakesOfEvent<WrittenBy<Functions[keyof Functions]>, Data>
+  : never;
+
+/**
+ * Demands a member for each unknown field, so that the compiler's message names it. The first branch is never taken:
+ * it lets the compiler infer the whole application.
+ */
+type WithKnownFields<Whole> = [Whole] extends [never]
+  ? Whole
+  : [Whole] extends [{ events: infer Events extends object; deciders: readonly (infer Decider)[] }]
+    ? Record<MistakesOfDecider<Decider, DataOf<Events>>, never>
+    : unknown;
+
 /** A reaction to one of an application's views. */
 type ReactionOf<Given, Commands> = {
   [Name in keyof Rows<Given> & string]: Reaction<
@@ -194,6 +237,7 @@ export function defineApp<
   Commands extends App["commands"],
   Firsts extends readonly unknown[] = Unknown[],
   Events extends App["events"] = undefined,
+  Whole = unknown,
 >(
   app: Pick<App, "upcasters" | "slices" | "writes" | "critical" | "conversions"> & {
     events?: Events;
@@ -201,7 +245,7 @@ export function defineApp<
     commands?: Commands;
     deciders?: { readonly [At in keyof Firsts]: DeciderOf<Firsts[At], Fixed<Given>, Fixed<Commands>, Fixed<Events>> };
     reactions?: Readonly<Record<string, Fixed<ReactionOf<Given, Commands>>>>;
-  },
+  } & WithKnownFields<Whole>,
 ): Omit<App, "views" | "commands" | "events"> & { views: Given; commands: Commands } & ([Events] extends [object]
     ? { events: Events }
     : unknown) {

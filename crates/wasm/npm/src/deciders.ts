@@ -1,6 +1,6 @@
 // The deciders of an application, as an engine takes them. The server runs this file too.
 
-import { checker, eventChecker } from "./schema.js";
+import { type Checked, checker, eventChecker, unknownFields } from "./schema.js";
 import { type Conversions, converted, versionedTypes } from "./versions.js";
 
 interface Rules<Decider> {
@@ -11,23 +11,18 @@ interface Rules<Decider> {
   deciders?: readonly Decider[] | undefined;
 }
 
+const UNKNOWN_FIELD = "its schema has no such field";
+
+/** The types of commands that had unknown fields. */
+const warned = new Set<string>();
+
 /** Returns the deciders with what `decider.js` needs of their application. By `~check`, an engine also knows to give them upcast events. */
-export function decidersOf<Decider extends Record<"source" | "initial" | "evolve" | "decide", unknown>>({
-  commands,
-  conversions,
-  events,
-  writes,
-  deciders = [],
-}: Rules<Decider>): Decider[] {
-  const check = checker(commands);
+export function decidersOf<Decider extends Record<"source" | "initial" | "evolve" | "decide", unknown>>(
+  rules: Rules<Decider>,
+): Decider[] {
+  const { conversions, events, writes, deciders = [] } = rules;
   const shared = {
-    "~check": (type: string, data: unknown, version: number) => {
-      const latest = converted(type, version, data, conversions);
-      const checked = check(type, latest);
-      if (latest === data || checked.problem !== undefined) return checked;
-      const field = lostField(data, latest, checked.value);
-      return field === undefined ? checked : { field, problem: "a conversion writes it, but the schema leaves it out" };
-    },
+    "~check": commandChecker(rules),
     "~checkEvent": events && eventChecker(events),
     "~versions": (type: string) => versionedTypes(type, conversions),
     "~writes": writes,
@@ -40,9 +35,22 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
   });
 }
 
-/** Returns a field that a conversion has added and the schema has left out, unless that has transformed the data. */
-function lostField(sent: unknown, converted: unknown, checked: unknown): string | undefined {
-  const [before, input, output] = [sent, converted, checked].map((it) => Object.keys(Object(it)));
-  if (Object(checked).constructor !== Object || output.some((name) => !input.includes(name))) return undefined;
-  return input.find((name) => !before.includes(name) && !output.includes(name));
+/** Returns the check for the data of a command in a version. That of a reaction's row is `Infinity`. */
+export function commandChecker({ commands, conversions, events }: Rules<unknown>) {
+  const check = checker(commands);
+  return (type: string, data: unknown, version: number): Checked => {
+    const latest = converted(type, version, data, conversions);
+    const checked = check(type, latest);
+    // A row has more columns than its command needs.
+    if (checked.problem !== undefined || version === Infinity) return checked;
+    const unknown = unknownFields(latest, checked.value, (again) => check(type, again));
+    // The senders of applications without `events` have always been free to add fields. A conversion is not.
+    const field = unknown.find((path) => events || (latest !== data && !(path.split(".")[0] in Object(data))));
+    if (field !== undefined) return { field, problem: UNKNOWN_FIELD };
+    if (unknown.length > 0 && !warned.has(type)) {
+      warned.add(type);
+      globalThis.console?.warn(`the field \`${unknown[0].slice(0, 60)}\` of \`${type}\` is ignored: ${UNKNOWN_FIELD}`);
+    }
+    return checked;
+  };
 }

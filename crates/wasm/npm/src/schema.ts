@@ -42,20 +42,39 @@ export function eventChecker(events: Readonly<Record<string, object>>): (type: s
         `the event \`${type}\` is invalid: ${checked.field && `field \`${checked.field}\`: `}${checked.problem}`,
       );
     }
-    const unknown = droppedField(data, checked.value);
+    const [unknown] = unknownFields(data, checked.value, (again) => check(type, again));
     if (unknown !== undefined) throw new TypeError(`the schema of the event \`${type}\` has no field \`${unknown}\``);
   };
 }
 
-/** Returns the path of a field that a schema has left out of its output, as most do with one that they do not know. */
-function droppedField(input: unknown, output: unknown): string | undefined {
-  if (Object(input) !== input || Object(output) !== output) return undefined;
-  for (const [name, value] of Object.entries(input as object)) {
-    if (!(name in (output as object))) return name;
-    const inner = droppedField(value, Reflect.get(output as object, name));
-    if (inner !== undefined) return `${name}.${inner}`;
+/**
+ * Returns the paths of the fields that a schema does not know. Most schemas leave such a field out of their output.
+ * A transformation may do that too, so a field counts only if the schema does not even read it.
+ */
+export function unknownFields(data: unknown, output: unknown, checkAgain: (data: unknown) => unknown): string[] {
+  if (droppedFields(data, output).length === 0) return [];
+  const copy: unknown = JSON.parse(JSON.stringify(data));
+  const unread = new Set<string>();
+  for (const { parent, name, path } of droppedFields(copy, output)) {
+    const value: unknown = Reflect.get(parent, name);
+    const get = () => {
+      unread.delete(path);
+      return value;
+    };
+    unread.add(path);
+    Object.defineProperty(parent, name, { get });
   }
-  return undefined;
+  checkAgain(copy);
+  return [...unread];
+}
+
+function droppedFields(input: unknown, output: unknown, prefix = ""): { parent: object; name: string; path: string }[] {
+  if (input === output || Object(input) !== input || Object(output) !== output) return [];
+  return Object.entries(input as object).flatMap(([name, value]) =>
+    name in (output as object)
+      ? droppedFields(value, Reflect.get(output as object, name), `${prefix}${name}.`)
+      : [{ parent: input as object, name, path: prefix + name }],
+  );
 }
 
 /** Returns the check for an application's `commands`. It accepts a type without a schema, and throws for an asynchronous one. */

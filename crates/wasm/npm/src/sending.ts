@@ -2,9 +2,10 @@
 
 import type { App } from "./app.js";
 import { coded } from "./border.js";
+import { commandChecker } from "./deciders.js";
 import type { Command } from "./exports.js";
 import type { Submitted } from "./keep/state.js";
-import { type Checked, checker } from "./schema.js";
+import type { Checked } from "./schema.js";
 import { latestVersion, versionedType } from "./versions.js";
 
 /** Returns the words with which a node begins to say that the data of a command is invalid. */
@@ -19,9 +20,10 @@ export function withReason(error: Error & { field?: string }, type: string): Err
 /** Returns a command in its latest version. Throws as a server does if its schema refuses the data. */
 export function submittedOf(app: App | undefined, command: Command): Submitted {
   const { type, data = "{}" } = command;
+  const version = latestVersion(type, app?.conversions);
   let checked: Checked;
   try {
-    checked = checker(app?.commands)(type, JSON.parse(data));
+    checked = commandChecker(app ?? {})(type, JSON.parse(data), version);
   } catch (error) {
     throw coded("command-undecided", String((error as Error)?.message ?? error), error);
   }
@@ -30,7 +32,7 @@ export function submittedOf(app: App | undefined, command: Command): Submitted {
     throw Object.assign(coded("command-invalid", placeOf(type, field) + problem), { field, reason: problem });
   }
   const isDecided = app?.deciders?.some((decider) => Object.hasOwn(decider?.decide ?? {}, type));
-  return inVersion(command, isDecided ? latestVersion(type, app?.conversions) : undefined);
+  return inVersion(command, isDecided ? version : undefined);
 }
 
 export function inVersion(command: Command, version: number | undefined): Submitted {

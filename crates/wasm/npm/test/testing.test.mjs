@@ -27,6 +27,8 @@ test("schemas type deciders and rows", (context) => {
   for (const mistake of [
     ['type: "Dropped"', 'type: "Droped"'],
     ["{ cents, by:", "{ cents, bye:"],
+    ["{ cents, by:", '{ cents, meno: "", by:'],
+    ['text: "gone"', 'txet: "gone"'],
     ["sum + data.cents", "sum + data.cent"],
     ['=== "Spent"', '=== "Spend"'],
   ]) {

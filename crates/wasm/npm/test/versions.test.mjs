@@ -131,6 +131,27 @@ test("an old command is refused if its conversion writes a field that the schema
   assert.deepEqual([code, field], ["command-invalid", "meno"]);
 });
 
+test("with `events`, a command whose field the new schema lacks stays rejected, unless a transformation takes that field", async (context) => {
+  const site = await Site.open(context);
+  const db = await site.page();
+  const release = (output) =>
+    site.ask(
+      "PUT",
+      "/app",
+      moduleOf()
+        .replace("? { value }", `? { value: ${output} }`)
+        .replace("commands: {", 'events: { Spent: { "~standard": { validate } } }, commands: {'),
+    );
+  await release("{ euros: value.euros }");
+
+  await assert.rejects(db.send("Spend", "a", { euros: 7, tip: 1 }), { code: "command-invalid", field: "tip" });
+  assert.deepEqual([db.connection.outdated.commands, db.rejected[0].data], [["Spend"], { euros: 7, tip: 1 }]);
+  await release("{ euros: value.euros + (value.tip ?? 0) }");
+  await db.resend(db.rejected[0].key);
+
+  assert.deepEqual(await site.sums(), [8]);
+});
+
 test("a kept command that is rejected is always pending or rejected, in order", async (context) => {
   const site = await Site.open(context);
   const old = await site.page({}, { keeps: true });

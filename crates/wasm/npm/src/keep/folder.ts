@@ -83,7 +83,7 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
   };
   const syncFolder = async () => {
     // Windows cannot open a folder.
-    const folder = await open(path, "r").catch(() => undefined);
+    const folder = await open(path, "r").catch(unless("EISDIR")).catch(unless("EPERM"));
     await folder
       ?.sync()
       .catch(unless("EPERM"))

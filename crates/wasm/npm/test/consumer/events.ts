@@ -8,7 +8,10 @@ const app = defineApp({
   events: {
     Spent: v.object({ cents: v.number(), by: v.string(), memo: v.optional(v.string()) }),
     Settled: v.object({ cents: v.number() }),
-    Dropped: v.object({ why: v.optional(v.picklist(["paid", "lost"])) }),
+    Dropped: v.object({
+      why: v.optional(v.picklist(["paid", "lost"])),
+      notes: v.optional(v.array(v.object({ at: v.number(), text: v.optional(v.string()) }))),
+    }),
   },
   views: {
     debts: {
@@ -39,7 +42,7 @@ const app = defineApp({
           if ((row("payers", user.id)?.cents ?? 0) / 100 > 50) return { rejected: "too much" };
           return [{ type: "Spent", data: { cents, by: String(user.claims.nick ?? user.id), ...(more as object) } }];
         },
-        Drop: () => [{ type: "Dropped", data: { why: "lost" } }],
+        Drop: () => [{ type: "Dropped", data: { why: "lost", notes: [{ at: 1, text: "gone" }, { at: 2 }] } }],
       },
     },
   ],
