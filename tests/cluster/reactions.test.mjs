@@ -164,7 +164,7 @@ for (const [name, store, settings] of IS_FULL ? setups : setups.slice(0, 1)) {
     await place();
     const working = await worker();
     const other = cluster.nodes.find((node) => node !== working) ?? working;
-    await report(other, ({ notify }) => notify.failed === 1);
+    await report(other, ({ notify }) => /410/.test(notify.problem));
     receiver.isGone = false;
     assert.equal((await other.ask("/reactions/retry", { method: "POST" })).work, 1);
     await report(other, ({ notify }) => notify.done === orders.length);

@@ -41,6 +41,24 @@ pub struct DryRun {
     /// The [`removed_parts`]. A [`Comparison`] leaves them to its caller, who has the text in use.
     #[serde(default)]
     pub removed: Vec<String>,
+    /// The reactions whose work would change. Only a node knows them.
+    #[serde(default)]
+    pub reactions: Vec<ReactionChange>,
+}
+
+/// The rows that a draft brings to a reaction.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[non_exhaustive]
+pub struct ReactionChange {
+    /// The reaction's name.
+    pub name: String,
+    /// The number of those that get work: their time has not come, or a new reaction has `old`.
+    pub scheduled: u64,
+    /// The number of those that get none, unless an operator asks for it.
+    pub skipped: u64,
+    /// The number of pieces of open work whose keys the view no longer has.
+    pub lost: u64,
 }
 
 /// The effect of a draft on a view.

@@ -5,15 +5,25 @@
 
 mod action;
 mod agenda;
+mod census;
 mod chain;
+mod columns;
+mod control;
+mod forecast;
+mod id;
+mod imports;
+mod joins;
 mod journal;
+mod lanes;
 mod ledger;
 mod listing;
 mod look;
 mod missing;
-mod report;
+mod receiver;
 mod settings;
+mod summary;
 mod transaction;
+mod webhook;
 mod worker;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,12 +36,18 @@ use tokio::sync::{Notify, watch};
 use crate::node::Node;
 use crate::views::Stopped;
 use crate::writer::WriteError;
+use census::Census;
+pub(crate) use census::Decision;
+use columns::Columns;
+pub(crate) use control::WorkSelection;
+pub(crate) use imports::{ImportReceipt, ImportRecord, ImportStage, ImportStep};
 use journal::Journal;
 use ledger::LedgerChange;
 pub(crate) use listing::ReactionList;
-use look::Columns;
-pub(crate) use report::{Summary, WorkSelection};
+use settings::Unfit;
 pub(crate) use settings::{InvalidSetting, ReactionSettings};
+use summary::Problem;
+pub(crate) use summary::Summary;
 pub(crate) use worker::Working;
 
 /// The reactions of a definitions file, and the views that they are meant for.
@@ -44,13 +60,22 @@ struct Declared {
     digest: [u8; 32],
     /// The head of the log when the node got them. New reactions begin there.
     since: Position,
+    /// The names of those that need `identity` for a join, and lack it.
+    without_identity: Vec<String>,
+    /// The commands that the rules of these definitions take, once the worker knows them.
+    commands: watch::Sender<Option<Vec<String>>>,
 }
 
 impl Declared {
     fn new(text: &str, since: Position) -> Self {
         let reactions = reactions::parse(text).ok().flatten().unwrap_or_default();
         let definitions = definitions::parse(text).unwrap_or_default();
+        let without_identity = reactions
+            .iter()
+            .filter(|it| it.identity.is_empty() && joins::has_outer_join(&definitions, &it.view));
         Self {
+            without_identity: without_identity.map(|it| it.name.clone()).collect(),
+            commands: watch::Sender::default(),
             text: text.into(),
             reactions: reactions.into_iter().map(Arc::new).collect(),
             digest: blake3::hash(to_toml(&definitions).as_bytes()).into(),
@@ -69,6 +94,10 @@ impl Declared {
             if journal.ledger(&reaction.name).cursor.is_none() {
                 let (cursor, old) = (position.get(), reaction.old);
                 journal.change(&reaction.name, LedgerChange::Begin { cursor, old });
+                // Rows may have come while it was away.
+                let census =
+                    journal.ledger(&reaction.name).census.map(|it| Census { view: None, ..it });
+                journal.change(&reaction.name, LedgerChange::Census(census));
             }
         }
     }
@@ -117,6 +146,23 @@ impl Reactions {
         Arc::clone(&self.declared.borrow())
     }
 
+    /// Returns why this node cannot do the work of a reaction, whatever its view is.
+    fn problem(&self, reaction: &Reaction, journal: &Journal) -> Option<Problem> {
+        if let Err(unfit) = self.settings.check(reaction) {
+            return Some(Problem::Unfit(unfit));
+        }
+        if let Some(known) = &*self.declared().commands.borrow()
+            && let Some(name) =
+                action::commands_of(reaction).into_iter().find(|it| !known.contains(it))
+        {
+            return Some(Problem::UnknownCommand(name.clone()));
+        }
+        journal
+            .backoff(reaction)
+            .filter(|it| it.until.is_none())
+            .map(|it| Problem::Gone(it.reason.clone()))
+    }
+
     /// Returns the numbers and problems of the reactions, as the worker has last seen them.
     pub(crate) fn summary(&self) -> MutexGuard<'_, Summary> {
         self.summary.lock().unwrap_or_else(PoisonError::into_inner)
@@ -136,7 +182,7 @@ pub(crate) fn check(
     let blank = engine.blank().and_then(|mut blank| blank.define(&definitions).map(|()| blank));
     for reaction in &reactions {
         let fits = blank.as_ref().map_or(Ok(()), |blank| Columns::of(reaction, blank).map(drop));
-        fits.and_then(|()| settings.check(reaction)).map_err(|(field, problem)| {
+        fits.and_then(|()| settings.check(reaction)).map_err(|Unfit { field, problem }| {
             let place = format!("reactions.{}.{field}", reaction.name);
             DefinitionsError::Meaning { place, problem }
         })?;

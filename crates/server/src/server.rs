@@ -169,6 +169,12 @@ impl Server {
         self
     }
 
+    /// Reads the secrets that reactions name from a TOML file, when the node starts.
+    pub fn reaction_secrets(mut self, file: impl Into<PathBuf>) -> Self {
+        self.reactions.secrets_file = Some(file.into());
+        self
+    }
+
     /// Sets how long a post waits for its answer. Without this, it is 15 seconds.
     pub fn webhook_timeout(mut self, timeout: Duration) -> Self {
         self.reactions.timeout = timeout.min(Duration::from_hours(24));

@@ -37,8 +37,8 @@ use crate::log::LogError;
 use crate::slices::{Relations, Slices};
 pub(crate) use archive::Archive;
 pub(crate) use budget::MemoryBudget;
-pub(crate) use dry_run::DryRunError;
 use dry_run::DryRunRequest;
+pub(crate) use dry_run::{DryRunError, ReactionForecast};
 use erasure::ErasureStep;
 pub(crate) use erasure::{ErasurePlan, Objection, Preparation};
 pub(crate) use far_past::PastError;
@@ -223,8 +223,9 @@ impl Views {
         &self,
         text: String,
         event: Option<u64>,
+        forecast: ReactionForecast,
     ) -> Result<Result<DryRun, DryRunError>, Stopped> {
-        self.ask(|answer| Message::DryRun(DryRunRequest { text, event, answer })).await
+        self.ask(|answer| Message::DryRun(DryRunRequest { text, event, forecast, answer })).await
     }
 
     /// Runs a closure like [`Views::run_on_latest`] that also asks about the forgotten events.

@@ -480,6 +480,15 @@ impl Writer {
         }
     }
 
+    /// Returns the types of the commands that the node decides, or none while it loads its rules.
+    pub(crate) async fn command_types(&self) -> Result<Option<Vec<String>>, WriteError> {
+        let status = self.rules.clone();
+        self.with_bus(move |bus| {
+            (!status.borrow().is_awaited).then(|| bus.command_types().map(Into::into).collect())
+        })
+        .await
+    }
+
     /// Runs a closure on the command bus.
     pub(crate) async fn with_bus<T: Send + 'static>(
         &self,

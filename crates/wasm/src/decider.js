@@ -244,6 +244,7 @@ export class Decider {
 
   #draftOf(event, command) {
     const unknown = Object.keys(event).find((name) => name !== "type" && name !== "data" && name !== "stream");
+    if (unknown !== undefined && this.#checkEvent) throw new TypeError(`expected only type, data and stream in an event, found \`${unknown}\``);
     if (unknown !== undefined && !this.#warned.has(command.type)) {
       this.#warned.add(command.type);
       globalThis.console?.warn(`the field \`${unknown}\` in an event of \`${command.type}\` is ignored: expected only type, data and stream`);

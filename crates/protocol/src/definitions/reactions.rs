@@ -3,11 +3,34 @@
 //! Engines have no use for it, so it is not among the [`Definitions`](everview_core::Definitions).
 
 use alloc::borrow::ToOwned as _;
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::DefinitionsError;
-use super::tree::{self, Node, Wrong};
+use super::tree::{self, Fields, Node, Wrong};
+
+/// The fields of a reaction. Those from [`WEBHOOK_FIELDS`] on belong to `post`.
+const FIELDS: [&str; 16] = [
+    "view",
+    "at",
+    "post",
+    "command",
+    "stream",
+    "old",
+    "identity",
+    "attempts",
+    "method",
+    "headers",
+    "body",
+    "signing_key",
+    "rate",
+    "ordered",
+    "on_response",
+    "on_failure",
+];
+const WEBHOOK_FIELDS: usize = 8;
 
 /// The rule that each row which appears in a view is a piece of work.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +46,36 @@ pub struct Reaction {
     pub action: ReactionAction,
     /// True if the rows that are there when the reaction is first defined are work too.
     pub old: bool,
+    /// The columns by which a row stays the same when it gets another key, as in an outer join.
+    pub identity: Vec<String>,
+    /// The number of failures after which its work has failed, unless the node's counts.
+    pub attempts: Option<u32>,
+    /// The details of a [`ReactionAction::Post`].
+    pub webhook: WebhookOptions,
+}
+
+/// The request of a [`Reaction`], and the use of its response. Texts may have placeholders.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WebhookOptions {
+    /// The method, unless it is POST.
+    pub method: Option<String>,
+    /// The names and values of headers.
+    pub headers: Vec<(String, String)>,
+    /// The body as JSON, unless it is that of Standard Webhooks.
+    pub body: Option<String>,
+    /// The name of the secret that signs, unless the node's does.
+    pub signing_key: Option<String>,
+    /// The least time between two requests.
+    pub gap: Option<Duration>,
+    /// The column with the stream that a row is about.
+    pub stream: Option<String>,
+    /// True if requests about one stream may overtake each other.
+    pub is_unordered: bool,
+    /// The type of the command that gets a successful response.
+    pub on_response: Option<String>,
+    /// The type of the command that gets a final failure.
+    pub on_failure: Option<String>,
 }
 
 /// The work of a [`Reaction`].
@@ -52,23 +105,33 @@ pub fn parse(text: &str) -> Result<Option<Vec<Reaction>>, DefinitionsError> {
     read().map_err(|wrong| wrong.within(text))
 }
 
-pub(super) fn read(node: &Node<'_>) -> Result<Vec<Reaction>, Wrong> {
+/// Checks only the names of the fields, which keeps the rest out of an engine's download.
+pub(super) fn check(node: &Node<'_>) -> Result<(), Wrong> {
+    node.entries()?.try_for_each(|(_, node)| node.fields(&FIELDS)?.need("view").map(drop))
+}
+
+fn read(node: &Node<'_>) -> Result<Vec<Reaction>, Wrong> {
     node.entries()?.map(|(name, node)| reaction(name, node)).collect()
 }
 
 fn reaction(name: &str, node: &Node<'_>) -> Result<Reaction, Wrong> {
-    let fields = node.fields(&["view", "at", "post", "command", "stream", "old"])?;
-    let action = match (fields.text("post")?, fields.text("command")?, fields.text("stream")?) {
-        (Some(address), None, None) => ReactionAction::Post(address),
-        (None, Some(command_type), stream) => ReactionAction::Command {
-            command_type,
-            stream: stream.unwrap_or_else(|| "subject".into()),
-        },
-        (None, None, _) => return Err(node.wrong("expected `post` or `command`; found neither")),
-        (Some(_), Some(_), _) => return Err(node.wrong("expected `post` or `command`; found both")),
-        (Some(_), None, _) => {
-            return Err(node.wrong("`stream` belongs to `command`, not to `post`"));
+    let fields = node.fields(&FIELDS)?;
+    let (action, webhook) = match (fields.text("post")?, fields.text("command")?) {
+        (Some(url), None) => (ReactionAction::Post(url), webhook(fields)?),
+        (None, Some(command_type)) => {
+            if let Some(field) = FIELDS[WEBHOOK_FIELDS..].iter().find(|it| fields.get(it).is_some())
+            {
+                return Err(node.wrong(format!("`{field}` belongs to `post`, not to `command`")));
+            }
+            let stream = fields.text("stream")?.unwrap_or_else(|| "subject".into());
+            (ReactionAction::Command { command_type, stream }, WebhookOptions::default())
         }
+        (None, None) => return Err(node.wrong("expected `post` or `command`; found neither")),
+        (Some(_), Some(_)) => return Err(node.wrong("expected `post` or `command`; found both")),
+    };
+    let attempts = |node: &Node<'_>| match node.count("a number from 1")? {
+        0 => Err(node.wrong("expected a number from 1, found 0")),
+        count => Ok(count),
     };
     Ok(Reaction {
         name: name.to_owned(),
@@ -76,7 +139,37 @@ fn reaction(name: &str, node: &Node<'_>) -> Result<Reaction, Wrong> {
         at: fields.text("at")?,
         action,
         old: fields.get("old").map_or(Ok(false), Node::truth)?,
+        identity: fields.get("identity").map_or(Ok(Vec::new()), Node::one_or_list)?,
+        attempts: fields.get("attempts").map(attempts).transpose()?,
+        webhook,
     })
+}
+
+fn webhook(fields: Fields<'_, '_>) -> Result<WebhookOptions, Wrong> {
+    let gap = |node: &Node<'_>| {
+        let rate = json(node);
+        let gap = rate.parse().ok().and_then(|it: f64| Duration::try_from_secs_f64(1.0 / it).ok());
+        gap.ok_or_else(|| {
+            node.wrong(format!("expected requests a second, such as 2 or 0.5, found {rate}"))
+        })
+    };
+    Ok(WebhookOptions {
+        method: fields.text("method")?,
+        headers: fields.pairs("headers")?,
+        body: fields.get("body").map(json),
+        signing_key: fields.text("signing_key")?,
+        gap: fields.get("rate").map(gap).transpose()?,
+        stream: fields.text("stream")?,
+        is_unordered: !fields.get("ordered").map_or(Ok(true), Node::truth)?,
+        on_response: fields.text("on_response")?,
+        on_failure: fields.text("on_failure")?,
+    })
+}
+
+fn json(node: &Node<'_>) -> String {
+    let mut text = String::new();
+    node.write_json(&mut text);
+    text
 }
 
 #[cfg(test)]
@@ -101,13 +194,15 @@ mod tests {
         for (fields, told) in [
             ("view = 'v'", "found neither"),
             ("view = 'v'\npost = 'a'\ncommand = 'B'", "found both"),
-            ("view = 'v'\npost = 'a'\nstream = 'b'", "belongs to `command`"),
+            ("view = 'v'\ncommand = 'A'\nrate = 1", "`rate` belongs to `post`"),
+            ("view = 'v'\npost = 'a'\nrate = 0", "requests a second"),
+            ("view = 'v'\npost = 'a'\nattempts = 0", "from 1"),
             ("post = 'a'", "missing field `view`"),
             ("view = 'v'\nurl = 'a'", "line 4, column 1: unknown field `url`"),
             ("view = 'v'\npost = 'a'\nold = 1", "line 5"),
         ] {
             let text = ["[views]\n[reactions.r]\n", fields].concat();
-            let error = crate::definitions::parse(&text).unwrap_err().to_string();
+            let error = parse(&text).unwrap_err().to_string();
             assert!(error.contains(told), "{error}");
         }
     }

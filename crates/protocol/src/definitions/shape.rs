@@ -61,7 +61,7 @@ fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
     if let Some(node) = file.get("slices") {
         slices::read(node, &mut definitions)?;
     }
-    file.get("reactions").map(reactions::read).transpose()?;
+    file.get("reactions").map(reactions::check).transpose()?;
     Ok(definitions)
 }
 

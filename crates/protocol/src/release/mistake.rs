@@ -103,6 +103,7 @@ fn expression(text: &str, path: &str) -> Option<String> {
 /// Returns the first mistake.
 pub fn check(engine: &mut Engine, text: &str) -> Result<Definitions, Mistake> {
     let mut draft = definitions::parse(text).map_err(|error| Mistake::of_reading(text, &error))?;
+    definitions::reactions::parse(text).map_err(|error| Mistake::of_reading(text, &error))?;
     if draft == *engine.definitions() {
         return Ok(draft);
     }

@@ -115,7 +115,7 @@ impl Need {
                 "/slice" | "/views" | "/definitions" | "/commands" | "/cluster" | "/status",
             )
             // Each command of a batch is checked again.
-| ("POST", "/slice" | "/commands") => (Read, Target::Slice),
+            | ("POST", "/slice" | "/commands") => (Read, Target::Slice),
             (
                 "GET",
                 "/events"
@@ -131,7 +131,7 @@ impl Need {
             | ("POST", "/boards/answer" | "/boards/tiles" | "/definitions/dry-run") => {
                 (Read, Target::Everything)
             }
-            ("POST", "/events") => (Write, Target::Everything),
+            ("POST", "/events" | "/imports") => (Write, Target::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
                 Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),
                 Err(_) => (Write, Target::Everything),
@@ -147,6 +147,8 @@ impl Need {
                 | "/boards"
                 | "/cluster/leader"
                 | "/cluster/remove"
+                | "/reactions/pause"
+                | "/reactions/resume"
                 | "/reactions/retry"
                 | "/reactions/discard",
             ) => (Operate, Target::Everything),

@@ -2,6 +2,7 @@
 //!
 //! It keeps no state. The target itself tells what it has, so a repeated import adds only the rest.
 
+mod announcer;
 mod files;
 mod log;
 mod node;
@@ -11,6 +12,7 @@ mod target;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use self::announcer::Announcer;
 use self::node::RunningNode;
 use self::tally::ImportTally;
 use self::target::LogTarget;
@@ -20,6 +22,7 @@ use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
 use crate::log::{Arrival, LogError, LogKeys, MovedEvent, SourceLog};
 use crate::logging::printable;
+use crate::reactions::{ImportReceipt, ImportStep};
 use crate::tls::CertificateError;
 use crate::transaction::may_end_batch;
 use crate::views::PointInTime;
@@ -74,6 +77,10 @@ pub(crate) struct ImportOptions {
     /// Append the events of a log even if they cannot keep their positions
     #[arg(long)]
     append: bool,
+
+    /// Let reactions also do the work that is overdue, once the import is complete
+    #[arg(long)]
+    overdue: bool,
 
     /// Import a log only up to this position, or time such as 2026-01-31T12:00:00Z
     #[arg(long, value_name = "POSITION")]
@@ -137,12 +144,15 @@ impl ImportError {
 trait EventTarget {
     /// Appends the events in their order, and returns the outcome for each.
     fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError>;
+
+    /// Tells its reactions of a step, if it has any.
+    fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError>;
 }
 
 impl ImportOptions {
     /// Runs `everview import`.
     pub(crate) fn run(&self) -> Result<ReplayOutcome, ImportError> {
-        let mut tally = ImportTally::new(self.quiet);
+        let mut tally = ImportTally::new(self.quiet, Announcer::new(self.overdue));
         let done = match (self.files.iter().find(|file| SourceLog::is_at(file)), &self.files[..]) {
             (None, _) => self.import_files(&mut tally),
             (Some(log), [_]) => self.import_log(log, &mut tally),
@@ -163,7 +173,8 @@ impl ImportOptions {
             Some(address) => Box::new(self.open_node(address)?),
             None => Box::new(self.open_target()?),
         };
-        files::import((&self.files, &self.reading), &mut *target, tally)
+        let done = files::import((&self.files, &self.reading), &mut *target, tally);
+        tally.end_rest(&mut *target, done)
     }
 
     fn import_log(&self, path: &Path, tally: &mut ImportTally) -> Result<(), ImportError> {
@@ -183,7 +194,9 @@ impl ImportOptions {
         let moment = self.until.map(|until| source::moment(&source, until)).transpose()?;
         source.rewind(moment.flatten())?;
         if let Some(address) = &self.node {
-            return log::append_events(&source, &mut self.open_node(address)?, tally);
+            let mut node = self.open_node(address)?;
+            let done = log::append_events(&source, &mut node, tally);
+            return tally.end_rest(&mut node, done);
         }
         let keys = self.log_keys.as_deref().map(LogKeys::read).transpose()?;
         let has_names = |known| keys.as_ref().is_some_and(|keys| keys.follow(known));
@@ -198,11 +211,12 @@ impl ImportOptions {
         let mut target = self.open_target()?;
         target.lend_secrets(&source);
         source.check_secrets()?;
-        if keeps_names {
+        let done = if keeps_names {
             log::import(&source, (&mut target, self.append), tally)
         } else {
             log::append_events(&source, &mut target, tally)
-        }
+        };
+        tally.end_rest(&mut target, done)
     }
 
     fn unlock(&self, source: &mut SourceLog) -> Result<(), ImportError> {

@@ -85,6 +85,10 @@ pub(crate) struct ServeOptions {
     #[arg(env = "EVERVIEW_WEBHOOK_SECRET", hide_env_values = true)]
     webhook_secret: Vec<String>,
 
+    /// The secrets that reactions name in URLs and headers, each with its hosts; a TOML file
+    #[arg(long, value_name = "FILE")]
+    reaction_secrets: Option<PathBuf>,
+
     /// How long a post waits for its answer; without it, "15 seconds"
     #[arg(long, value_name = "SPAN", value_parser = span::parse)]
     webhook_timeout: Option<Duration>,
@@ -269,6 +273,7 @@ fn server(options: ServeOptions) -> Server {
     server = options.hosts.into_iter().fold(server, Server::allow_host);
     server = options.webhooks.into_iter().fold(server, Server::allow_webhook);
     server = options.webhook_secret.into_iter().fold(server, Server::webhook_secret);
+    server = options.reaction_secrets.into_iter().fold(server, Server::reaction_secrets);
     server = options.webhook_timeout.into_iter().fold(server, Server::webhook_timeout);
     server = options.reaction_attempts.into_iter().fold(server, Server::reaction_attempts);
     if let Some([certificate, key]) = options.tls.as_deref() {

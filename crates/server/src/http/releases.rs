@@ -74,11 +74,13 @@ async fn replay(
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, code, error.to_string())
     };
     let removed = removed_parts(in_use, &draft);
-    let mut run = node.views.dry_run(draft, event).await?.map_err(|error| match error {
-        DryRunError::Mistake(mistake) => mistake.into(),
-        DryRunError::Busy => unavailable("dry-run-busy", error),
-        DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
-    })?;
+    let forecast = node.forecast_reactions(&draft).await?;
+    let mut run =
+        node.views.dry_run(draft, event, forecast).await?.map_err(|error| match error {
+            DryRunError::Mistake(mistake) => mistake.into(),
+            DryRunError::Busy => unavailable("dry-run-busy", error),
+            DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
+        })?;
     run.removed = removed;
     Ok(run)
 }

@@ -31,6 +31,12 @@ pub(crate) const MEMBERS: NumberedMemos = NumberedMemos("members");
 /// The journal of reactions.
 pub(crate) const JOURNAL: NumberedMemos = NumberedMemos("reactions");
 
+/// The steps of imports into a log with reactions.
+pub(crate) const IMPORTS: NumberedMemos = NumberedMemos("imports");
+
+/// The memo with the random bytes from which the salt of reactions and the secret of webhooks are derived.
+pub(crate) const SEED: &str = "reactions/seed";
+
 impl NumberedMemos {
     pub(crate) fn name(self, number: u64) -> String {
         format!("{}/{number}", self.0)

@@ -68,12 +68,20 @@ pub(crate) enum Action {
     WorkRetried {
         by: Option<String>,
         reaction: Option<String>,
-        work: usize,
+        work: u64,
     },
     WorkDiscarded {
         by: Option<String>,
         reaction: Option<String>,
-        work: usize,
+        work: u64,
+    },
+    ReactionPaused {
+        by: Option<String>,
+        reaction: Option<String>,
+    },
+    ReactionResumed {
+        by: Option<String>,
+        reaction: Option<String>,
     },
     RequestsRefused {
         #[serde(flatten)]

@@ -110,6 +110,7 @@ impl DefinitionsText {
             (ANY_STREAM.into(), "the first definitions".into(), true)
         };
         let definitions = definitions::parse(&text)
+            .and_then(|views| reactions::parse(&text).map(|_| views))
             .map_err(|error| DefinitionsFileError::Invalid { file: name.clone(), error })?;
         Ok((Self::new(text, are_proposed), definitions))
     }
@@ -147,7 +148,7 @@ impl DefinitionsText {
 /// Returns true if only operators may read a text, since it names a module or has reactions. Their
 /// addresses may have secrets.
 fn is_for_operators(text: &str) -> bool {
-    definitions::app_of(text).is_some() || reactions::parse(text).is_ok_and(|it| it.is_some())
+    definitions::app_of(text).is_some() || reactions::parse(text) != Ok(None)
 }
 
 /// Returns a text as it was sent, or as followers get it if it is for operators.

@@ -1,30 +1,35 @@
-//! One attempt at a piece of work: a command to the writer, or a post as Standard Webhooks says.
+//! One attempt at a piece of work: a command, or a webhook and the command with its response.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use aws_lc_rs::hmac;
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use everview_core::command::{Command, DispatchError, Outcome};
+use everview_core::json::Json;
 use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
-use reqwest::{Client, Response};
+use serde_json::{Value, json};
 
-use super::ledger::{Id, Work};
-use super::look::Columns;
+use super::columns::Columns;
+use super::id::Id;
+use super::ledger::{Delivery, Work};
+use super::webhook::{Inputs, NoResponse, Response, RowError, Webhook, WebhookClient};
 use crate::log::LogError;
 use crate::node::Node;
 use crate::output::json::quoted;
 use crate::writer::{Dispatch, NeededRow, Precondition, WriteError};
-use crate::{client, clock};
 
 /// The name that the events of a reaction's command have as their cause.
 const IDENTITY: &str = "$reaction";
 
-/// The body of an answer is read this far and this long, only so that its connection can be used again.
-const ANSWER_BYTES: usize = 16 << 10;
-const ANSWER_TIME: Duration = Duration::from_millis(250);
+/// The statuses by which an API refuses this very request, so that repeating it is of no use.
+const REFUSALS: [u16; 5] = [400, 402, 413, 415, 422];
+
+/// The things that all attempts need.
+pub(super) struct Sender {
+    pub(super) node: Arc<Node>,
+    pub(super) client: Result<WebhookClient, NoResponse>,
+    /// The keys that sign for receivers without their own.
+    pub(super) keys: Vec<Vec<u8>>,
+}
 
 /// Work whose time has come, with its row at the head.
 #[derive(Debug)]
@@ -35,6 +40,19 @@ pub(super) struct DueWork {
     pub(super) work: Work,
     pub(super) key: Key,
     pub(super) row: Row,
+    /// True if a failure of this attempt is final.
+    pub(super) is_last: bool,
+    /// The command for a response, once there is one.
+    pub(super) reply: Option<Reply>,
+}
+
+/// The command of `on_response` or `on_failure`.
+#[derive(Debug, Clone)]
+pub(super) struct Reply {
+    command_type: String,
+    data: String,
+    /// The reason of a failure.
+    failure: Option<String>,
 }
 
 /// The end of an attempt.
@@ -46,78 +64,180 @@ pub(super) enum Ending {
     Postponed,
     /// Its row, or one that the rules read, is stale.
     Stale(Stale),
+    /// The receiver asks for a pause, maybe of so many milliseconds.
+    Throttled {
+        reason: String,
+        wait: Option<i64>,
+    },
+    /// The receiver wants no more requests.
+    Gone(String),
     Failed {
         reason: String,
         /// The fewest milliseconds until the next attempt, or none if that would not help.
         wait: Option<i64>,
+        /// True if a gateway has not reached the receiver, so that its other rows should wait too.
+        is_overloaded: bool,
     },
 }
 
 fn failed(reason: &dyn ToString, may_pass: bool) -> Ending {
-    Ending::Failed { reason: reason.to_string(), wait: may_pass.then_some(0) }
+    Ending::Failed { reason: reason.to_string(), wait: may_pass.then_some(0), is_overloaded: false }
 }
 
-/// The client for posts, or the reason why there is none.
-pub(super) type PostClient = Result<Client, String>;
-
-/// Returns the client for posts. A proxy would take rows to a host that nobody allowed.
-pub(super) fn post_client(timeout: Duration) -> PostClient {
-    let tls = client::tls(None, None).map_err(|error| error.to_string())?;
-    client::builder(tls).no_proxy().timeout(timeout).build().map_err(|error| client::reason(&error))
+/// Returns the types of the commands that a reaction may send.
+pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
+    match &reaction.action {
+        ReactionAction::Command { command_type, .. } => vec![command_type],
+        ReactionAction::Post(_) => {
+            reaction.webhook.on_response.iter().chain(&reaction.webhook.on_failure).collect()
+        }
+    }
 }
 
 impl DueWork {
-    /// Makes an attempt. A post is signed with each of the keys.
-    pub(super) async fn run(&self, node: &Node, client: &PostClient, keys: &[Vec<u8>]) -> Ending {
-        let mut data = String::new();
-        self.columns.all.write_object(&self.row, &mut data);
-        match &self.reaction.action {
-            ReactionAction::Command { command_type, .. } => {
-                self.send(node, command_type, data).await
-            }
-            ReactionAction::Post(address) => match node.reactions.settings.allowed(address) {
-                Ok(address) => match client {
-                    Ok(client) => self.post(client, address.as_str(), keys, &data).await,
-                    Err(reason) => failed(reason, true),
-                },
-                Err(reason) => failed(&reason, true),
+    pub(super) async fn run(&mut self, sender: &Sender) -> Ending {
+        let node = &sender.node;
+        let mut row = String::new();
+        self.columns.all.write_object(&self.row, &mut row);
+        if let ReactionAction::Command { command_type, .. } = &self.reaction.action {
+            return self.send(node, command_type, row, Some(self.needed_row())).await;
+        }
+        let reply = match self.reply.take() {
+            Some(reply) => reply,
+            None => match self.call(sender, &row).await {
+                Ok(reply) => reply,
+                Err(ending) => return ending,
             },
+        };
+        // The receiver has acted, so the rules must learn of it even if the row has left.
+        let ending = self.send(node, &reply.command_type, reply.data.clone(), None).await;
+        match (ending, &self.reply.insert(reply).failure) {
+            (Ending::Done, Some(reason)) => Ending::Rejected(reason.clone()),
+            (ending, _) => ending,
         }
     }
 
-    async fn send(&self, node: &Node, command_type: &str, data: String) -> Ending {
-        let Self { reaction, columns, row, .. } = self;
+    fn needed_row(&self) -> NeededRow {
+        let cell = |at: usize| (self.columns.all.names()[at].clone(), self.row[at].clone());
+        let cells = self.columns.named().map(cell).collect();
+        NeededRow { view: self.reaction.view.clone(), key: Arc::clone(&self.key), cells }
+    }
+
+    /// Sends a command. All commands of this work have one idempotency key, so only one happens.
+    async fn send(
+        &self,
+        node: &Node,
+        command_type: &str,
+        data: String,
+        row: Option<NeededRow>,
+    ) -> Ending {
         let command = Command {
             command_type: command_type.into(),
-            stream: columns.stream.map(|column| row[column].to_string()).unwrap_or_default(),
+            stream: self.columns.stream.map(|at| self.row[at].to_string()).unwrap_or_default(),
             data,
             idempotency_key: Some(self.work.chain.key(self.id)),
             expected_version: None,
         };
-        let envelope = command.metadata("identity", IDENTITY).metadata("reaction", &reaction.name);
-        let cells =
-            columns.named().map(|it| (columns.all.names()[it].clone(), row[it].clone())).collect();
-        let row =
-            Some(NeededRow { view: reaction.view.clone(), key: Arc::clone(&self.key), cells });
+        let envelope =
+            command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
         let precondition = Precondition::default();
         let dispatch = Dispatch { envelope, precondition, patterns: None, slice: None, row };
-        let error = match node.writer.decide(dispatch).await {
-            // An earlier attempt had the key, when the row had other data.
-            Ok(Outcome::Accepted { .. })
-            | Err(WriteError::Command(DispatchError::KeyReused { .. })) => return Ending::Done,
-            Ok(Outcome::Rejected(reason)) => return Ending::Rejected(reason),
-            Err(error) => error,
+        match node.writer.decide(dispatch).await {
+            Ok(Outcome::Accepted { .. }) => Ending::Done,
+            Ok(Outcome::Rejected(reason)) => Ending::Rejected(reason),
+            Err(error) => error.into(),
+        }
+    }
+
+    /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
+    async fn call(&mut self, sender: &Sender, row: &str) -> Result<Reply, Ending> {
+        let needs_body = !commands_of(&self.reaction).is_empty();
+        // A node may have failed between the command and its record in the journal.
+        if needs_body && sender.node.writer.has_answer(self.work.chain.key(self.id)).await? {
+            return Err(Ending::Done);
+        }
+        let Some(webhook) = self.columns.webhook.clone() else { return Err(Ending::Postponed) };
+        let secrets = &sender.node.reactions.settings.named_secrets;
+        let request = Json::parse(row).map_err(|_| RowError::Depth).and_then(|row| {
+            let timestamp = Timestamp::from_millis(self.work.time);
+            webhook.check(&sender.node.reactions.settings)?;
+            webhook.request(&Inputs { id: self.id, timestamp, row, secrets }, &sender.keys)
+        });
+        let request = match request {
+            Ok(request) => request,
+            Err(error) => return self.after_failure(failed(&error, false), row, None),
         };
+        let client = sender.client.as_ref().map_err(|error| failed(error, true))?;
+        let response = match client.send(request).await {
+            Ok(response) => Response::read(response, secrets, needs_body).await,
+            Err(error) => return self.after_failure(failed(&error, true), row, None),
+        };
+        if !response.status.is_success() {
+            return self.after_failure(self.refusal(&webhook, &response), row, Some(response));
+        }
+        let command_type = self.reaction.webhook.on_response.clone().ok_or(Ending::Done)?;
+        self.work.delivery = Some(Delivery::Accepted);
+        let body = response.body.map_err(|it| failed(&it, !matches!(it, NoResponse::TooLong)))?;
+        let data =
+            format!(r#"{{"row":{row},"status":{},"body":{body}}}"#, response.status.as_u16());
+        Ok(Reply { command_type, data, failure: None })
+    }
+
+    fn refusal(&self, webhook: &Webhook, response: &Response) -> Ending {
+        let reason = response.reason();
+        let options = &self.reaction.webhook;
+        // A receiver of Standard Webhooks answers 400 to a signature whose key it does not have yet.
+        let is_api = options.body.is_some() || options.on_failure.is_some();
+        match (response.status.as_u16(), response.retry_after) {
+            (429, wait) | (503, wait @ Some(_)) => Ending::Throttled { reason, wait },
+            (410, _) if webhook.has_url_for_each_row() => failed(&reason, false),
+            (410, _) => Ending::Gone(reason),
+            (status, None) if is_api && REFUSALS.contains(&status) => failed(&reason, false),
+            (status, wait) => {
+                let is_overloaded = matches!(status, 502 | 504);
+                Ending::Failed { reason, wait: wait.or(Some(0)), is_overloaded }
+            }
+        }
+    }
+
+    /// Returns the command for a final failure, unless the receiver has accepted an earlier attempt.
+    fn after_failure(
+        &self,
+        ending: Ending,
+        row: &str,
+        response: Option<Response>,
+    ) -> Result<Reply, Ending> {
+        let was_accepted = self.work.delivery == Some(Delivery::Accepted);
+        match (ending, self.reaction.webhook.on_failure.clone()) {
+            (Ending::Failed { reason, wait, .. }, Some(command_type))
+                if (self.is_last || wait.is_none()) && !was_accepted =>
+            {
+                let status = json!(response.as_ref().map(|it| it.status.as_u16()));
+                let body = response.and_then(|it| it.body.ok()).unwrap_or(Value::Null);
+                let told = quoted(&reason);
+                let data =
+                    format!(r#"{{"row":{row},"status":{status},"body":{body},"reason":{told}}}"#);
+                Ok(Reply { command_type, data, failure: Some(reason) })
+            }
+            (ending, _) => Err(ending),
+        }
+    }
+}
+
+impl From<WriteError> for Ending {
+    fn from(error: WriteError) -> Self {
         match &error {
-            WriteError::RowStale(stale) => Ending::Stale(stale.clone()),
+            // An earlier attempt had the key, when the row had other data.
+            WriteError::Command(DispatchError::KeyReused { .. }) => Self::Done,
+            WriteError::RowStale(stale) => Self::Stale(stale.clone()),
             WriteError::Precondition { .. }
             | WriteError::ViewsLate
             | WriteError::RulesLate
             | WriteError::Rules(_)
             | WriteError::Elsewhere(_)
-            | WriteError::Stopped => Ending::Postponed,
+            | WriteError::Stopped => Self::Postponed,
             WriteError::Log(cause) if matches!(**cause, LogError::Unavailable(_)) => {
-                Ending::Postponed
+                Self::Postponed
             }
             WriteError::Log(cause) => failed(&error, !matches!(**cause, LogError::Erased)),
             WriteError::Reserved(_)
@@ -127,50 +247,4 @@ impl DueWork {
             _ => failed(&error, true),
         }
     }
-
-    async fn post(&self, client: &Client, address: &str, keys: &[Vec<u8>], data: &str) -> Ending {
-        let (name, time) = (quoted(&self.reaction.name), Timestamp::from_millis(self.work.time));
-        let body = format!(r#"{{"type":{name},"timestamp":"{time}","data":{data}}}"#);
-        let (id, seconds) = (self.id.to_string(), (clock::now().millis() / 1_000).to_string());
-        let signed = format!("{id}.{seconds}.{body}");
-        let sign = |key: &Vec<u8>| {
-            let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), signed.as_bytes());
-            format!("v1,{}", BASE64_STANDARD.encode(tag))
-        };
-        let request = client
-            .post(address)
-            .header("content-type", "application/json")
-            .header("webhook-id", id)
-            .header("webhook-timestamp", seconds)
-            .header("webhook-signature", keys.iter().map(sign).collect::<Vec<_>>().join(" "));
-        match request.body(body).send().await {
-            Ok(answer) => ending_of(answer).await,
-            Err(error) if error.is_timeout() => {
-                failed(&"the receiver did not answer in time", true)
-            }
-            Err(error) => {
-                failed(&format!("the receiver was not reached: {}", client::reason(&error)), true)
-            }
-        }
-    }
-}
-
-async fn ending_of(mut answer: Response) -> Ending {
-    let read = async {
-        let mut bytes = 0;
-        while bytes < ANSWER_BYTES
-            && let Ok(Some(chunk)) = answer.chunk().await
-        {
-            bytes += chunk.len();
-        }
-    };
-    let _ = tokio::time::timeout(ANSWER_TIME, read).await;
-    let status = answer.status();
-    if status.is_success() {
-        return Ending::Done;
-    }
-    let hint = if status.is_redirection() { ", and no redirect is followed" } else { "" };
-    let asked = answer.headers().get("retry-after").and_then(|it| it.to_str().ok()?.parse().ok());
-    let wait = (status != 410).then(|| 1_000 * i64::from(asked.unwrap_or(0_u32)));
-    Ending::Failed { reason: format!("the receiver answered {status}{hint}"), wait }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::ledger::Id;
+use super::id::Id;
 
 /// The most commands in a row.
 const MAX_DEPTH: u32 = 100;

@@ -8,11 +8,13 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use everview_cluster::Lineage;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::imports::Imports;
 use super::ledger::{Ledger, LedgerChange};
 use crate::log::LogError;
-use crate::log::memo::JOURNAL;
+use crate::log::memo::{IMPORTS, JOURNAL, NumberedMemos, SEED};
 use crate::node::Node;
 use crate::writer::{WriteError, Writer};
 
@@ -25,9 +27,6 @@ const CHECKPOINT_CHANGES: usize = 2_000;
 /// The most records that are read at a time.
 const PAGE_RECORDS: u64 = 64;
 
-/// The memo with the random bytes from which the salt and the secret of webhooks are derived.
-const SEED: &str = "reactions/seed";
-
 #[derive(Serialize, Deserialize)]
 struct JournalRecord {
     /// The node that does the work.
@@ -36,6 +35,33 @@ struct JournalRecord {
     from: u64,
     /// Each after the name of its reaction.
     changes: Vec<(String, LedgerChange)>,
+    /// The [optional](LedgerChange::is_optional) changes. Earlier releases neither write nor read them.
+    more: Option<Vec<(String, LedgerChange)>>,
+    /// The number of the memos of imports that no reader needs.
+    #[serde(default)]
+    imports: u64,
+}
+
+impl JournalRecord {
+    fn length(&self) -> usize {
+        self.changes.len() + self.more.as_ref().map_or(0, Vec::len)
+    }
+}
+
+/// The one for whom a reaction rests. It still notes its work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pause {
+    Operator,
+    Import,
+}
+
+impl Pause {
+    pub(super) const fn reason(self) -> &'static str {
+        match self {
+            Self::Operator => "an operator has asked for that",
+            Self::Import => "an import is not complete",
+        }
+    }
 }
 
 /// The state after the records that this node has read or written.
@@ -43,6 +69,7 @@ struct JournalRecord {
 pub(super) struct Journal {
     pub(super) worker: Option<String>,
     pub(super) ledgers: BTreeMap<String, Ledger>,
+    pub(super) imports: Imports,
     /// True if the ledgers have changed by another hand than the worker's, until it has seen that.
     pub(super) has_news: bool,
     /// The lineage of the log that it was read from.
@@ -61,18 +88,18 @@ fn corrupt(name: &str, error: &dyn std::fmt::Display) -> WriteError {
 }
 
 /// Returns the records from a number on, up to the first that is missing.
-async fn records(writer: &Writer, first: u64, most: u64) -> Result<Vec<JournalRecord>, WriteError> {
-    let texts = writer.memos((first..first + most).map(|it| JOURNAL.name(it)).collect()).await?;
+async fn records<T: DeserializeOwned>(
+    writer: &Writer,
+    memos: NumberedMemos,
+    first: u64,
+) -> Result<Vec<T>, WriteError> {
+    let page = (first..first + PAGE_RECORDS).map(move |number| memos.name(number));
+    let texts: Vec<String> =
+        writer.with_memos(|memo| page.map_while(|name| memo(&name).transpose()).collect()).await?;
     let read = |(number, text): (u64, String)| {
-        serde_json::from_str(&text).map_err(|error| corrupt(&JOURNAL.name(number), &error))
+        serde_json::from_str(&text).map_err(|error| corrupt(&memos.name(number), &error))
     };
-    (first..).zip(texts.into_iter().map_while(|text| text)).map(read).collect()
-}
-
-/// Returns the number of the record at which a reader begins.
-async fn beginning(writer: &Writer) -> Result<u64, WriteError> {
-    let Some((last, _)) = writer.last_memo(JOURNAL).await? else { return Ok(1) };
-    Ok(records(writer, last, 1).await?.pop().map_or(1, |record| record.from))
+    (first..).zip(texts).map(read).collect()
 }
 
 impl Journal {
@@ -81,25 +108,77 @@ impl Journal {
         // A store that has lost its last entries may have lost records too.
         let lineage = Some(node.feed.history().lineage());
         if self.lineage != lineage || self.has_unsaved() {
-            let from = beginning(&node.writer).await?;
-            let last = from.saturating_sub(1);
-            *self = Self { lineage, last, from, has_news: true, ..Self::default() };
+            let last = node.writer.last_memo(JOURNAL).await?.map_or(1, |(number, _)| number);
+            let last: Option<JournalRecord> = records(&node.writer, JOURNAL, last).await?.pop();
+            let from = last.as_ref().map_or(1, |record| record.from);
+            *self = Self {
+                lineage,
+                last: from.saturating_sub(1),
+                from,
+                has_news: true,
+                ..Self::default()
+            };
+            self.imports.last = last.map_or(0, |record| record.imports);
         }
-        let mut most = 1;
         loop {
-            let page = records(&node.writer, self.last + 1, most).await?;
+            let page = records(&node.writer, JOURNAL, self.last + 1).await?;
             if page.is_empty() {
+                break;
+            }
+            for record in page {
+                self.apply(record);
+            }
+        }
+        loop {
+            self.imports.pass(self.first_cursor().unwrap_or(u64::MAX));
+            if !self.read_imports(&node.writer).await? {
                 return Ok(());
             }
-            for JournalRecord { worker, from, changes } in page {
-                (self.worker, self.from, self.has_news) = (worker, from, true);
-                (self.last, self.length) = (self.last + 1, self.length + changes.len());
-                for (name, change) in changes {
-                    self.ledger(&name).apply(change);
-                }
-            }
-            most = PAGE_RECORDS.min(2 * most);
         }
+    }
+
+    /// Reads some steps of imports. Returns false if there were no more.
+    pub(super) async fn read_imports(&mut self, writer: &Writer) -> Result<bool, WriteError> {
+        let last = self.imports.last;
+        for record in records(writer, IMPORTS, last + 1).await? {
+            self.imports.add(record);
+        }
+        Ok(last < self.imports.last)
+    }
+
+    fn apply(&mut self, record: JournalRecord) {
+        self.count(&record);
+        self.has_news = true;
+        let is_earlier = record.more.is_none();
+        for (name, change) in record.changes.into_iter().chain(record.more.into_iter().flatten()) {
+            let ledger = self.ledger(&name);
+            if is_earlier && matches!(change, LedgerChange::Begin { .. } | LedgerChange::Cursor(_))
+            {
+                ledger.apply(LedgerChange::Census(None));
+                ledger.is_of_earlier_release = true;
+            }
+            ledger.apply(change);
+        }
+    }
+
+    /// Notes that a record is the last one.
+    fn count(&mut self, record: &JournalRecord) {
+        self.worker.clone_from(&record.worker);
+        self.from = record.from;
+        self.last += 1;
+        self.length += record.length();
+    }
+
+    /// Returns the cursor of the reaction that is furthest behind.
+    pub(super) fn first_cursor(&self) -> Option<u64> {
+        self.ledgers.values().filter_map(|ledger| ledger.cursor).min()
+    }
+
+    pub(super) fn pause(&self, reaction: &str, now: i64) -> Option<Pause> {
+        if self.ledgers.get(reaction).is_some_and(|ledger| ledger.is_paused) {
+            return Some(Pause::Operator);
+        }
+        self.imports.running(now).next().map(|_| Pause::Import)
     }
 
     pub(super) fn ledger(&mut self, reaction: &str) -> &mut Ledger {
@@ -131,19 +210,19 @@ impl Journal {
         writer: &Writer,
         node: String,
     ) -> Result<bool, WriteError> {
-        let record = JournalRecord { worker: Some(node), from: self.from, changes: Vec::new() };
+        let record = JournalRecord { worker: Some(node), ..self.record(self.from, &[]) };
         self.add(writer, record).await
     }
 
     /// Restates the ledgers if they are much shorter than the records that a reader needs for them.
     pub(super) async fn write_checkpoint(&mut self, writer: &Writer) -> Result<(), WriteError> {
-        let open: usize = self.ledgers.values().map(|ledger| ledger.open.len()).sum();
+        let open: usize = self.ledgers.values().map(Ledger::length).sum();
         if self.length < CHECKPOINT_CHANGES + 3 * open {
             return Ok(());
         }
         let mut changes = Vec::new();
         for (name, ledger) in &self.ledgers {
-            changes.extend(ledger.restated().map(|change| (name.clone(), change)));
+            changes.extend(ledger.restated().into_iter().map(|change| (name.clone(), change)));
         }
         if self.append(writer, &changes, self.last + 1).await? {
             self.length = changes.len();
@@ -161,20 +240,29 @@ impl Journal {
         let mut parts = changes.chunks(RECORD_CHANGES);
         while let Some(part) = parts.next() {
             let from = if parts.len() == 0 { from } else { self.from };
-            let record = JournalRecord { worker: self.worker.clone(), from, changes: part.into() };
-            if !self.add(writer, record).await? {
+            if !self.add(writer, self.record(from, part)).await? {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
+    fn record(&self, from: u64, changes: &[(String, LedgerChange)]) -> JournalRecord {
+        let (more, changes) = changes.iter().cloned().partition(|(_, change)| change.is_optional());
+        JournalRecord {
+            worker: self.worker.clone(),
+            from,
+            changes,
+            more: Some(more),
+            imports: self.imports.passed(),
+        }
+    }
+
     async fn add(&mut self, writer: &Writer, record: JournalRecord) -> Result<bool, WriteError> {
         let text = serde_json::to_string(&record).map_err(|error| LogError::Other(error.into()))?;
         let is_added = writer.add_memos(vec![(JOURNAL.name(self.last + 1), text)]).await?;
         if is_added {
-            (self.worker, self.from) = (record.worker, record.from);
-            (self.last, self.length) = (self.last + 1, self.length + record.changes.len());
+            self.count(&record);
         }
         Ok(is_added)
     }

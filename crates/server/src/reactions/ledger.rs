@@ -1,48 +1,21 @@
 //! The open work of one reaction, and the changes that the journal records of it.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::num::ParseIntError;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::census::{Census, KnownRows};
 use super::chain::Chain;
+use super::id::{Id, ShortId, ShortIds};
+use super::receiver::Backoff;
 
 /// The most characters of a reason that are kept.
 const REASON_CHARS: usize = 240;
 
-/// A keyed hash: the name of a piece of work, or of a row's key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
-pub(super) struct Id(pub(super) u128);
-
-impl Id {
-    pub(super) fn of(salt: &[u8; 32], bytes: &[u8]) -> Self {
-        let hash = blake3::keyed_hash(salt, bytes);
-        Self(u128::from_le_bytes(std::array::from_fn(|index| hash.as_bytes()[index])))
-    }
-}
-
-impl fmt::Display for Id {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:032x}", self.0)
-    }
-}
-
-impl From<Id> for String {
-    fn from(id: Id) -> Self {
-        id.to_string()
-    }
-}
-
-impl TryFrom<String> for Id {
-    type Error = ParseIntError;
-
-    fn try_from(text: String) -> Result<Self, ParseIntError> {
-        u128::from_str_radix(&text, 16).map(Self)
-    }
-}
+/// The most keys in a change, which is then about as long as one with work.
+const CHANGE_KEYS: usize = 32;
 
 /// A piece of work that has no outcome yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -58,9 +31,39 @@ pub(super) struct Work {
     pub(super) chain: Chain,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) trouble: Option<WorkTrouble>,
+    /// Names the stream of that event, for an ordered webhook.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) stream: Option<Id>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) delivery: Option<Delivery>,
+    /// Names the cells in the columns of `identity`, by which its row is found under another key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) identity: Option<Id>,
+    /// Orders work without a position.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) rank: Option<u64>,
+}
+
+/// How far a request has come whose response the rules have to get.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Delivery {
+    /// The receiver may have acted.
+    Sent,
+    Accepted,
 }
 
 impl Work {
+    /// Returns its place among the work of one time.
+    pub(super) fn order(&self) -> u64 {
+        self.rank.unwrap_or(self.position)
+    }
+
+    /// Returns the number of attempts that have failed.
+    pub(super) fn attempts(&self) -> u32 {
+        self.trouble.as_ref().map_or(0, |trouble| trouble.attempts)
+    }
+
     /// Returns true if it waits for a stale row. Other held work has no next attempt.
     pub(super) fn is_stale(&self) -> bool {
         self.trouble.as_ref().is_some_and(|it| it.state == WorkState::Held && 0 < it.next)
@@ -113,7 +116,7 @@ pub(super) fn shortened(reason: &str) -> String {
 #[serde(rename_all = "lowercase")]
 pub(super) enum Outcome {
     Done,
-    /// The rules did not allow the command.
+    /// The rules did not allow the command, or they were told that the webhook has failed.
     Rejected,
     /// The row left first.
     Left,
@@ -145,6 +148,24 @@ pub(super) enum LedgerChange {
     Rejection(String),
     /// The number of each outcome so far.
     Totals([u64; 4]),
+    Paused(bool),
+    Backoff(Option<Backoff>),
+    /// Without a census, no row is known.
+    Census(Option<Census>),
+    Remember(ShortIds),
+    Forget(ShortIds),
+}
+
+impl LedgerChange {
+    pub(super) fn remembering(keys: &[ShortId]) -> impl Iterator<Item = Self> {
+        keys.chunks(CHANGE_KEYS).map(|keys| Self::Remember(ShortIds(keys.into())))
+    }
+
+    /// Returns true if a node of an earlier release can work without it. Such changes and the others
+    /// concern different fields, so their order among each other does not count.
+    pub(super) const fn is_optional(&self) -> bool {
+        matches!(self, Self::Backoff(_) | Self::Census(_) | Self::Remember(_) | Self::Forget(_))
+    }
 }
 
 /// The state of a reaction.
@@ -161,9 +182,26 @@ pub(super) struct Ledger {
     /// The number of each of the [`OUTCOMES`].
     pub(super) totals: [u64; 4],
     pub(super) rejection: Option<String>,
+    pub(super) is_paused: bool,
+    pub(super) backoff: Option<Backoff>,
+    /// None until the rows at the cursor are known.
+    pub(super) census: Option<Census>,
+    pub(super) known: KnownRows,
+    /// True if a release without a census has last moved the cursor.
+    pub(super) is_of_earlier_release: bool,
 }
 
 impl Ledger {
+    /// Returns the number of rows that have got no work.
+    pub(super) fn skipped(&self) -> u64 {
+        self.cursor.and(self.census).map_or(0, |census| census.skipped)
+    }
+
+    /// Returns about the number of changes that restate it.
+    pub(super) fn length(&self) -> usize {
+        self.open.len() + self.known.len() / CHANGE_KEYS
+    }
+
     pub(super) fn apply(&mut self, change: LedgerChange) {
         match change {
             LedgerChange::Begin { cursor, old } => {
@@ -185,6 +223,21 @@ impl Ledger {
             }
             LedgerChange::Rejection(reason) => self.rejection = Some(reason),
             LedgerChange::Totals(totals) => self.totals = totals,
+            LedgerChange::Paused(is_paused) => self.is_paused = is_paused,
+            LedgerChange::Backoff(backoff) => self.backoff = backoff,
+            LedgerChange::Census(census) => {
+                self.census = census;
+                self.is_of_earlier_release = false;
+                if census.is_none() {
+                    self.known = KnownRows::default();
+                }
+            }
+            LedgerChange::Remember(keys) => Arc::make_mut(&mut self.known).extend(keys.0),
+            LedgerChange::Forget(keys) => {
+                for key in keys.0 {
+                    Arc::make_mut(&mut self.known).remove(&key);
+                }
+            }
         }
     }
 
@@ -204,10 +257,17 @@ impl Ledger {
     }
 
     /// Returns changes that make this ledger of an empty one, and leave this one as it is.
-    pub(super) fn restated(&self) -> impl Iterator<Item = LedgerChange> {
-        let begin = self.cursor.map(|cursor| LedgerChange::Begin { cursor, old: self.wants_old });
-        let notes = self.open.iter().map(|(id, work)| LedgerChange::Note(*id, work.clone()));
-        let rejection = self.rejection.clone().map(LedgerChange::Rejection);
-        begin.into_iter().chain(notes).chain(rejection).chain([LedgerChange::Totals(self.totals)])
+    pub(super) fn restated(&self) -> Vec<LedgerChange> {
+        let mut changes = Vec::new();
+        changes
+            .extend(self.cursor.map(|cursor| LedgerChange::Begin { cursor, old: self.wants_old }));
+        changes.extend(self.open.iter().map(|(id, work)| LedgerChange::Note(*id, work.clone())));
+        changes.extend(self.rejection.clone().map(LedgerChange::Rejection));
+        changes.push(LedgerChange::Totals(self.totals));
+        changes.extend(self.is_paused.then_some(LedgerChange::Paused(true)));
+        changes.push(LedgerChange::Backoff(self.backoff.clone()));
+        changes.extend(LedgerChange::remembering(&self.known.iter().copied().collect::<Vec<_>>()));
+        changes.extend(self.census.map(|census| LedgerChange::Census(Some(census))));
+        changes
     }
 }

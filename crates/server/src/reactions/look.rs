@@ -7,85 +7,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{
-    Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value, View,
-};
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value};
+use everview_protocol::definitions::reactions::Reaction;
 
+use super::census::{KnownRows, oldest_first, unknown_rows};
 use super::chain::Chain;
-use super::ledger::Id;
-use super::missing::MissingRows;
-use super::settings::Unfit;
-use super::transaction::OpenTransaction;
+use super::columns::Columns;
+use super::id::Id;
+use super::imports::event_id;
+use super::missing::{MissingRow, MissingRows};
+use super::transaction::{OpenTransaction, RowChange};
 use crate::log::ERASED_STREAM;
 use crate::views::Past;
 
 /// How long the views follow events before other tasks get their turn.
 const TURN_TIME: Duration = Duration::from_millis(10);
-
-/// The columns of a reaction's view, and the numbers of those that it names.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Columns {
-    pub(super) all: everview_core::Columns,
-    pub(super) at: Option<usize>,
-    pub(super) stream: Option<usize>,
-}
-
-impl Columns {
-    pub(super) fn of(reaction: &Reaction, engine: &Engine) -> Result<Self, Unfit> {
-        let name = &reaction.view;
-        let Some(view) = engine.view(name) else {
-            let known = engine.views().map(View::name).collect::<Vec<_>>().join(", ");
-            return Err(("view", format!("no view `{name}`; there are: {known}")));
-        };
-        let names = view.columns();
-        let find = |field, column: &String| {
-            names.iter().position(|it| it == column).ok_or_else(|| {
-                (field, format!("`{name}` has no column `{column}`; it has: {}", names.join(", ")))
-            })
-        };
-        let at = reaction.at.as_ref().map(|column| find("at", column)).transpose()?;
-        let stream = match &reaction.action {
-            ReactionAction::Command { stream, .. } => Some(find("stream", stream)?),
-            ReactionAction::Post(_) => None,
-        };
-        Ok(Self { all: view.into(), at, stream })
-    }
-
-    /// Returns the numbers of the columns that say when and where the work is done.
-    pub(super) fn named(&self) -> impl Iterator<Item = usize> {
-        self.at.into_iter().chain(self.stream)
-    }
-
-    /// Returns true if the work of two rows has another time or stream.
-    pub(super) fn differ(&self, one: &[Value], other: &[Value]) -> bool {
-        self.named().any(|column| one[column] != other[column])
-    }
-
-    /// Returns true if the command of a reaction has caused an event in the stream of a row's work.
-    pub(super) fn is_target(&self, row: &[Value], cause: Cause) -> bool {
-        let both = self.stream.zip(cause.stream);
-        both.is_some_and(|(at, stream)| Digest::of(row[at].to_string().as_bytes()) == stream)
-    }
-
-    /// Returns the time of a row's work if it has one, or why the work cannot be done.
-    pub(super) fn due(&self, row: &[Value]) -> Result<Option<Timestamp>, String> {
-        // The journal keeps the reason, and must not have the value.
-        let unlike = |expected, column: usize| {
-            let (name, found) = (&self.all.names()[column], row[column].kind());
-            format!("expected {expected} in the column `{name}`, found {found}")
-        };
-        let is_no_name = |column: &usize| row[*column].is_null() || row[*column] == Value::text("");
-        if let Some(column) = self.stream.filter(is_no_name) {
-            return Err(unlike("the name of a stream", column));
-        }
-        let time = |column: usize| {
-            let time = if let Value::Text(text) = &row[column] { text.parse().ok() } else { None };
-            time.ok_or_else(|| unlike("a time such as 2026-01-31T12:00:00Z", column))
-        };
-        self.at.map(time).transpose()
-    }
-}
 
 /// Returns the name of a row's key.
 pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> Id {
@@ -99,18 +35,30 @@ pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> Id {
     Id::of(salt, text.as_bytes())
 }
 
-/// Returns the rows whose keys have these names.
+/// Returns the rows that have these [names](Columns::names).
 pub(super) fn locate(
     engine: &Engine,
     view: &str,
+    columns: &Columns,
     salt: &[u8; 32],
     wanted: &BTreeSet<Id>,
 ) -> BTreeMap<Id, (Key, Row)> {
-    let named = all_rows(engine, view).map(|(key, row)| (key_id(salt, &key), (key, row)));
-    named.filter(|(id, _)| wanted.contains(id)).take(wanted.len()).collect()
+    let mut found = BTreeMap::new();
+    for (key, row) in all_rows(engine, view) {
+        for name in columns.names(salt, &key, &row).filter(|name| wanted.contains(name)) {
+            found.insert(name, (Key::clone(&key), Row::clone(&row)));
+        }
+        if found.len() == wanted.len() {
+            break;
+        }
+    }
+    found
 }
 
-fn all_rows<'a>(engine: &'a Engine, view: &str) -> impl Iterator<Item = (Key, Row)> + use<'a> {
+pub(super) fn all_rows<'a>(
+    engine: &'a Engine,
+    view: &str,
+) -> impl Iterator<Item = (Key, Row)> + use<'a> {
     let rows = engine.view(view).into_iter().flat_map(|view| view.keyed(0, usize::MAX));
     rows.filter(move |(key, row)| !is_erased(engine, key, row))
 }
@@ -127,14 +75,32 @@ fn is_erased(engine: &Engine, key: &[Value], row: &[Value]) -> bool {
 pub(super) struct Cause {
     /// 0 for an old row.
     pub(super) position: u64,
+    pub(super) rank: Option<u64>,
     pub(super) time: Option<Timestamp>,
     /// The work whose command caused the event.
     pub(super) parent: Option<(Id, Chain)>,
     pub(super) is_erased: bool,
-    /// The digest of its stream, if it has a parent.
-    stream: Option<Digest>,
+    /// The digest of its stream.
+    pub(super) stream: Option<Digest>,
+    /// Names its source and id.
+    pub(super) event: Id,
+    /// True if its command had no key, so that its id only counts the events of its stream.
+    is_numbered: bool,
     /// True if a transaction ends with it.
     is_end: bool,
+}
+
+impl Cause {
+    /// Returns the cause of an old or skipped row, which has this place among its like.
+    pub(super) fn unknown(rank: u64) -> Self {
+        Self { rank: Some(rank), ..Self::default() }
+    }
+
+    /// Returns a name that it has at any position, and that no other event gets after a restore.
+    pub(super) fn name(self) -> String {
+        let time = self.time.filter(|_| self.is_numbered).map_or(0, Timestamp::millis);
+        format!("{}@{time}", self.event)
+    }
 }
 
 /// The question of one reaction to the views, which fill in the rest.
@@ -145,7 +111,10 @@ pub(super) struct Look {
     pub(super) cursor: u64,
     /// The events after the cursor that were followed already.
     pub(super) open: OpenTransaction,
+    /// True if the rows at the cursor are wanted.
     pub(super) wants_old: bool,
+    /// The rows that are not skipped, if the others are wanted.
+    pub(super) known: Option<KnownRows>,
     /// The keys of open work, if its rows must be searched.
     pub(super) sought: Option<BTreeSet<Id>>,
     /// Positions at which the rows that appear are wanted, in order.
@@ -164,7 +133,12 @@ pub(super) struct Look {
 pub(super) struct Sight {
     pub(super) columns: Columns,
     /// The rows that appeared, left, or got another time or stream, in order.
-    pub(super) changes: Vec<(Cause, Delta)>,
+    pub(super) changes: Vec<RowChange>,
+    /// The rows at the cursor before these changes.
+    pub(super) old: Option<Vec<(Key, Row)>>,
+    pub(super) head: u64,
+    /// The rows at the head that are not among the known ones.
+    pub(super) unknown: Option<Vec<(Key, Row)>>,
     /// The rows that appear at the first of the revisited positions.
     pub(super) appeared: Vec<(Cause, Vec<Key>)>,
     /// True if the cursor has reached the head. Only then are there `found` and `rows`.
@@ -174,7 +148,7 @@ pub(super) struct Sight {
     pub(super) rows: Vec<Result<Option<Row>, Stale>>,
     /// The rows that may be missing at the head, and those of them that are new work.
     pub(super) missing: MissingRows,
-    pub(super) gone_missing: MissingRows,
+    pub(super) gone_missing: Vec<(Cause, MissingRow)>,
 }
 
 /// The subscription to each view that has reactions.
@@ -196,8 +170,9 @@ impl Subscriptions {
         for look in &mut *looks {
             match Columns::of(&look.reaction, past.engine()) {
                 Ok(columns) => look.sight.columns = columns,
-                Err((_, problem)) => look.problem = Some(problem),
+                Err(unfit) => look.problem = Some(unfit.problem),
             }
+            look.sight.head = past.head.get();
             look.check_budget(past.engine());
         }
         // An engine that has forgotten the events after a cursor gets them back later.
@@ -229,9 +204,14 @@ impl Subscriptions {
         let start = Instant::now();
         for look in looks.iter_mut().filter(|look| look.wants_old) {
             past.go_to(Position::new(cursor))?;
-            let old =
-                |(key, row)| (Cause::default(), Delta { key, before: None, after: Some(row) });
-            look.sight.changes.extend(all_rows(past.engine(), &look.reaction.view).map(old));
+            look.sight.old = {
+                let rows = all_rows(past.engine(), &look.reaction.view).collect();
+                Some(if look.start.is_none() {
+                    oldest_first(past.engine(), &look.reaction.view, rows)
+                } else {
+                    rows
+                })
+            };
             look.wants_old = false;
         }
         let views: BTreeSet<String> = looks.iter().map(|look| look.reaction.view.clone()).collect();
@@ -251,7 +231,7 @@ impl Subscriptions {
                 for view in &views {
                     let deltas = self.poll(past.engine(), view)?;
                     for look in looks.iter_mut().filter(|look| look.reaction.view == *view) {
-                        look.open.add(cause, &deltas);
+                        look.open.add(&look.sight.columns, cause, &deltas);
                     }
                 }
             }
@@ -311,12 +291,20 @@ impl Subscriptions {
 }
 
 /// Returns the type of an event, and the event as a cause.
-fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Cause), String> {
+pub(super) fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Cause), String> {
     let (event, is_end) = past.event(Position::new(position))?;
-    let (parent, is_erased) =
-        (Chain::of_event(&event.id), event.subject.starts_with(ERASED_STREAM));
-    let stream = parent.map(|_| Digest::of(event.subject.as_bytes()));
-    Ok((event.event_type, Cause { position, time: event.time, parent, is_erased, stream, is_end }))
+    let cause = Cause {
+        position,
+        rank: None,
+        time: event.time,
+        parent: Chain::of_event(&event.id),
+        is_erased: event.subject.starts_with(ERASED_STREAM),
+        stream: Some(Digest::of(event.subject.as_bytes())),
+        event: event_id(&event.source, &event.id),
+        is_numbered: event.id.starts_with("stream/"),
+        is_end,
+    };
+    Ok((event.event_type, cause))
 }
 
 impl Look {
@@ -335,17 +323,22 @@ impl Look {
 
     fn end_transaction(&mut self, engine: &Engine) {
         let Sight { columns, changes, .. } = &mut self.sight;
-        let matters = |(cause, delta): &(Cause, Delta)| match (&delta.before, &delta.after) {
-            (Some(before), Some(after)) => columns.differ(before, after),
-            (None, Some(row)) => !cause.is_erased && !is_erased(engine, &delta.key, row),
-            (_, None) => true,
-        };
+        let matters =
+            |RowChange { cause, delta, .. }: &RowChange| match (&delta.before, &delta.after) {
+                (Some(before), Some(after)) => columns.differ(before, after),
+                (None, Some(row)) => !cause.is_erased && !is_erased(engine, &delta.key, row),
+                (_, None) => true,
+            };
         changes.extend(self.open.end(columns).into_iter().filter(matters));
         self.cursor = self.open.after;
     }
 
     fn read_rows(&mut self, engine: &Engine, salt: &[u8; 32]) {
-        let Self { reaction, sought, due, sight, .. } = self;
+        let Self { reaction, sought, known, due, sight, .. } = self;
+        sight.unknown = known.as_ref().map(|known| {
+            let rows = unknown_rows(engine, &reaction.view, &sight.columns, salt, known);
+            oldest_first(engine, &reaction.view, rows.collect())
+        });
         let view = engine.view(&reaction.view);
         let row = |(_, key): &(Id, Key)| match engine.stale_row(&reaction.view, key) {
             Some(stale) => Err(stale),
@@ -353,7 +346,7 @@ impl Look {
         };
         (sight.is_at_head, sight.rows) = (true, due.iter().map(row).collect());
         if let Some(sought) = sought.as_ref().filter(|sought| !sought.is_empty()) {
-            sight.found = locate(engine, &reaction.view, salt, sought);
+            sight.found = locate(engine, &reaction.view, &sight.columns, salt, sought);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The rows that a reaction's view may lack because it is stale.
 //!
-//! Rows that only new definitions have are no work. So these are noted as work when they go missing,
+//! Overdue rows that only new definitions have are skipped. So these are noted as work when they go missing,
 //! and the definitions that repair the view show which of them are real.
 
 use std::collections::BTreeMap;
@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use everview_core::{Engine, Key, Position, Stale};
 
-use super::ledger::Id;
-use super::look::{Look, key_id};
+use super::id::Id;
+use super::look::{Cause, Look, cause_at, key_id};
 use crate::views::Past;
 
 #[derive(Debug, Clone)]
@@ -56,14 +56,35 @@ impl Look {
                 continue;
             }
             let changes = &mut self.sight.changes;
-            let left = || changes.iter().rposition(|(_, delta)| delta.key == row.key);
+            let left = || changes.iter().rposition(|it| it.delta.key == row.key);
             // A row that can no longer be computed has not left, so its work stays as it is.
             if let Some(left) = row.cause.event.is_none().then(left).flatten() {
                 changes.remove(left);
             } else {
-                self.sight.gone_missing.insert(name, row);
+                let cause = self.cause_of(&row, past)?;
+                self.sight.gone_missing.push((cause, row));
             }
         }
         past.go_to(past.head)
+    }
+
+    /// Returns the event of this look by which a row has gone missing. An old row has none.
+    fn cause_of(&self, row: &MissingRow, past: &mut Past<'_>) -> Result<Cause, String> {
+        let Some(mut before) = self.start else { return Ok(Cause::default()) };
+        let mut after = self.cursor;
+        if let Some(event) = row.cause.event.filter(|it| (before + 1..=after).contains(&it.get())) {
+            return Ok(cause_at(past, event.get())?.1);
+        }
+        // The error of a derived view names no event, so it is found by bisection.
+        while before + 1 < after {
+            let middle = before.midpoint(after);
+            past.go_to(Position::new(middle))?;
+            if past.engine().stale_row(&self.reaction.view, &row.key).is_some() {
+                after = middle;
+            } else {
+                before = middle;
+            }
+        }
+        Ok(cause_at(past, after)?.1)
     }
 }

@@ -1,17 +1,33 @@
 //! The hosts that a node may call, and how it signs and repeats its work.
 
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_protocol::definitions::reactions::Reaction;
 use url::Url;
+
+use super::webhook::{Secrets, Webhook};
 
 /// The beginning of a secret in Standard Webhooks.
 const SECRET_PREFIX: &str = "whsec_";
 
 /// A field of a reaction, and what is wrong with it.
-pub(super) type Unfit = (&'static str, String);
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{problem}")]
+pub(super) struct Unfit {
+    pub(super) field: &'static str,
+    pub(super) problem: String,
+}
+
+impl Unfit {
+    pub(super) fn new(field: &'static str, problem: impl Into<String>) -> Self {
+        Self { field, problem: problem.into() }
+    }
+}
 
 /// The settings of a node for all reactions.
 #[derive(Clone)]
@@ -20,6 +36,9 @@ pub(crate) struct ReactionSettings {
     pub(crate) hosts: Vec<String>,
     /// If there are none, posts are signed with the secret in the log.
     pub(crate) secrets: Vec<String>,
+    /// The file with the secrets that reactions name, and those once it is read.
+    pub(crate) secrets_file: Option<PathBuf>,
+    pub(super) named_secrets: Arc<Secrets>,
     pub(crate) timeout: Duration,
     /// The number of failures after which work waits for an operator.
     pub(crate) attempts: u32,
@@ -30,7 +49,15 @@ pub(crate) struct ReactionSettings {
 impl Default for ReactionSettings {
     fn default() -> Self {
         let timeout = Duration::from_secs(15);
-        Self { hosts: Vec::new(), secrets: Vec::new(), timeout, attempts: 20, regions: None }
+        Self {
+            hosts: Vec::new(),
+            secrets: Vec::new(),
+            secrets_file: None,
+            named_secrets: Arc::default(),
+            timeout,
+            attempts: 20,
+            regions: None,
+        }
     }
 }
 
@@ -39,11 +66,16 @@ impl Default for ReactionSettings {
 pub(crate) enum InvalidSetting {
     Host(String),
     Secret,
+    File { file: String, error: io::Error },
 }
 
 impl ReactionSettings {
-    /// Returns an error for a host or a secret that is none.
-    pub(crate) fn checked(self) -> Result<Self, InvalidSetting> {
+    /// Reads the file of secrets. Returns an error for a host or a secret that is none.
+    pub(crate) fn checked(mut self) -> Result<Self, InvalidSetting> {
+        if let Some(file) = &self.secrets_file {
+            let invalid = |error| InvalidSetting::File { file: file.display().to_string(), error };
+            self.named_secrets = Secrets::read(file).map_err(invalid)?.into();
+        }
         if let Some(host) = self.hosts.iter().find(|host| address_of("http", host).is_none()) {
             return Err(InvalidSetting::Host(host.clone()));
         }
@@ -58,14 +90,9 @@ impl ReactionSettings {
         if let Some((_, None)) = self.regions {
             let problem = "only one of two regions may react: give the nodes of both the same \
                            --reactions-in NUMBER";
-            return Err(("view", problem.into()));
+            return Err(Unfit::new("view", problem));
         }
-        match &reaction.action {
-            ReactionAction::Post(address) => {
-                self.allowed(address).map(drop).map_err(|it| ("post", it))
-            }
-            ReactionAction::Command { .. } => Ok(()),
-        }
+        Webhook::of(reaction)?.map_or(Ok(()), |webhook| webhook.check(self))
     }
 
     /// Returns false if another region does the work, or none.
@@ -82,13 +109,10 @@ impl ReactionSettings {
         }
         if !url.username().is_empty() || url.password().is_some() {
             return Err(format!(
-                "{expected}, found one with a user: let the receiver check the signature"
+                "{expected}, found one with a user: put a secret into the header `authorization`"
             ));
         }
-        let is_its = |host: &String| {
-            address_of(url.scheme(), host).is_some_and(|allowed| allowed.origin() == url.origin())
-        };
-        if self.hosts.iter().any(is_its) {
+        if self.hosts.iter().any(|host| is_at(&url, host)) {
             return Ok(url);
         }
         let host = url.authority();
@@ -96,8 +120,13 @@ impl ReactionSettings {
     }
 }
 
+/// Returns true if a URL has this host, and its port or else the usual one.
+pub(super) fn is_at(url: &Url, host: &str) -> bool {
+    address_of(url.scheme(), host).is_some_and(|root| root.origin() == url.origin())
+}
+
 /// Returns the root address of a host, or none if the text is more or less than a host and a port.
-fn address_of(scheme: &str, host: &str) -> Option<Url> {
+pub(super) fn address_of(scheme: &str, host: &str) -> Option<Url> {
     let is_host = !host.contains(['/', '\\', '*', '@', '?', '#', ',', ' ']);
     Url::parse(&format!("{scheme}://{host}")).ok().filter(|_| is_host)
 }

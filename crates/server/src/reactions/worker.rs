@@ -1,5 +1,7 @@
 //! The task that follows the journal on every node, and does the work on one of them.
 
+mod pacing;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,14 +17,17 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::Declared;
-use super::action::{self, DueWork, Ending};
+use super::action::{DueWork, Ending, Sender, commands_of};
 use super::agenda::{Agenda, Turn};
 use super::chain::ChainCounts;
 use super::journal::Journal;
+use super::lanes::Lanes;
 use super::ledger::LedgerChange;
 use super::look::{Look, Subscriptions};
-use super::report::Summary;
+use super::receiver::receiver_of;
 use super::settings::key_of;
+use super::summary::Summary;
+use super::webhook::{NoResponse, WebhookClient};
 use crate::clock;
 use crate::logging;
 use crate::logging::printable;
@@ -63,7 +68,7 @@ impl Working {
 
 struct Worker {
     node: Arc<Node>,
-    client: action::PostClient,
+    client: Result<WebhookClient, NoResponse>,
     /// The definitions of the last turn.
     declared: Arc<Declared>,
     /// True once the journal has the reactions of `declared`, and no others.
@@ -73,6 +78,11 @@ struct Worker {
     history: History,
     agendas: BTreeMap<String, Agenda>,
     chains: ChainCounts,
+    lanes: Lanes,
+    /// The time at which a turn has something to do without further events.
+    next_turn: Option<i64>,
+    /// The last time at which the rules were asked for their commands, or none if they must be now.
+    rules_asked: Option<Instant>,
     subscriptions: Subscriptions,
     flights: JoinSet<Vec<(DueWork, Ending)>>,
     /// The attempts whose ends the log does not have yet.
@@ -94,13 +104,16 @@ impl Drop for Worker {
 impl Worker {
     fn new(node: Arc<Node>) -> Self {
         Self {
-            client: action::post_client(node.reactions.settings.timeout),
+            client: WebhookClient::new(node.reactions.settings.timeout),
             declared: node.reactions.declared(),
             is_settled: false,
             is_working: false,
             history: node.feed.history(),
             agendas: BTreeMap::new(),
             chains: ChainCounts::default(),
+            lanes: Lanes::default(),
+            next_turn: None,
+            rules_asked: None,
             subscriptions: Subscriptions::default(),
             flights: JoinSet::new(),
             landed: Vec::new(),
@@ -161,10 +174,7 @@ impl Worker {
 
     /// Returns the time until the next work is due, or until the next tick.
     fn pause(&self) -> Duration {
-        let is_ready = self.node.health().is_ready();
-        let able = self.declared.reactions.iter().filter(|_| is_ready);
-        let able = able.filter(|it| self.node.reactions.settings.check(it).is_ok());
-        let wake = able.filter_map(|it| self.agendas.get(&it.name)?.wake()).min();
+        let wake = self.next_turn.filter(|_| self.node.health().is_ready());
         let millis = wake.map(|wake| wake.saturating_sub(clock::now().millis()).max(0));
         millis.map_or(TICK, |millis| Duration::from_millis(millis.unsigned_abs()).min(TICK))
     }
@@ -182,6 +192,7 @@ impl Worker {
             }
             return false;
         }
+        self.next_turn = self.next_turn(&journal, clock::now().millis());
         let problem = |name: &str| self.agendas.get(name)?.problem.clone();
         let summary = Summary::new(&node, &journal, self.is_working, problem);
         let mut notices = summary.notices();
@@ -204,10 +215,13 @@ impl Worker {
             self.landed.extend(landed.unwrap_or_default());
         }
         for (task, _) in &self.landed {
-            self.agendas.get_mut(&task.reaction.name).into_iter().for_each(|it| it.release(task));
+            if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+                agenda.release(&mut self.lanes, task.id);
+            }
         }
         journal.read(&node).await?;
         self.notice_changes(journal);
+        self.ask_rules().await?;
         if !self.settle(journal).await? {
             return Ok(false);
         }
@@ -224,13 +238,26 @@ impl Worker {
         self.work(journal, may_act && node.health().is_ready()).await
     }
 
+    /// Learns which commands the rules take. A module may be loaded, or a decider registered, at any time.
+    async fn ask_rules(&mut self) -> Result<(), WriteError> {
+        let is_needed = self.declared.reactions.iter().any(|it| !commands_of(it).is_empty());
+        if is_needed && self.rules_asked.is_none_or(|asked| TICK <= asked.elapsed()) {
+            self.declared.commands.send_replace(self.node.writer.command_types().await?);
+            self.rules_asked = Some(Instant::now());
+        }
+        Ok(())
+    }
+
     /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
     fn notice_changes(&mut self, journal: &mut Journal) {
         let (declared, history) = (self.node.reactions.declared(), self.node.feed.history());
         let mut is_outdated = std::mem::take(&mut journal.has_news);
         if !Arc::ptr_eq(&declared, &self.declared) {
-            (self.declared, self.is_settled, self.saved, is_outdated) =
-                (declared, false, None, true);
+            self.declared = declared;
+            self.is_settled = false;
+            self.saved = None;
+            self.rules_asked = None;
+            is_outdated = true;
         }
         if history != self.history {
             // An erasure changes lineages and leaves the positions. A store's loss changes those too.
@@ -239,11 +266,14 @@ impl Worker {
                 history.terms().iter().map(plain).collect::<History>()
             });
             let shared = old.parting(self.node.feed.head(), &new).get();
-            self.agendas.values_mut().for_each(|agenda| agenda.rewind(shared));
+            for agenda in self.agendas.values_mut() {
+                agenda.rewind(shared);
+                agenda.has_erasure |= old == new;
+            }
             self.history = history;
         }
         if is_outdated {
-            self.agendas.values_mut().for_each(Agenda::forget);
+            self.agendas.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
         }
     }
 
@@ -269,7 +299,7 @@ impl Worker {
     fn rest(&mut self) {
         self.landed.clear();
         if std::mem::take(&mut self.is_working) {
-            self.agendas.values_mut().for_each(Agenda::forget);
+            self.agendas.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
             let mut subscriptions = std::mem::take(&mut self.subscriptions);
             self.node.views.run_detached_on_latest(move |it| subscriptions.keep_for(&[], it));
         }
@@ -279,8 +309,8 @@ impl Worker {
     async fn work(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
         let (node, declared) = (Arc::clone(&self.node), Arc::clone(&self.declared));
         let (settings, salt) = (&node.reactions.settings, journal.salt(&node.writer).await?);
-        let keys: Arc<[Vec<u8>]> = if settings.secrets.is_empty() {
-            [journal.webhook_key(&node.writer).await?.to_vec()].into()
+        let keys = if settings.secrets.is_empty() {
+            vec![journal.webhook_key(&node.writer).await?.to_vec()]
         } else {
             settings.secrets.iter().filter_map(|secret| key_of(secret)).collect()
         };
@@ -288,24 +318,35 @@ impl Worker {
             // A node that started just as a reaction was defined may have ended it.
             declared.begin(journal, node.feed.head());
         }
-        let (mut chains, now) = (std::mem::take(&mut self.chains), clock::now().millis());
-        let mut turn =
-            Turn { journal, chains: &mut chains, salt, definitions: declared.digest, now };
+        let mut chains = std::mem::take(&mut self.chains);
+        let mut lanes = std::mem::take(&mut self.lanes);
+        let mut turn = Turn {
+            journal,
+            chains: &mut chains,
+            lanes: &mut lanes,
+            salt,
+            definitions: declared.digest,
+            now: clock::now().millis(),
+            attempts: settings.attempts,
+        };
         for (task, ending) in &self.landed {
             if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
-                agenda.land(&mut turn, task, ending, settings.attempts);
+                agenda.land(&mut turn, task, ending);
             }
         }
+        self.wake(turn.lanes);
         let tasks = self.look(&mut turn, may_act).await;
+        self.wake(turn.lanes);
         self.chains = chains;
+        self.lanes = lanes;
+        let tasks = tasks?;
         self.note_cursors(journal);
         let saved = journal.save(&node.writer).await;
         if !matches!(saved, Ok(true)) {
             for task in &tasks {
-                self.agendas
-                    .get_mut(&task.reaction.name)
-                    .into_iter()
-                    .for_each(|it| it.release(task));
+                if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+                    agenda.release(&mut self.lanes, task.id);
+                }
             }
             return saved;
         }
@@ -313,24 +354,50 @@ impl Worker {
         let (commands, posts): (Vec<_>, Vec<_>) = tasks
             .into_iter()
             .partition(|task| matches!(task.reaction.action, ReactionAction::Command { .. }));
+        let sender =
+            Arc::new(Sender { node: Arc::clone(&node), client: self.client.clone(), keys });
         // Commands share a task, so that they reach the writer in their order.
         for tasks in posts.into_iter().map(|post| vec![post]).chain([commands]) {
-            self.begin(tasks, Arc::clone(&keys));
+            self.begin(tasks, Arc::clone(&sender));
         }
         journal.write_checkpoint(&node.writer).await.map(|()| true)
     }
 
-    /// Asks the views for all reactions, and returns the work that is due.
-    async fn look(&mut self, turn: &mut Turn<'_>, may_act: bool) -> Vec<DueWork> {
-        let mut looks = Vec::<Look>::new();
-        for reaction in &self.declared.reactions {
-            let name = &reaction.name;
-            if turn.journal.ledger(name).cursor.is_some() {
-                let agenda = self.agendas.entry(name.clone()).or_insert_with(|| Agenda::new(name));
-                let may_act = may_act && self.node.reactions.settings.check(reaction).is_ok();
-                looks.push(agenda.ask(reaction, turn, may_act));
-            }
+    fn wake(&mut self, lanes: &mut Lanes) {
+        for id in lanes.take_woken() {
+            self.agendas.values_mut().for_each(|agenda| agenda.wake(id));
         }
+    }
+
+    /// Returns the question of each reaction to the views.
+    fn ask(&mut self, turn: &mut Turn<'_>, may_act: bool) -> Vec<Look> {
+        let mut reactions = self.declared.reactions.clone();
+        reactions.retain(|it| turn.journal.ledger(&it.name).cursor.is_some());
+        // Those that share a rate take turns. Commands keep the order of their reactions.
+        reactions.sort_by_cached_key(|it| {
+            receiver_of(it).and(self.agendas.get(&it.name)).map(|it| it.started)
+        });
+        let mut looks = Vec::<Look>::new();
+        for reaction in &reactions {
+            let is_taken =
+                looks.iter().any(|it| it.reaction.action == reaction.action && !it.due.is_empty());
+            let allowance = self.allowance(reaction, turn.journal, turn.now);
+            let allowance = allowance
+                .filter(|it| may_act && it.from <= turn.now && !(it.is_shared && is_taken));
+            let name = &reaction.name;
+            let agenda = self.agendas.entry(name.clone()).or_insert_with(|| Agenda::new(name));
+            looks.push(agenda.ask(reaction, turn, allowance.map_or(0, |it| it.most)));
+        }
+        looks
+    }
+
+    /// Asks the views for all reactions, and returns the work that is due.
+    async fn look(
+        &mut self,
+        turn: &mut Turn<'_>,
+        may_act: bool,
+    ) -> Result<Vec<DueWork>, WriteError> {
+        let mut looks = self.ask(turn, may_act);
         let (declared, salt) = (Arc::clone(&self.declared), turn.salt);
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
         let cursor = looks.iter().map(Look::first).min();
@@ -346,21 +413,38 @@ impl Worker {
             }
             (looks, subscriptions, start.elapsed())
         });
-        let Ok((looks, subscriptions, took)) = answered.await else { return Vec::new() };
+        let (looks, subscriptions, took) = answered.await.map_err(|_| WriteError::Stopped)?;
         (self.subscriptions, self.took) = (subscriptions, took);
+        // Another process may have announced these events since the journal was read.
+        let has_changes = looks
+            .iter()
+            .any(|it| !it.sight.changes.is_empty() || !it.sight.gone_missing.is_empty());
+        while has_changes
+            && self.node.cluster.is_some()
+            && turn.journal.read_imports(&self.node.writer).await?
+        {}
         let mut tasks = Vec::new();
         for look in looks {
             if let Some(agenda) = self.agendas.get_mut(&look.reaction.name) {
                 tasks.extend(agenda.take(look, turn));
             }
         }
-        tasks
+        Ok(tasks)
     }
 
     /// Adds the cursors to a record that is written anyway, or to one of their own now and then.
     fn note_cursors(&mut self, journal: &mut Journal) {
-        if !journal.has_unsaved() && self.saved.is_some_and(|saved| saved.elapsed() < CURSOR_PAUSE)
-        {
+        let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < CURSOR_PAUSE);
+        // An import waits for the cursors at its end.
+        let reached = self
+            .declared
+            .reactions
+            .iter()
+            .map(|it| self.agendas.get(&it.name).map(|it| it.cursor))
+            .min()
+            .flatten();
+        let ends_batch = journal.imports.ends().any(|end| Some(end) <= reached);
+        if !journal.has_unsaved() && is_recent && !ends_batch {
             return;
         }
         for (name, agenda) in &self.agendas {
@@ -374,15 +458,15 @@ impl Worker {
         }
     }
 
-    fn begin(&mut self, tasks: Vec<DueWork>, keys: Arc<[Vec<u8>]>) {
-        if tasks.is_empty() {
-            return;
+    fn begin(&mut self, mut tasks: Vec<DueWork>, sender: Arc<Sender>) {
+        let Some(first) = tasks.first() else { return };
+        if let Some(agenda) = self.agendas.get_mut(&first.reaction.name) {
+            agenda.started = clock::now().millis();
         }
-        let (node, client) = (Arc::clone(&self.node), self.client.clone());
         self.flights.spawn(async move {
             let mut attempts = FuturesOrdered::new();
-            for task in &tasks {
-                attempts.push_back(task.run(&node, &client, &keys));
+            for task in &mut tasks {
+                attempts.push_back(task.run(&sender));
             }
             let endings: Vec<Ending> = attempts.collect().await;
             tasks.into_iter().zip(endings).collect()

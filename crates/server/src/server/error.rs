@@ -123,6 +123,7 @@ impl From<InvalidSetting> for ServeError {
                 Self::Allowed { expected, found }
             }
             InvalidSetting::Secret => Self::WebhookSecret,
+            InvalidSetting::File { file, error } => Self::File { file, error },
         }
     }
 }

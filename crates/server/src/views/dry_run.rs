@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use everview_core::{Definitions, Engine, Position};
-use everview_protocol::release::{Comparison, DryRun, Mistake, check};
+use everview_protocol::release::{Comparison, DryRun, Mistake, ReactionChange, check};
 use tokio::sync::oneshot;
 
 use super::Archive;
@@ -32,11 +32,15 @@ pub(crate) enum DryRunError {
     GivenUp(String),
 }
 
+/// Returns the effect on reactions, from the views in use and those of the draft.
+pub(crate) type ReactionForecast = Box<dyn Fn(&Engine, &Engine) -> Vec<ReactionChange> + Send>;
+
 /// A request for a dry run.
 pub(super) struct DryRunRequest {
     pub(super) text: String,
     /// An event that is to be listed if it is refused.
     pub(super) event: Option<u64>,
+    pub(super) forecast: ReactionForecast,
     pub(super) answer: oneshot::Sender<Result<DryRun, DryRunError>>,
 }
 
@@ -64,7 +68,9 @@ impl DryRuns {
         let outcome = match check(engine, &request.text) {
             Err(mistake) => Err(mistake.into()),
             Ok(draft) if draft == *engine.definitions() => {
-                Ok(Comparison::of_same(engine, &request.text, request.event))
+                let mut run = Comparison::of_same(engine, &request.text, request.event);
+                run.reactions = (request.forecast)(engine, engine);
+                Ok(run)
             }
             Ok(_) if self.has_work() => Err(DryRunError::Busy),
             Ok(draft) => {
@@ -151,6 +157,9 @@ impl Replaying {
             self.comparison = Some(comparison);
             return Ok(None);
         }
-        Ok(Some(comparison.finish((before, after), &self.request.text, self.request.event)))
+        let reactions = (self.request.forecast)(before, after);
+        let mut run = comparison.finish((before, after), &self.request.text, self.request.event);
+        run.reactions = reactions;
+        Ok(Some(run))
     }
 }

@@ -36,7 +36,7 @@ impl Past<'_> {
                     event_type: event.event_type.into(),
                     subject: event.subject.into(),
                     time: event.time,
-                    source: String::new(),
+                    source: event.source.into(),
                     data: String::new(),
                 };
                 (envelope, is_end(&event.raw))

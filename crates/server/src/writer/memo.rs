@@ -33,6 +33,11 @@ impl Writer {
         self.with_memos(move |memo| memos.last(memo)).await
     }
 
+    /// Returns true if a command with this idempotency key has been decided.
+    pub(crate) async fn has_answer(&self, key: String) -> Result<bool, WriteError> {
+        Ok(self.aside(move |_, log| log.answer(&key)).await??.is_some())
+    }
+
     /// Runs a closure that reads memos by their names. The log does not change meanwhile.
     pub(crate) async fn with_memos<T: Send + 'static>(
         &self,

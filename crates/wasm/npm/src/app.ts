@@ -26,6 +26,29 @@ export interface Slices {
   everyone?: string | undefined;
 }
 
+/** A request for each row. Its texts may have `{{row.COLUMN}}` and `{{id}}`; URL and headers also `{{secrets.NAME}}`. */
+type Webhook<Column, Command> = {
+  /** The URL. Pages get this module too, so name a secret in place of any token. */
+  post: string;
+  method?: "POST" | "PUT" | "PATCH" | "DELETE" | "GET" | undefined;
+  headers?: Readonly<Record<string, string>> | undefined;
+  /** By default `{ type, timestamp, data }`. The header `content-type` chooses its encoding. */
+  body?: string | object | undefined;
+  /** The name of the secret that signs for this receiver. */
+  signing_key?: string | undefined;
+  /** The most requests a second. */
+  rate?: number | undefined;
+  /** False lets requests about one stream overtake each other. */
+  ordered?: boolean | undefined;
+  /** The command that gets `{ row, status, body }` after a success. */
+  on_response?: Command | undefined;
+  /** The command that gets `{ row, status, body, reason }` after a final failure. */
+  on_failure?: Command | undefined;
+  /** The column with the stream that the row is about; `subject` by default. */
+  stream?: Column | undefined;
+  command?: undefined;
+};
+
 /** Work for each row that appears in a view. Only a server does it. */
 export type Reaction<View = string, Column = string, Command = string> = {
   view: View;
@@ -33,13 +56,12 @@ export type Reaction<View = string, Column = string, Command = string> = {
   at?: Column | undefined;
   /** True to work through the rows that are there already, too. */
   old?: boolean | undefined;
+  /** The columns by which a row of an outer join stays the same when its joined row comes or goes. */
+  identity?: Column | readonly Column[] | undefined;
+  /** The number of failures after which the work has failed; 20 by default. */
+  attempts?: number | undefined;
 } & (
-  | {
-      /** The address to which the row is posted. */
-      post: string;
-      command?: undefined;
-      stream?: undefined;
-    }
+  | Webhook<Column, Command>
   | {
       /** The type of the command whose data is the row. */
       command: Command;
@@ -95,7 +117,7 @@ export type EventOf<Events> = [Events] extends [object]
         never,
         never
       > extends DataOf<Events>[Type]
-        ? { data?: DataOf<Events>[Type] }
+        ? { data?: DataOf<Events>[Type] | Record<string, undefined> }
         : { data: DataOf<Events>[Type] });
     }[keyof DataOf<Events>]
   : { type: string; data?: unknown; stream?: string | undefined };
@@ -177,10 +199,10 @@ type Decide<First, Data, Given, Events> = (
 
 type FieldOf<Data, Name> = Data extends object ? (Name extends keyof Data ? Data[Name] : never) : never;
 
-/** The paths of written fields that a schema lacks, three deep. The compiler itself allows them in what a function returns. */
+/** The paths of written fields that a schema lacks, five deep. The compiler itself allows them in what a function returns. */
 type UnknownFields<Written, Data, Path extends string = ""> = unknown extends Written | Data
   ? never
-  : Path extends `${string}.${string}.${string}.`
+  : Path extends `${string}.${string}.${string}.${string}.${string}.`
     ? never
     : Written extends readonly (infer Item)[]
       ? UnknownFields<Item, FieldOf<Data, number>, `${Path}0.`>
@@ -195,7 +217,7 @@ type UnknownFields<Written, Data, Path extends string = ""> = unknown extends Wr
         : never;
 
 type MistakesOfEvent<Event, Data> = Event extends { type: infer Type extends keyof Data & string; data: infer Written }
-  ? `the event ${Type} has no field ${UnknownFields<Written, Data[Type]>}`
+  ? `the event ${Type} has no field ${UnknownFields<Written, Data[Type]> | Exclude<keyof Event & string, "type" | "data" | "stream">}`
   : never;
 
 type WrittenBy<Decide> = Decide extends (...all: never) => infer Decided

@@ -71,7 +71,7 @@ export function unknownFields(data: unknown, output: unknown, checkAgain: (data:
 function droppedFields(input: unknown, output: unknown, prefix = ""): { parent: object; name: string; path: string }[] {
   if (input === output || Object(input) !== input || Object(output) !== output) return [];
   return Object.entries(input as object).flatMap(([name, value]) =>
-    name in (output as object)
+    Object.hasOwn(output as object, name)
       ? droppedFields(value, Reflect.get(output as object, name), `${prefix}${name}.`)
       : [{ parent: input as object, name, path: prefix + name }],
   );

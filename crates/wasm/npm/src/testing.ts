@@ -10,7 +10,7 @@ import { load } from "./check/load.js";
 import { newId } from "./events.js";
 import { Everview } from "./everview.node.js";
 import { eventChecker } from "./schema.js";
-import { TestNode, TIMEOUT_MS } from "./testing/node.js";
+import { type Responder, TestNode, TIMEOUT_MS } from "./testing/node.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./typing.js";
 import { latestVersion, versionedType } from "./versions.js";
 
@@ -38,6 +38,13 @@ export interface TestOptions {
 export type TestEvent<Module> = EventOf<
   0 extends 1 & Module ? undefined : Module extends { events: infer Events } ? Events : undefined
 > & { stream: string };
+
+interface ListedReaction {
+  name: string;
+  work: OpenWork[];
+  problem: string | null;
+  pause: string | null;
+}
 
 /** The work of a reaction that is not done yet. */
 export interface OpenWork {
@@ -105,6 +112,13 @@ export class TestApp<Module = Unknown> {
     return [...this.#node.posts];
   }
 
+  /** Sets how the receiver of a reaction responds from now on. */
+  respond(reaction: string, responder: Responder): void {
+    if (!this.#app.reactions?.[reaction]?.post)
+      throw coded("argument-invalid", `expected a reaction with \`post\`, found \`${reaction}\``);
+    this.#node.responders.set(reaction, responder);
+  }
+
   /** Replaces the module by another version. The log stays. */
   async release(file: string | URL): Promise<void> {
     const text = await build(typeof file === "string" ? file : fileURLToPath(file.href));
@@ -166,8 +180,13 @@ export class TestApp<Module = Unknown> {
     const timeout = AbortSignal.timeout(TIMEOUT_MS);
     for (let before: string | undefined; this.#app.reactions; await pause(1)) {
       const text = await this.#node.request(`/reactions?limit=${MAX_WORK}`);
-      const open = (JSON.parse(text).reactions as { name: string; work: OpenWork[] }[]).flatMap(({ name, work }) =>
-        work.map(({ row, due = null, reason }) => ({ reaction: name, row, due, ...(reason && { reason }) })),
+      const open = (JSON.parse(text).reactions as ListedReaction[]).flatMap(({ name, work, ...state }) =>
+        work.map(({ row, due = null, reason = state.problem ?? state.pause }) => ({
+          reaction: name,
+          row,
+          due,
+          ...(reason && { reason }),
+        })),
       );
       const busy = open.find(({ due, reason }) => !reason && (!due || new Date(due) <= this.#time));
       // The events of work that has just ended may make more.

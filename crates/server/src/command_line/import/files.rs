@@ -156,6 +156,7 @@ impl<'a> EventBatch<'a> {
     /// Appends the events so far.
     pub(super) fn flush(&mut self, tally: &mut ImportTally) -> Result<(), ImportError> {
         if !self.events.is_empty() {
+            tally.announce(self.target, &self.events)?;
             tally.count(&self.events, &self.target.append(&self.events)?);
         }
         self.events.clear();

@@ -14,6 +14,7 @@ use super::tally::ImportTally;
 use super::target::LogTarget;
 use super::{BATCH_BYTES, EventTarget, ImportError, batches};
 use crate::command_line::progress::counted;
+use crate::log::memo::SEED;
 use crate::log::{
     Arrival, EventLog as _, LogError, MovedAnswer, MovedEvent, Salvage, SourceLog, Tombstones,
     epoch_of_clock,
@@ -45,6 +46,7 @@ pub(super) fn import(
     let mut places = NewPlaces::new();
     for_each_page(source, shared, tally, |page, tally| {
         for events in batches(page, |moved| &moved.json) {
+            tally.announce(target, events)?;
             let arrivals = target.append(events)?;
             tally.count(events, &arrivals);
             for (moved, arrival) in events.iter().zip(arrivals) {
@@ -166,6 +168,11 @@ fn move_whole(
     let (after, is_alone) = (target.log().head(), target.prepare_for(source)?);
     // A damaged text must stop the import before its events have moved.
     let (definitions, mut current) = (definitions(source)?, None);
+    // Otherwise the journal of the source comes along, and tells which rows have had their work.
+    let has_own_reactions = match target.memo(SEED)? {
+        Some(own) => source.memo(SEED).is_ok_and(|seed| seed != Some(own)),
+        None => false,
+    };
     let term_of = |moved: &MovedEvent| {
         let terms = source.history.terms();
         let begun =
@@ -181,6 +188,9 @@ fn move_whole(
                 target.follow_term(term)?;
             }
             for events in batches(events, |moved| &moved.json) {
+                if has_own_reactions {
+                    tally.announce(target, events)?;
+                }
                 tally.count(events, &target.write(events, true)?);
             }
         }

@@ -5,14 +5,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use reqwest::blocking::Client;
+use reqwest::blocking::{Client, Response};
 use reqwest::header::HeaderMap;
-use serde_json::Value;
+use serde::Deserialize as _;
+use serde_json::{Value, json};
 
 use super::{EventTarget, ImportError};
 use crate::client;
 use crate::log::{Arrival, MovedEvent};
 use crate::logging::printable;
+use crate::reactions::{ImportReceipt, ImportStep};
 use crate::transaction::halves;
 
 /// How long a request may take, and for how long one that fails is repeated.
@@ -23,9 +25,9 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 pub(super) struct RunningNode {
     client: Client,
-    /// The address that was given, and that of the events of the node that takes writes.
+    /// The address that was given, and that of the node that takes writes.
     name: String,
-    events: String,
+    leader: String,
     /// The last event before the import.
     head: u64,
 }
@@ -39,13 +41,22 @@ impl RunningNode {
         let name = address.trim_end_matches('/').to_owned();
         let client = client::blocking(client::builder(client::tls(trust, own)?), Some(PATIENCE));
         let client = client.map_err(|error| unreachable(&name, &error))?;
-        let mut node = Self { client, events: format!("{name}/events"), name, head: 0 };
-        let answer = node.client.head(&node.events).headers(client::key()).send();
+        let mut node = Self { client, leader: name.clone(), name, head: 0 };
+        let answer =
+            node.client.head(format!("{}/events", node.name)).headers(client::key()).send();
         let answer = answer.map_err(|error| unreachable(&node.name, &error))?;
         let cursor = header(answer.headers(), "everview-cursor").and_then(|it| it.split_once('.'));
         let head = cursor.and_then(|(_, position)| position.parse().ok());
         node.head = head.ok_or_else(|| node.refused(answer.status().as_u16(), &Value::Null))?;
         Ok(node)
+    }
+
+    fn has_reactions(&self) -> Result<bool, ImportError> {
+        let request = self.client.get(format!("{}/status", self.name)).headers(client::key());
+        let body =
+            request.send().and_then(Response::bytes).map_err(|it| unreachable(&self.name, &it))?;
+        let status: Value = serde_json::from_slice(&body).unwrap_or_default();
+        Ok(status["reactions"].get(0).is_some())
     }
 
     fn failed(&self, problem: String) -> ImportError {
@@ -62,13 +73,17 @@ impl RunningNode {
         self.failed(format!("answers {status}: {}", printable(detail)))
     }
 
-    /// Posts events until there is an answer that would not change. Returns its status and its JSON.
-    fn post(&mut self, lines: &str) -> Result<(u16, Value), ImportError> {
+    /// Posts lines of JSON until there is an answer that would not change. Returns its status and its JSON.
+    fn post(&mut self, route: &str, lines: &str) -> Result<(u16, Value), ImportError> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let key = client::key();
             let has_key = !key.is_empty();
-            let request = self.client.post(&self.events).headers(key).body(lines.to_owned());
+            let request = self
+                .client
+                .post(format!("{}{route}", self.leader))
+                .headers(key)
+                .body(lines.to_owned());
             let answer = request.header("content-type", "application/x-ndjson").send();
             let answer = answer.and_then(|it| Ok((it.status(), it.headers().clone(), it.bytes()?)));
             let may_repeat = Instant::now() < deadline;
@@ -76,7 +91,7 @@ impl RunningNode {
                 Ok(answer) => answer,
                 Err(error) if !may_repeat => return Err(unreachable(&self.name, &error)),
                 Err(_) => {
-                    self.events = format!("{}/events", self.name);
+                    self.leader.clone_from(&self.name);
                     thread::sleep(PAUSE);
                     continue;
                 }
@@ -84,7 +99,9 @@ impl RunningNode {
             let asked = header(&headers, "retry-after").and_then(|seconds| seconds.parse().ok());
             match (status.as_u16(), header(&headers, "location")) {
                 // A node passes a write with a key on itself, so the key goes to no other address.
-                (307, Some(leader)) if may_repeat && !has_key => self.events = leader.into(),
+                (307, Some(leader)) if may_repeat && !has_key => {
+                    self.leader = leader.trim_end_matches(route).into();
+                }
                 (429 | 502..=504, _) if may_repeat => {}
                 (status, _) => {
                     return Ok((status, serde_json::from_slice(&body).unwrap_or_default()));
@@ -96,9 +113,24 @@ impl RunningNode {
 }
 
 impl EventTarget for RunningNode {
+    fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError> {
+        let (status, answer) = self.post("/imports", &json!(step).to_string())?;
+        match status {
+            200 => ImportReceipt::deserialize(&answer).map_err(|_| self.refused(status, &answer)),
+            // An earlier release lacks the route.
+            403..=405 if !self.has_reactions()? => Ok(ImportReceipt::default()),
+            403..=405 => Err(self.failed(format!(
+                "answers {status} to POST /imports, so its reactions would take these events for \
+                 news. That needs a node of this release, and in EVERVIEW_KEY the key of a writer, or \
+                 for --overdue of an operator"
+            ))),
+            _ => Err(self.refused(status, &answer)),
+        }
+    }
+
     fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError> {
         let lines: Vec<&str> = events.iter().map(|moved| moved.json.as_str()).collect();
-        let (status, answer) = self.post(&lines.join("\n"))?;
+        let (status, answer) = self.post("/events", &lines.join("\n"))?;
         let detail = answer["detail"].as_str().unwrap_or("the answer is 413").to_owned();
         let positions = answer["positions"].as_array().filter(|all| all.len() == events.len());
         match (status, positions, events) {

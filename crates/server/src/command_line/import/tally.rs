@@ -2,17 +2,20 @@
 
 use std::fmt::Display;
 
-use super::ImportError;
+use super::announcer::Announcer;
+use super::{EventTarget, ImportError};
 use crate::command_line::progress::{Bar, counted};
 use crate::command_line::replay::ReplayOutcome;
 use crate::log::{Arrival, MovedEvent};
 use crate::logging::{eprint_line, printable};
+use crate::reactions::ImportStage;
 
 /// How many refused events are listed one by one.
 const MAX_LISTED: u64 = 20;
 
 pub(super) struct ImportTally {
     pub(super) bar: Bar,
+    announcer: Announcer,
     /// The numbers of events that are written, and that the target had before.
     pub(super) new: u64,
     pub(super) known: u64,
@@ -28,10 +31,11 @@ pub(super) struct ImportTally {
 }
 
 impl ImportTally {
-    pub(super) fn new(is_quiet: bool) -> Self {
+    pub(super) fn new(is_quiet: bool, announcer: Announcer) -> Self {
         let bar = Bar::new(is_quiet);
         Self {
             bar,
+            announcer,
             new: 0,
             known: 0,
             answers: 0,
@@ -67,6 +71,32 @@ impl ImportTally {
     /// Writes a line above the progress bar.
     pub(super) fn say(&self, line: &str) {
         self.bar.suspend(|| eprint_line(&format!("everview: {}", printable(line))));
+    }
+
+    /// Tells the reactions of a target which events are written next.
+    pub(super) fn announce(
+        &mut self,
+        target: &mut dyn EventTarget,
+        events: &[MovedEvent],
+    ) -> Result<(), ImportError> {
+        if let Some(line) = self.announcer.announce(target, events)?.filter(|_| !self.is_quiet) {
+            self.say(line);
+        }
+        Ok(())
+    }
+
+    /// Lets the reactions of a target go on after an import, whose result it passes on.
+    pub(super) fn end_rest(
+        &self,
+        target: &mut dyn EventTarget,
+        done: Result<(), ImportError>,
+    ) -> Result<(), ImportError> {
+        let stage = if done.is_ok() { ImportStage::End } else { ImportStage::Stop };
+        let lines = self.announcer.finish(target, stage);
+        for line in lines.iter().flatten().filter(|_| !self.is_quiet || done.is_err()) {
+            self.say(line);
+        }
+        done.and(lines.map(drop))
     }
 
     /// Reports the totals, also those of an import that has stopped.

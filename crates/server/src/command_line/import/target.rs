@@ -7,12 +7,15 @@ use everview_cluster::Term;
 use everview_core::{Epoch, Position};
 
 use super::{EventTarget, ImportError};
+use crate::clock;
 use crate::cluster::check_not_in_cluster;
 use crate::command_line::store::OpenStore;
+use crate::log::memo::{IMPORTS, JOURNAL, memo_key};
 use crate::log::{
     Arrival, EventLog as _, LogError, LogKeys, MovedAnswer, MovedEvent, MovedRows, SourceLog,
     SqliteLog, StoredDefinitions, Tombstones, new_term,
 };
+use crate::reactions::{ImportReceipt, ImportRecord, ImportStep};
 use crate::transaction::halves;
 
 pub(super) enum LogTarget {
@@ -173,6 +176,10 @@ impl LogTarget {
         }
     }
 
+    pub(super) fn memo(&mut self, name: &str) -> Result<Option<String>, LogError> {
+        self.log().answer(&memo_key(name))
+    }
+
     /// Returns the definitions that somebody has chosen for the log.
     pub(super) fn definitions(&self) -> Result<Option<String>, LogError> {
         match self {
@@ -197,5 +204,27 @@ impl LogTarget {
 impl EventTarget for LogTarget {
     fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError> {
         self.write(events, false)
+    }
+
+    fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError> {
+        if self.memo(&JOURNAL.name(1))?.is_none() {
+            return Ok(ImportReceipt::default());
+        }
+        loop {
+            let last = IMPORTS.last(&mut |name| self.memo(name))?.map_or(0, |(number, _)| number);
+            let name = IMPORTS.name(last + 1);
+            let head = self.log().head();
+            let record = ImportRecord {
+                position: head.get(),
+                time: clock::now().millis(),
+                step: step.clone(),
+            };
+            let text = serde_json::to_string(&record).map_err(|it| LogError::Other(it.into()))?;
+            self.write_answers(&[MovedAnswer::memo(&name, text.clone(), head)])?;
+            // Another import may have taken the number.
+            if self.memo(&name)? == Some(text) {
+                return Ok(ImportReceipt { has_reactions: true, skipped: None });
+            }
+        }
     }
 }

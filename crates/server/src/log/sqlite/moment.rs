@@ -82,7 +82,7 @@ impl Memos<'_> {
         answer::find_row(self.log, self.key(name))
     }
 
-    fn text(self, name: &str) -> Result<Option<String>, LogError> {
+    pub(super) fn text(self, name: &str) -> Result<Option<String>, LogError> {
         answer::find_hidden(self.log, self.key(name), self.keys)
     }
 

@@ -17,6 +17,7 @@ use super::index::Column;
 use super::rows::EventRow;
 use super::{GroupRows, LogKeys, SqliteLog, StreamEnd, Tombstones, event};
 use crate::log::LogError;
+use crate::log::memo::memo_key;
 
 /// An event on its way into a log.
 #[derive(Debug)]
@@ -47,6 +48,13 @@ pub(crate) struct MovedAnswer {
     /// The last event of the log when it was given.
     pub(crate) position: Position,
     pub(crate) text: String,
+}
+
+impl MovedAnswer {
+    /// Creates a memo for a log that ends at a position.
+    pub(crate) fn memo(name: &str, text: String, position: Position) -> Self {
+        Self { name: answer::name_of(&memo_key(name), None), hidings: 0, position, text }
+    }
 }
 
 /// The outcome for an event.

@@ -109,6 +109,10 @@ impl SourceLog {
         Ok(())
     }
 
+    pub(crate) fn memo(&self, name: &str) -> Result<Option<String>, LogError> {
+        self.memos().text(name)
+    }
+
     pub(super) const fn memos(&self) -> Memos<'_> {
         Memos { log: &self.reader.connection, keys: self.keys.as_ref() }
     }

@@ -15,14 +15,19 @@ import { Issuer } from "../dev/issuer.js";
 import { type LogLine, printLine } from "../dev/output.js";
 import { spawnNode } from "../dev/process.js";
 import { findProgram } from "../program.js";
+import type { AnyRow } from "../typing.js";
 
 /** The longest wait for the node, in milliseconds. */
 export const TIMEOUT_MS = 30_000;
+
+/** Returns the response of a receiver to a row. The status is 200 by default. */
+export type Responder = (row: AnyRow) => { status?: number; body?: unknown };
 
 export class TestNode {
   url = "";
   /** The rows that reactions have posted. */
   readonly posts: { reaction: string; row: unknown }[] = [];
+  readonly responders = new Map<string, Responder>();
   readonly #folder = mkdtempSync(join(tmpdir(), "everview-test-"));
   readonly issuer = new Issuer(this.#folder);
   #process: ChildProcessWithoutNullStreams | undefined;
@@ -31,9 +36,12 @@ export class TestNode {
   readonly #failures: LogLine[] = [];
   readonly #receiver = createServer(async (request, response) => {
     // A node that is ended breaks its request off.
-    const body = (await json(request).catch(() => undefined)) as { data: unknown } | undefined;
-    if (body) this.posts.push({ reaction: decodeURIComponent(`${request.url}`.slice(1)), row: body.data });
-    response.end();
+    const body = (await json(request).catch(() => undefined)) as { data: AnyRow } | undefined;
+    if (!body) return void response.end();
+    const reaction = decodeURIComponent(`${request.url}`.slice(1));
+    this.posts.push({ reaction, row: body.data });
+    const answer = this.responders.get(reaction)?.(body.data);
+    response.writeHead(answer?.status ?? 200).end(JSON.stringify(answer?.body));
   });
 
   get #receiverHost(): string {
@@ -66,11 +74,12 @@ export class TestNode {
     await this.#nextLine("the clock is set");
   }
 
-  /** Gives the node a built module whose reactions post to the receiver here. */
+  /** Gives the node a built module whose reactions post their rows to the receiver here, and need no secrets. */
   async release(text: string): Promise<void> {
     const redirected = (app: string) => `export default { ...${app}, reactions: ${app}.reactions && Object.fromEntries(
       Object.entries(${app}.reactions).map(([name, it]) =>
-        [name, it.post ? { ...it, post: "http://${this.#receiverHost}/" + encodeURIComponent(name) } : it])) };`;
+        [name, it.post ? { ...it, post: "http://${this.#receiverHost}/" + encodeURIComponent(name),
+          body: it.body && { data: "{{row}}", body: it.body }, method: null, headers: null, signing_key: null, rate: null } : it])) };`;
     await this.request("/app", { method: "PUT", body: withLastStatement(text, redirected) });
   }
 

@@ -120,12 +120,13 @@ fn a_chain_without_an_end_fails_and_is_told() {
 }
 
 #[test]
-fn a_rejection_is_an_outcome_and_an_unknown_command_is_tried_again() {
+fn a_rejection_is_an_outcome_and_an_unknown_command_is_told_before_it_is_due() {
     let node = start("command = 'Refuse'\n[reactions.s]\nview = 'tasks'\ncommand = 'Missing'");
+    node.wait_for_notice("`s` names the command `Missing`");
 
     node.record(&[("Opened", "a", "")]);
 
     assert_eq!(node.reaction("r", &[("rejected", 1), ("waiting", 0)])["rejection"], "not today");
-    let report = node.reaction("s", &[("retrying", 1)]);
-    assert!(report["work"][0]["reason"].as_str().unwrap().contains("`Missing`"), "{report}");
+    let report = node.reaction("s", &[("waiting", 1)]);
+    assert!(report["problem"].as_str().unwrap().contains("`Missing`"), "{report}");
 }

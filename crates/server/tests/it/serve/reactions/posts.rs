@@ -41,20 +41,17 @@ fn what_keeps_failing_waits_for_an_operator_and_keeps_its_name() {
 }
 
 #[test]
-fn no_redirect_is_followed_and_a_receiver_may_ask_for_a_pause_or_an_end() {
+fn no_redirect_is_followed_and_a_receiver_may_ask_for_a_later_attempt() {
     let other = Receiver::accepting();
     let redirect = format!("307 Elsewhere\r\nlocation: http://{}/", other.host);
-    let receiver = Receiver::start(move |post| match post.body["data"]["subject"].as_str() {
-        Some("gone") => "410 Gone".into(),
-        _ => format!("{redirect}\r\nretry-after: 3000"),
-    });
+    let receiver = Receiver::start(move |_| format!("{redirect}\r\nretry-after: 3000"));
     let mut node = Node::without_definitions();
     node.restart_with(|server| server.allow_webhook(&receiver.host).allow_webhook(&other.host));
     node.define(&[TASKS, &receiver.reaction("view = 'tasks'")]);
 
-    node.record(&[("Opened", "gone", ""), ("Opened", "moved", "")]);
+    node.record(&[("Opened", "moved", "")]);
 
-    let moved = &node.reaction("notify", &[("failed", 1), ("retrying", 1)])["work"][1];
+    let moved = &node.reaction("notify", &[("retrying", 1)])["work"][0];
     assert!(moved["reason"].as_str().unwrap().contains("no redirect"), "{moved}");
     let time =
         |text: &serde_json::Value| text.as_str().unwrap().parse::<everview_core::Timestamp>();

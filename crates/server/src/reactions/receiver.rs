@@ -1,0 +1,78 @@
+//! A receiver is one for all reactions with the same `post`: they share its pauses and its rate.
+
+use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use serde::{Deserialize, Serialize};
+
+use super::action::Ending;
+use super::id::Id;
+use super::journal::Journal;
+use super::ledger::LedgerChange;
+
+/// The first pause that a receiver has not measured itself, which doubles with each one, and the longest.
+const FIRST_PAUSE_MILLIS: i64 = 1_000;
+const LONGEST_PAUSE_MILLIS: i64 = 300_000;
+
+/// Names the receiver of a reaction, if it has one.
+pub(super) fn receiver_of(reaction: &Reaction) -> Option<Id> {
+    let ReactionAction::Post(url) = &reaction.action else { return None };
+    Some(Id::of(&[0; 32], url.as_bytes()))
+}
+
+/// A pause that a receiver has asked for. After it, requests go one at a time until one gets through.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Backoff {
+    receiver: Id,
+    /// In milliseconds since 1970, or none if only an operator ends it.
+    pub(super) until: Option<i64>,
+    pub(super) reason: String,
+    /// The number of pauses in a row before this one.
+    earlier: u32,
+}
+
+impl Journal {
+    pub(super) fn backoff(&self, reaction: &Reaction) -> Option<&Backoff> {
+        self.backoff_with_reaction(reaction).map(|(_, backoff)| backoff)
+    }
+
+    /// Returns the pause of a receiver, after the name of the reaction that was told of it.
+    fn backoff_with_reaction(&self, reaction: &Reaction) -> Option<(&String, &Backoff)> {
+        let mut all =
+            self.ledgers.iter().filter_map(|(name, it)| Some((name, it.backoff.as_ref()?)));
+        all.find(|(_, backoff)| Some(backoff.receiver) == receiver_of(reaction))
+    }
+
+    /// Returns false if the receiver had no pause.
+    pub(super) fn end_backoff(&mut self, reaction: &Reaction) -> bool {
+        let Some((name, _)) = self.backoff_with_reaction(reaction) else { return false };
+        self.change(&name.clone(), LedgerChange::Backoff(None));
+        true
+    }
+
+    /// Begins, lengthens or ends the pause of a receiver, as the end of an attempt says.
+    pub(super) fn note_response(&mut self, reaction: &Reaction, ending: &Ending, now: i64) {
+        let Some(receiver) = receiver_of(reaction) else { return };
+        let known = self.backoff(reaction);
+        let known_end = known.map_or(now, |it| it.until.unwrap_or(i64::MAX));
+        // Requests that were under way when the pause began say nothing about the time after it.
+        let is_over = known_end <= now;
+        let earlier = known.map_or(0, |it| it.earlier.saturating_add(is_over.into()));
+        let doubled = (FIRST_PAUSE_MILLIS << earlier.min(20)).min(LONGEST_PAUSE_MILLIS);
+        let (reason, wait) = match ending {
+            Ending::Gone(reason) => (reason, None),
+            Ending::Throttled { reason, wait } => (reason, wait.or(Some(doubled))),
+            Ending::Failed { reason, wait, is_overloaded: true } => (reason, wait.or(Some(0))),
+            _ => {
+                if is_over {
+                    self.end_backoff(reaction);
+                }
+                return;
+            }
+        };
+        let until = wait.map(|wait| now + wait.max(FIRST_PAUSE_MILLIS));
+        if known_end < until.unwrap_or(i64::MAX) {
+            self.end_backoff(reaction);
+            let backoff = Backoff { receiver, until, reason: reason.clone(), earlier };
+            self.change(&reaction.name, LedgerChange::Backoff(Some(backoff)));
+        }
+    }
+}
