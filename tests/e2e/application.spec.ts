@@ -85,5 +85,14 @@ test("which webhook fails", async ({ page }) => {
   status = 200;
   await reactions.getByRole("button", { name: "Try now" }).click();
   await expect(reactions).toContainText("welcome works");
+
+  await reactions.getByRole("button", { name: "Pause welcome" }).click();
+  await expect(reactions).toContainText("welcome is paused");
+  const users = `[views.users]\nsql = "SELECT user, 1 AS one FROM members GROUP BY 1"`;
+  await shop.define(`${VIEWS}${users}\n[reactions.welcome]\nview = "users"\npost = "http://${host}/hello"`, "who");
+  await reactions.getByRole("button", { name: "Do the work for 1 row" }).click();
+  await expect(reactions).toContainText("1 waiting");
+  await reactions.getByRole("button", { name: "Resume welcome" }).click();
+  await expect(reactions).toContainText(/welcome works.*0 waiting/);
   receiver.close();
 });

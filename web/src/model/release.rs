@@ -78,6 +78,14 @@ pub(crate) fn headline(run: &DryRun) -> Vec<Statement> {
         0 => all.push(("No row".into(), " differs.".into())),
         rows => all.push((counted(rows, "row"), verb(rows, " differs.", " differ.").into())),
     }
+    for change in &run.reactions {
+        for (rows, fate) in [(change.scheduled, "scheduled"), (change.skipped, "skipped")] {
+            let fate = format!("{fate} by the reaction {}", change.name);
+            all.extend((0 < rows).then(|| statement((rows, "new row", &fate))));
+        }
+        let fate = format!("taken from the reaction {}", change.name);
+        all.extend((0 < change.lost).then(|| statement((change.lost, "waiting row", &fate))));
+    }
     all
 }
 

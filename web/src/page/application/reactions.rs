@@ -10,7 +10,7 @@ use wasm_bindgen::JsValue;
 use super::{PAUSE_MS, table};
 use crate::component::badge::Tone;
 use crate::component::health::mark;
-use crate::model::format::grouped;
+use crate::model::format::{counted, grouped};
 use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
@@ -22,9 +22,13 @@ struct ReactionList {
 }
 
 #[derive(Clone, Default, Deserialize)]
+#[serde(default)]
 struct ListedReaction {
     name: String,
     problem: Option<String>,
+    is_paused: bool,
+    pause: Option<String>,
+    skipped: u64,
     post: Option<String>,
     command: Option<String>,
     work: Vec<ListedWork>,
@@ -73,15 +77,30 @@ pub(super) fn Reactions() -> impl IntoView {
     view! { <section id="reactions" aria-label="Reactions"><h2>"Reactions"</h2>{part(all)}</section> }
 }
 
-fn retry_button(label: String, query: String, store: Store) -> AnyView {
-    let retry = move |_| store.order(format!("/reactions/retry?{query}"));
-    view! { <button type="button" class="button" on:click=retry>{label}</button> }.into_any()
+/// Returns a button that posts to a route below `/reactions`.
+fn button(label: String, route: String, store: Store) -> AnyView {
+    let post = move |_| store.order(format!("/reactions/{route}"));
+    view! { <button type="button" class="button" on:click=post>{label}</button> }.into_any()
+}
+
+fn skipped_rows(count: u64, query: &str, store: Store) -> AnyView {
+    let rows = counted(count, "row");
+    view! {
+        <div class="row">
+            <span>{format!("{rows} came by an import, an erasure or a release, and got no work.")}</span>
+            {button(format!("Do the work for {rows}"), format!("retry?{query}&skipped=true"), store)}
+            {button("Give it up".into(), format!("discard?{query}&skipped=true"), store)}
+        </div>
+    }
+    .into_any()
 }
 
 fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> AnyView {
     let failed = status.failed + status.retrying;
     let (tone, state) = match failed {
+        _ if listed.pause.is_some() && listed.problem.is_none() => (Tone::Warn, "is paused"),
         _ if status.is_stopped => (Tone::Crit, "has stopped"),
+        0 if 0 < listed.skipped => (Tone::Warn, "has skipped rows"),
         0 => (Tone::Ok, "works"),
         _ => (Tone::Warn, "fails"),
     };
@@ -90,10 +109,15 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
         .map(|url| format!("calls {url}"))
         .or(listed.command.map(|it| format!("sends {it}")));
     let counts = format!("{} waiting, {} failed", grouped(status.waiting), grouped(failed));
-    let facts: Vec<String> = receiver.into_iter().chain([counts]).chain(listed.problem).collect();
+    let facts: Vec<String> =
+        receiver.into_iter().chain([counts]).chain(listed.problem).chain(listed.pause).collect();
     let query = format!("reaction={}", encode_uri_component(&status.name));
     let retry = (store.may_operate() && 0 < failed)
-        .then(|| retry_button(format!("Retry {}", status.name), query.clone(), store));
+        .then(|| button(format!("Retry {}", status.name), format!("retry?{query}"), store));
+    let verb = if listed.is_paused { "Resume" } else { "Pause" };
+    let route = format!("{}?{query}", verb.to_ascii_lowercase());
+    let pause =
+        store.may_operate().then(|| button(format!("{verb} {}", status.name), route, store));
     let rows: Vec<_> = listed.work.into_iter().map(|work| work_row(work, &query, store)).collect();
     let columns = ["Row", "State", "Attempts", "Next", "Reason"];
     view! {
@@ -101,7 +125,9 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
             <h3>{mark(tone)}{format!("{} {state}", status.name)}</h3>
             <span class="hint">{facts.join(" · ")}</span>
             {retry}
+            {pause}
         </div>
+        {(0 < listed.skipped).then(|| skipped_rows(listed.skipped, &query, store))}
         {(!rows.is_empty()).then(|| table(format!("First work of {}", status.name), &columns, rows.into_any()))}
     }
     .into_any()
@@ -120,7 +146,7 @@ fn work_row(work: ListedWork, query: &str, store: Store) -> AnyView {
             <td>{grouped(work.attempts.unwrap_or(0))}</td>
             <td>
                 {next.map(|date| format!("{}, {} ", date.with_year(), date.clock))}
-                {has_failed.then(|| retry_button("Try now".into(), format!("{query}&work={}", work.id), store))}
+                {has_failed.then(|| button("Try now".into(), format!("retry?{query}&work={}", work.id), store))}
             </td>
             <td>{work.reason}</td>
         </tr>
