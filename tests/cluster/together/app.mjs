@@ -45,6 +45,13 @@ export function application({ version, receiver }) {
       },
       halves: { sql: "SELECT transfer, cents FROM transfers WHERE cents <> 0" },
       payouts: { key: "data.mark", on: { Withdrawn: { set: { account: "subject", cents: "data.cents" } } } },
+      // A payout gets another key here whenever its account is listed or unlisted.
+      wires: { sql: "SELECT p.mark, p.account, p.cents FROM payouts p LEFT JOIN listed l ON l.subject = p.account" },
+      // Each version finds the letters that were written for it.
+      letters: {
+        key: "subject",
+        on: { Written: { when: `data.since <= ${version}`, set: { due: "data.due" } }, Shredded: { delete: true } },
+      },
     },
     slices: {
       members: "SELECT user, subject FROM members",
@@ -75,13 +82,23 @@ export function application({ version, receiver }) {
           Claim: (_, data, { row }) => (row("names", data.name) ? { rejected: "taken" } : accept("Claimed", data)),
           // The rules would pay any number of rewards, so only the node keeps one from being paid twice.
           Reward: (_, { claim }) => accept("Rewarded", { claim, cents: 5 }),
+          Confirm: (_, { row, body }) => accept("Confirmed", { payout: row.mark, receipt: body }),
         },
       },
     ],
     reactions: {
       reward: { view: "names", at: "due", command: "Reward", stream: "account" },
       alarm: { view: "halves", post: `${receiver}/halves` },
-      notify: { view: "payouts", post: `${receiver}/payouts` },
+      notify: {
+        view: "wires",
+        identity: "mark",
+        stream: "account",
+        post: `${receiver}/payouts`,
+        headers: { authorization: "{{secrets.WIRES}}" },
+        body: { data: "{{row}}" },
+        on_response: "Confirm",
+      },
+      mail: { view: "letters", at: "due", post: `${receiver}/letters`, rate: 50 },
     },
   };
 }

@@ -2,12 +2,14 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { Cluster } from "../cluster.mjs";
 import { token, writeAccess } from "../users.mjs";
 import { eventually, PATIENCE } from "./patience.mjs";
+import { SECRET } from "./receiver.mjs";
 
 export class Bank extends Cluster {
   /** The options that name the keys of the log. */
@@ -23,6 +25,9 @@ export class Bank extends Cluster {
     }
     // The least memory gives the smallest window, 2 MiB.
     const options = ["--memory", 64, "--access", writeAccess(this.folder), "--allow-webhook", new URL(receiver).host];
+    const secrets = this.newPath("secrets");
+    writeFileSync(secrets, `WIRES = { hosts = ["${new URL(receiver).host}"], value = "${SECRET}" }`);
+    options.push("--reaction-secrets", secrets);
     await this.start(createStore(), {
       count: isCluster ? 2 : 1,
       rate: 0,

@@ -18,6 +18,7 @@ import * as erasures from "./steps/erasures.mjs";
 import * as faults from "./steps/faults.mjs";
 import * as people from "./steps/people.mjs";
 import * as quarantine from "./steps/quarantine.mjs";
+import * as reactions from "./steps/reactions.mjs";
 import * as releases from "./steps/releases.mjs";
 import * as sharing from "./steps/sharing.mjs";
 
@@ -32,6 +33,7 @@ const STEPS = {
   ...releases,
   ...sharing,
   ...batches,
+  ...reactions,
 };
 
 const STORES = [

@@ -8,6 +8,9 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 export class Server {
+  /** Further variables of the process, and all that it has logged. */
+  env = {};
+  log = "";
   #folder = mkdtempSync(join(tmpdir(), "everview-"));
   #listen = "127.0.0.1:0";
   #options;
@@ -21,10 +24,14 @@ export class Server {
     return `http://${this.#listen}`;
   }
 
+  get dataFolder() {
+ return this.#folder; }
+
   /** Starts the server, again at the same address. */
   async start() {
     const options = ["serve", "--data", this.#folder, "--listen", this.#listen, ...this.#options];
-    this.#process = spawn(process.env.EVERVIEW, options, { stdio: ["ignore", "ignore", "pipe"] });
+    this.#process = spawn(process.env.EVERVIEW, options, { stdio: ["ignore", "ignore", "pipe"], env: { ...process.env, ...this.env } });
+    this.#process.stderr.on("data", (text) => (this.log += text));
     const said = [];
     for await (const line of createInterface({ input: this.#process.stderr })) {
       said.push(line);

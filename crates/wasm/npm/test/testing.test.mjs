@@ -28,6 +28,7 @@ test("schemas type deciders and rows", (context) => {
     ['type: "Dropped"', 'type: "Droped"'],
     ["{ cents, by:", "{ cents, bye:"],
     ["{ cents, by:", '{ cents, meno: "", by:'],
+    ['type: "Dropped",', 'type: "Dropped", straem: "a",'],
     ['text: "gone"', 'txet: "gone"'],
     ["sum + data.cents", "sum + data.cent"],
     ['=== "Spent"', '=== "Spend"'],

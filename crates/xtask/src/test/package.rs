@@ -41,6 +41,9 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
             .map(|name| format!("test/{name}.test.mjs")),
     );
     test.args(["folder", "commands", "chromium"].map(|name| format!("test/keep/{name}.test.mjs")));
+    test.args(
+        ["history", "receivers", "services"].map(|name| format!("test/reactions/{name}.test.mjs")),
+    );
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 

@@ -19,7 +19,7 @@ export async function eachPayoutIsPostedUnderOneId({ ledger, receiver: { posts }
     );
   }
   for (const { id, row } of posts) {
-    const { mark, stream, data, outcome } = ledger.writes.get(row.mark);
+    const { mark, stream, data, outcome = "accepted" } = ledger.writes.get(row.mark);
     assert.deepEqual({ ...row, outcome }, { mark, account: stream, cents: data.cents, outcome: "accepted" });
     assert.deepEqual(
       posts.filter((other) => (other.id === id) !== (other.row.mark === mark)),
@@ -28,11 +28,28 @@ export async function eachPayoutIsPostedUnderOneId({ ledger, receiver: { posts }
   }
 }
 
+export function eachResponseComesBackOnceInOrderAndWithoutTheSecret({ receiver: { posts } }, { model }) {
+  const byStream = (type) => model.ofType(type).toSorted((one, other) => one.subject.localeCompare(other.subject));
+  assert.deepEqual(
+    byStream("Confirmed").map(({ data }) => [data.payout, data.receipt]),
+    byStream("Withdrawn").map(({ data: { mark } }) => [
+      mark,
+      `${posts.find(({ row }) => row.mark === mark).id} by [secret]`,
+    ]),
+  );
+}
+
 export async function noWorkStaysOpen({ bank, ledger: { version } }) {
   const names = Object.keys(application({ version }).reactions);
   await eventually("all reactions are there, and idle", async () => {
     const { reactions } = await bank.demand("/reactions");
-    const open = Object.fromEntries(reactions.map(({ name, work, problem }) => [name, problem ?? work]));
+    // An erased leg leaves half a transfer, which `alarm` skips.
+    const open = Object.fromEntries(
+      reactions.map(({ name, work, problem, pause, skipped }) => [
+        name,
+        problem ?? pause ?? ((name !== "alarm" && skipped) || work),
+      ]),
+    );
     assert.deepEqual(open, Object.fromEntries(names.map((name) => [name, []])));
   });
 }

@@ -1,0 +1,143 @@
+// The order, the pauses and the secrets of receivers, and their responses as commands.
+
+import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { until } from "../network.mjs";
+import { closed, opened, Site } from "./site.mjs";
+
+/** Releases rules that store what `on_response` and `on_failure` get. */
+function release(site, options, decide = "(_, data) => [{ type: 'Told', data }]") {
+  const parts = site.definitions({ r: { on_response: "Tell", on_failure: "Tell", ...options } });
+  const decider = `{ source: "/", initial() {}, evolve() {}, decide: { Tell: ${decide} } }`;
+  return site.ask("PUT", "/app", `export default { ...${parts}, deciders: [${decider}] }`);
+}
+
+const told = async (site) => (await site.events()).filter(({ type }) => type === "Told").map(({ data }) => data);
+
+test("a failed request holds the later ones of its stream in all reactions, unless they are unordered", async (context) => {
+  const site = await Site.open(context);
+  const views = { tasks: { key: "id", on: { Opened: {} } }, ends: { key: "subject", on: { Closed: {} } } };
+  await site.define({ end: { view: "ends" }, free: { view: "ends", ordered: false }, open: { attempts: 1 } }, views);
+  site.respond = ({ body }) => ({ status: body.includes('"open"') ? 500 : 200 });
+
+  await site.server.post(opened("a"), closed("a"), opened("a"), closed("b"));
+  await site.has("open", { failed: 1, waiting: 1 });
+  await site.has("free", { done: 2 });
+  assert.match((await site.has("end", { done: 1, waiting: 1 })).work[0].reason, /the same stream/);
+  await site.restart();
+  site.requests = [];
+  site.respond = () => ({});
+  await site.ask("POST", "/reactions/retry");
+
+  await site.has("open", { done: 2 });
+  assert.deepEqual(
+    site.requests.map(({ body }) => JSON.parse(body).type),
+    ["open", "end", "open"],
+  );
+});
+
+for (const [status, member] of [
+  [429, "pause"],
+  [410, "problem"],
+]) {
+  test(`a ${status} holds for all rows and reactions of the receiver, and uses up no attempt`, async (context) => {
+    const site = await Site.open(context);
+    await site.define({ r: { attempts: 1 }, same: {}, other: { post: `${site.url}/other` } });
+    const headers = { "retry-after": new Date(Date.now() + 600_000).toUTCString() };
+    site.respond = ({ url }) => (url === "/" ? { status, headers, body: { error: "not now" } } : {});
+    await site.ask("POST", "/reactions/pause?reaction=other");
+    await site.server.post(opened("a"));
+    await until(async () => (await site.has("same", {}))[member]);
+    await site.restart();
+
+    await site.server.post(opened("b"), opened("c"));
+    await site.has("other", { waiting: 3, is_paused: true });
+    await site.ask("POST", "/reactions/resume?reaction=other");
+    await site.has("other", { done: 3 });
+
+    assert.equal(site.requests.length, 4);
+    assert.match((await site.has("r", { failed: 0 }))[member], /not now/);
+    site.respond = () => ({});
+    await site.ask("POST", "/reactions/resume?reaction=same");
+    await site.has("r", { done: 3 });
+  });
+}
+
+test("a pause ends by itself, and reactions share the rate of their receiver", async (context) => {
+  const site = await Site.open(context);
+  await site.define({ r: { rate: 5, attempts: 1 }, same: { attempts: 1 } });
+  site.respond = () => ({ status: site.requests.length === 1 ? 429 : 200 });
+  const start = performance.now();
+
+  await site.server.post(...[..."abcd"].map((it) => opened(it)));
+
+  for (const name of ["r", "same"]) await site.has(name, { done: 4, pause: null });
+  for (const [at, { time }] of site.requests.entries()) assert.ok(time - start >= at * 200);
+});
+
+test("a secret reaches its host through the proxy, signs for it alone, and is stored nowhere", async (context) => {
+  const key = Buffer.alloc(24, 7);
+  const site = await Site.open(context, ({ url }) => ({
+    secrets: `KEY = { hosts = ["api.invalid:80"], env = "KEY" }
+      SIGN = { hosts = ["api.invalid:80"], value = "whsec_${key.toString("base64")}" }`,
+    env: { KEY: "made-up-key", HTTP_PROXY: url, http_proxy: url, NO_PROXY: "", no_proxy: "" },
+    options: ["--allow-webhook", "api.invalid"],
+  }));
+  const post = "http://api.invalid/{{row.subject}}?key={{secrets.KEY}}";
+  await release(site, { post, method: "PUT", signing_key: "SIGN", attempts: 2 });
+  site.respond = ({ url }) => ({ status: 401, body: { url } });
+
+  await site.server.post(opened("a/b"));
+
+  const { rejection } = await site.has("r", { rejected: 1 });
+  const [{ method, url, headers, body }] = site.requests;
+  const signed = `${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`;
+  assert.deepEqual([method, url, site.requests.length], ["PUT", "http://api.invalid/a%2Fb?key=made-up-key", 2]);
+  assert.equal(headers["webhook-signature"], `v1,${createHmac("sha256", key).update(signed).digest("base64")}`);
+  const row = { subject: "a/b", due: null };
+  assert.deepEqual(await told(site), [
+    { row, status: 401, body: { url: "http://api.invalid/a%2Fb?key=[secret]" }, reason: rejection },
+  ]);
+  const files = readdirSync(site.server.dataFolder, { withFileTypes: true, recursive: true }).filter((it) =>
+    it.isFile(),
+  );
+  const stored = files.map((it) => readFileSync(join(it.parentPath, it.name), "latin1")).join() + site.server.log;
+  assert.deepEqual([stored.includes("key=[secret]"), stored.includes("made-up-key")], [true, false]);
+});
+
+test("the rules get the response of a row that has left, or else an operator is told", async (context) => {
+  const site = await Site.open(context);
+  await release(site);
+  site.respond = async ({ body }) => {
+    const { subject } = JSON.parse(body).data;
+    await site.server.post(closed(subject));
+    return { status: Number(subject), body: subject };
+  };
+
+  await site.server.post(opened("201"), opened("500"));
+
+  const { work } = await site.has("r", { done: 1, failed: 1 });
+  assert.match(work[0].reason, /look for this id at the receiver/);
+  assert.deepEqual(await told(site), [{ row: { subject: "201", due: null }, status: 201, body: "201" }]);
+});
+
+test("a response waits for rules that can decide it, and is never followed by a failure", async (context) => {
+  const site = await Site.open(context);
+  await release(site, { attempts: 1 }, "() => { throw new Error('not yet'); }");
+  await site.server.post(opened("a"), opened("b"));
+  const { work } = await site.has("r", { failed: 2 });
+  await release(site, { attempts: 1 });
+  site.respond = () => ({ status: 400 });
+
+  await site.ask("POST", `/reactions/retry?work=${work[0].id}`);
+  await site.has("r", { done: 1 });
+  await site.restart();
+  await site.ask("POST", "/reactions/retry");
+
+  assert.match((await site.has("r", { failed: 1 })).work[0].reason, /400/);
+  assert.deepEqual([site.requests.length, (await told(site)).map(({ status }) => status)], [3, [200]]);
+});
