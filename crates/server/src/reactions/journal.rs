@@ -58,7 +58,7 @@ pub(super) enum Pause {
 impl Pause {
     pub(super) const fn reason(self) -> &'static str {
         match self {
-            Self::Operator => "an operator has asked for that",
+            Self::Operator => "an operator has paused it",
             Self::Import => "an import is not complete",
         }
     }

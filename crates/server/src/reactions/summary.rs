@@ -103,7 +103,7 @@ impl Summary {
                 None => {}
             }
             if let Some(pause) = tally.pause {
-                add(&format!("is paused, since {}; open work", pause.reason()), open);
+                add(&format!("waits, since {}; open work", pause.reason()), open);
             }
             let [failed, retrying, held, _] = tally.states;
             let troubles = [

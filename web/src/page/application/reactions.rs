@@ -98,7 +98,8 @@ fn skipped_rows(count: u64, query: &str, store: Store) -> AnyView {
 fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> AnyView {
     let failed = status.failed + status.retrying;
     let (tone, state) = match failed {
-        _ if listed.pause.is_some() && listed.problem.is_none() => (Tone::Warn, "is paused"),
+        _ if listed.is_paused => (Tone::Warn, "is paused"),
+        _ if listed.pause.is_some() && listed.problem.is_none() => (Tone::Warn, "waits"),
         _ if status.is_stopped => (Tone::Crit, "has stopped"),
         0 if 0 < listed.skipped => (Tone::Warn, "has skipped rows"),
         0 => (Tone::Ok, "works"),
