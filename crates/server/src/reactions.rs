@@ -46,7 +46,7 @@ use ledger::LedgerChange;
 pub(crate) use listing::ReactionList;
 use settings::Unfit;
 pub(crate) use settings::{InvalidSetting, ReactionSettings};
-use summary::Problem;
+use summary::ReactionProblem;
 pub(crate) use summary::Summary;
 pub(crate) use worker::Working;
 
@@ -147,20 +147,20 @@ impl Reactions {
     }
 
     /// Returns why this node cannot do the work of a reaction, whatever its view is.
-    fn problem(&self, reaction: &Reaction, journal: &Journal) -> Option<Problem> {
+    fn problem(&self, reaction: &Reaction, journal: &Journal) -> Option<ReactionProblem> {
         if let Err(unfit) = self.settings.check(reaction) {
-            return Some(Problem::Unfit(unfit));
+            return Some(ReactionProblem::Unfit(unfit));
         }
         if let Some(known) = &*self.declared().commands.borrow()
             && let Some(name) =
                 action::commands_of(reaction).into_iter().find(|it| !known.contains(it))
         {
-            return Some(Problem::UnknownCommand(name.clone()));
+            return Some(ReactionProblem::UnknownCommand(name.clone()));
         }
         journal
             .backoff(reaction)
             .filter(|it| it.until.is_none())
-            .map(|it| Problem::Gone(it.reason.clone()))
+            .map(|it| ReactionProblem::Gone(it.reason.clone()))
     }
 
     /// Returns the numbers and problems of the reactions, as the worker has last seen them.

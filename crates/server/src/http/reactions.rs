@@ -205,10 +205,10 @@ pub(super) async fn announce_import(
     text: String,
 ) -> Result<Json<ImportReceipt>, Problem> {
     let step: ImportStep = serde_json::from_str(&text)
-        .map_err(|error| Problem::bad_request("body-invalid", error.to_string()))?;
+        .map_err(|error| Problem::bad_request("request-invalid", error.to_string()))?;
     if step.overdue && is_no_operator {
         let detail = "only an operator may ask for overdue work";
-        return Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail));
+        return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
     }
     if node.reacts_elsewhere() {
         let detail =

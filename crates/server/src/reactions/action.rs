@@ -24,7 +24,7 @@ const IDENTITY: &str = "$reaction";
 const REFUSALS: [u16; 5] = [400, 402, 413, 415, 422];
 
 /// The things that all attempts need.
-pub(super) struct Sender {
+pub(super) struct WorkSender {
     pub(super) node: Arc<Node>,
     pub(super) client: Result<WebhookClient, NoResponse>,
     /// The keys that sign for receivers without their own.
@@ -43,12 +43,12 @@ pub(super) struct DueWork {
     /// True if a failure of this attempt is final.
     pub(super) is_last: bool,
     /// The command for a response, once there is one.
-    pub(super) reply: Option<Reply>,
+    pub(super) reply: Option<ReplyCommand>,
 }
 
 /// The command of `on_response` or `on_failure`.
 #[derive(Debug, Clone)]
-pub(super) struct Reply {
+pub(super) struct ReplyCommand {
     command_type: String,
     data: String,
     /// The reason of a failure.
@@ -95,7 +95,7 @@ pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
 }
 
 impl DueWork {
-    pub(super) async fn run(&mut self, sender: &Sender) -> Ending {
+    pub(super) async fn run(&mut self, sender: &WorkSender) -> Ending {
         let node = &sender.node;
         let mut row = String::new();
         self.columns.all.write_object(&self.row, &mut row);
@@ -150,7 +150,7 @@ impl DueWork {
     }
 
     /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
-    async fn call(&mut self, sender: &Sender, row: &str) -> Result<Reply, Ending> {
+    async fn call(&mut self, sender: &WorkSender, row: &str) -> Result<ReplyCommand, Ending> {
         let needs_body = !commands_of(&self.reaction).is_empty();
         // A node may have failed between the command and its record in the journal.
         if needs_body && sender.node.writer.has_answer(self.work.chain.key(self.id)).await? {
@@ -180,7 +180,7 @@ impl DueWork {
         let body = response.body.map_err(|it| failed(&it, !matches!(it, NoResponse::TooLong)))?;
         let data =
             format!(r#"{{"row":{row},"status":{},"body":{body}}}"#, response.status.as_u16());
-        Ok(Reply { command_type, data, failure: None })
+        Ok(ReplyCommand { command_type, data, failure: None })
     }
 
     fn refusal(&self, webhook: &Webhook, response: &Response) -> Ending {
@@ -206,7 +206,7 @@ impl DueWork {
         ending: Ending,
         row: &str,
         response: Option<Response>,
-    ) -> Result<Reply, Ending> {
+    ) -> Result<ReplyCommand, Ending> {
         let was_accepted = self.work.delivery == Some(Delivery::Accepted);
         match (ending, self.reaction.webhook.on_failure.clone()) {
             (Ending::Failed { reason, wait, .. }, Some(command_type))
@@ -217,7 +217,7 @@ impl DueWork {
                 let told = quoted(&reason);
                 let data =
                     format!(r#"{{"row":{row},"status":{status},"body":{body},"reason":{told}}}"#);
-                Ok(Reply { command_type, data, failure: Some(reason) })
+                Ok(ReplyCommand { command_type, data, failure: Some(reason) })
             }
             (ending, _) => Err(ending),
         }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::Reaction;
 
-use super::action::{DueWork, Reply};
+use super::action::{DueWork, ReplyCommand};
 use super::chain::ChainCounts;
 use super::columns::Columns;
 use super::id::Id;
@@ -59,7 +59,7 @@ pub(super) struct Agenda {
     is_at_head: bool,
     /// True if the last look got further, but not to its end.
     pub(super) is_under_way: bool,
-    stage: Stage,
+    stage: AgendaStage,
     /// True if an erasure has changed the view since the last census.
     pub(super) has_erasure: bool,
     /// The key of each piece of work, and its place in the queue.
@@ -71,14 +71,14 @@ pub(super) struct Agenda {
     /// The work that is under way, each with its key at the start.
     flights: BTreeMap<Id, Id>,
     /// The responses whose commands could not be decided yet.
-    replies: BTreeMap<Id, Reply>,
+    replies: BTreeMap<Id, ReplyCommand>,
     /// The time at which it last began work.
     pub(super) started: i64,
 }
 
 /// How far an agenda has compared its ledger with the view.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
+enum AgendaStage {
     #[default]
     Unlocated,
     /// All open work is in `rows` or `lost`, or has failed.
@@ -110,7 +110,7 @@ impl Agenda {
 
     /// Returns true if all its work up to the head has its place in the lanes.
     pub(super) fn is_planned(&self) -> bool {
-        self.is_at_head && Stage::Located <= self.stage
+        self.is_at_head && AgendaStage::Located <= self.stage
     }
 
     /// Returns the number of attempts that are under way.
@@ -125,7 +125,8 @@ impl Agenda {
 
     /// Returns true if a look has something to do, even without further events or due work.
     pub(super) fn is_busy(&self) -> bool {
-        self.is_under_way || self.is_at_head && self.stage < Stage::Counted && self.lost.is_empty()
+        self.is_under_way
+            || self.is_at_head && self.stage < AgendaStage::Counted && self.lost.is_empty()
     }
 
     /// Returns the next question to the views, with up to `most` pieces of due work.
@@ -135,7 +136,7 @@ impl Agenda {
         turn: &mut Turn<'_>,
         most: usize,
     ) -> Look {
-        let due = self.due(turn, if Stage::Located <= self.stage { most } else { 0 });
+        let due = self.due(turn, if AgendaStage::Located <= self.stage { most } else { 0 });
         let ledger = turn.journal.ledger(&self.name);
         let saved = ledger.cursor.unwrap_or_default();
         let wants_old = ledger.wants_old || ledger.census.is_none();
@@ -143,8 +144,8 @@ impl Agenda {
         if self.open.after != self.cursor || wants_old {
             self.open = OpenTransaction::after(self.cursor);
         }
-        let seeks = self.is_at_head && self.stage == Stage::Unlocated;
-        let counts = self.stage == Stage::Located && self.lost.is_empty();
+        let seeks = self.is_at_head && self.stage == AgendaStage::Unlocated;
+        let counts = self.stage == AgendaStage::Located && self.lost.is_empty();
         Look {
             reaction: Arc::clone(reaction),
             cursor: self.cursor,

@@ -15,7 +15,7 @@ use super::id::Id;
 use super::journal::{Journal, Pause};
 use super::ledger::{Work, WorkState};
 use super::look::locate;
-use super::summary::{Problem, Summary, Tally};
+use super::summary::{ReactionProblem, Summary, Tally};
 use crate::clock;
 use crate::node::Node;
 use crate::writer::{ClusterJob, WriteError};
@@ -113,7 +113,7 @@ impl Node {
         let mut journal = self.reactions.journal.lock().await;
         journal.read(self).await?;
         let known = |name: &str| match &self.reactions.summary().reactions.get(name)?.problem {
-            Some(Problem::View(problem)) => Some(problem.clone()),
+            Some(ReactionProblem::View(problem)) => Some(problem.clone()),
             _ => None,
         };
         let mut reactions = Vec::new();
@@ -158,7 +158,7 @@ impl ListedReaction {
             (clock::now() < until).then(|| format!("until {until}, since {}", backoff.reason))
         });
         Self {
-            problem: tally.problem.as_ref().map(Problem::to_string),
+            problem: tally.problem.as_ref().map(ReactionProblem::to_string),
             is_paused: tally.pause == Some(Pause::Operator),
             pause: tally.pause.map(|pause| pause.reason().into()).or(backoff),
             rejection: journal.ledgers[&name].rejection.clone(),

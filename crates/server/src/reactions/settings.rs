@@ -10,7 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use everview_protocol::definitions::reactions::Reaction;
 use url::Url;
 
-use super::webhook::{Secrets, Webhook};
+use super::webhook::{NamedSecrets, Webhook};
 
 /// The beginning of a secret in Standard Webhooks.
 const SECRET_PREFIX: &str = "whsec_";
@@ -38,7 +38,7 @@ pub(crate) struct ReactionSettings {
     pub(crate) secrets: Vec<String>,
     /// The file with the secrets that reactions name, and those once it is read.
     pub(crate) secrets_file: Option<PathBuf>,
-    pub(super) named_secrets: Arc<Secrets>,
+    pub(super) named_secrets: Arc<NamedSecrets>,
     pub(crate) timeout: Duration,
     /// The number of failures after which work waits for an operator.
     pub(crate) attempts: u32,
@@ -74,7 +74,7 @@ impl ReactionSettings {
     pub(crate) fn checked(mut self) -> Result<Self, InvalidSetting> {
         if let Some(file) = &self.secrets_file {
             let invalid = |error| InvalidSetting::File { file: file.display().to_string(), error };
-            self.named_secrets = Secrets::read(file).map_err(invalid)?.into();
+            self.named_secrets = NamedSecrets::read(file).map_err(invalid)?.into();
         }
         if let Some(host) = self.hosts.iter().find(|host| address_of("http", host).is_none()) {
             return Err(InvalidSetting::Host(host.clone()));

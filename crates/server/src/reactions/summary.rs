@@ -17,7 +17,7 @@ use crate::node::Node;
 
 /// Why none of the work of a reaction is done.
 #[derive(Debug, Clone, thiserror::Error)]
-pub(super) enum Problem {
+pub(super) enum ReactionProblem {
     #[error(transparent)]
     Unfit(Unfit),
     #[error("no decider takes its command `{0}`: correct the name, or release the rules that do")]
@@ -43,7 +43,7 @@ pub(super) struct Tally {
     pub(super) states: [u64; 4],
     pub(super) totals: [u64; 4],
     pub(super) skipped: u64,
-    pub(super) problem: Option<Problem>,
+    pub(super) problem: Option<ReactionProblem>,
     pub(super) pause: Option<Pause>,
     lacks_identity: bool,
 }
@@ -62,9 +62,9 @@ impl Summary {
                 Some(reaction) => node
                     .reactions
                     .problem(reaction, journal)
-                    .or_else(|| problem(name).map(Problem::View)),
+                    .or_else(|| problem(name).map(ReactionProblem::View)),
                 None if ledger.open.is_empty() => return None,
-                None => Some(Problem::Removed),
+                None => Some(ReactionProblem::Removed),
             };
             let tally = Tally {
                 states: ledger.states,
@@ -91,7 +91,7 @@ impl Summary {
             };
             let open = Some(tally.states.iter().sum());
             match &tally.problem {
-                Some(Problem::UnknownCommand(command)) => {
+                Some(ReactionProblem::UnknownCommand(command)) => {
                     add(
                         &format!(
                             "names the command `{command}`, which no decider takes; open work"

@@ -22,7 +22,7 @@ use crate::clock;
 use body::Body;
 pub(super) use client::WebhookClient;
 pub(super) use response::{NoResponse, Response};
-pub(super) use secrets::Secrets;
+pub(super) use secrets::NamedSecrets;
 pub(super) use template::{Inputs, RowError};
 use template::{Part, Template};
 
@@ -130,7 +130,7 @@ impl Webhook {
     }
 
     /// Returns the keys of its receiver, if that has its own.
-    fn own_keys(&self, secrets: &Secrets) -> Result<Option<Vec<Vec<u8>>>, Unfit> {
+    fn own_keys(&self, secrets: &NamedSecrets) -> Result<Option<Vec<Vec<u8>>>, Unfit> {
         let Some(name) = &self.signing_key else { return Ok(None) };
         let keys = secrets.get("signing_key", name)?.value().split(',').map(|it| key_of(it.trim()));
         let problem =

@@ -17,7 +17,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::Declared;
-use super::action::{DueWork, Ending, Sender, commands_of};
+use super::action::{DueWork, Ending, WorkSender, commands_of};
 use super::agenda::{Agenda, Turn};
 use super::chain::ChainCounts;
 use super::journal::Journal;
@@ -355,7 +355,7 @@ impl Worker {
             .into_iter()
             .partition(|task| matches!(task.reaction.action, ReactionAction::Command { .. }));
         let sender =
-            Arc::new(Sender { node: Arc::clone(&node), client: self.client.clone(), keys });
+            Arc::new(WorkSender { node: Arc::clone(&node), client: self.client.clone(), keys });
         // Commands share a task, so that they reach the writer in their order.
         for tasks in posts.into_iter().map(|post| vec![post]).chain([commands]) {
             self.begin(tasks, Arc::clone(&sender));
@@ -458,7 +458,7 @@ impl Worker {
         }
     }
 
-    fn begin(&mut self, mut tasks: Vec<DueWork>, sender: Arc<Sender>) {
+    fn begin(&mut self, mut tasks: Vec<DueWork>, sender: Arc<WorkSender>) {
         let Some(first) = tasks.first() else { return };
         if let Some(agenda) = self.agendas.get_mut(&first.reaction.name) {
             agenda.started = clock::now().millis();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use everview_core::{Row, Stale};
 use everview_protocol::definitions::reactions::Reaction;
 
-use super::{Agenda, STALE_MILLIS, Stage, Turn};
+use super::{Agenda, AgendaStage, STALE_MILLIS, Turn};
 use crate::reactions::action::{DueWork, Ending};
 use crate::reactions::id::Id;
 use crate::reactions::lanes::Lanes;
@@ -35,7 +35,7 @@ impl Agenda {
         let key = Arc::clone(&self.rows.get(&id)?.0);
         let Some(row) = row.map_err(|stale| self.hold(turn, id, &stale)).ok()? else {
             self.unplan(turn, id);
-            self.stage = Stage::Unlocated;
+            self.stage = AgendaStage::Unlocated;
             return None;
         };
         let time = self.plan(turn, id, Arc::clone(&key), &row)?;
@@ -108,7 +108,7 @@ impl Agenda {
         for open in keys.iter().flatten().filter_map(|key| ledger.by_key.get(key)) {
             self.enqueue(*open, Some((next, ledger.open[open].position)));
             if !self.rows.contains_key(open) {
-                self.stage = Stage::Unlocated;
+                self.stage = AgendaStage::Unlocated;
             }
         }
     }

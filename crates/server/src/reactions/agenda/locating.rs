@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use everview_core::{Key, Row};
 
-use super::{Agenda, Stage, Turn};
+use super::{Agenda, AgendaStage, Turn};
 use crate::reactions::id::Id;
 use crate::reactions::ledger::{LedgerChange, Outcome, Work, WorkState, WorkTrouble};
 use crate::reactions::look::{Cause, key_id};
@@ -76,7 +76,8 @@ impl Agenda {
                 self.lost.entry(work.position).or_default().push(id);
             }
         }
-        self.stage = if self.needs_census(turn) { Stage::Located } else { Stage::Counted };
+        self.stage =
+            if self.needs_census(turn) { AgendaStage::Located } else { AgendaStage::Counted };
         self.is_under_way = !self.lost.is_empty();
     }
 
@@ -131,7 +132,7 @@ impl Agenda {
                     }
                     let work = Work { key: Some(name), view: self.view, ..work };
                     self.record(turn, LedgerChange::Note(id, work));
-                    self.stage = Stage::Unlocated;
+                    self.stage = AgendaStage::Unlocated;
                 }
                 _ => self.lose(turn, id, &work),
             }

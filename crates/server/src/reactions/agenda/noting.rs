@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use everview_core::{Key, Row, Timestamp};
 
-use super::{Agenda, Stage, Turn};
+use super::{Agenda, AgendaStage, Turn};
 use crate::reactions::census::{Census, Decision};
 use crate::reactions::chain::Chain;
 use crate::reactions::id::{Id, ShortIds};
@@ -222,7 +222,7 @@ impl Agenda {
         if census != before {
             self.record(turn, LedgerChange::Census(Some(census)));
         }
-        self.stage = Stage::Counted;
+        self.stage = AgendaStage::Counted;
     }
 
     pub(super) fn knows(&self, turn: &mut Turn<'_>, name: Id) -> bool {

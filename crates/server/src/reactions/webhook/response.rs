@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use serde_json::Value;
 
-use super::Secrets;
+use super::NamedSecrets;
 use crate::client;
 use crate::reactions::ledger::shortened;
 
@@ -49,7 +49,7 @@ pub(in crate::reactions) struct Response {
 impl Response {
     pub(in crate::reactions) async fn read(
         mut response: reqwest::Response,
-        secrets: &Secrets,
+        secrets: &NamedSecrets,
         needs_body: bool,
     ) -> Self {
         let body = read_body(&mut response);

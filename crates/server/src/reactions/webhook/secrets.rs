@@ -24,9 +24,9 @@ const REDACTED: &str = "[secret]";
 
 /// It is not `Debug`, so that no line of the log can have it.
 #[derive(Default)]
-pub(crate) struct Secrets(BTreeMap<String, Secret>);
+pub(crate) struct NamedSecrets(BTreeMap<String, NamedSecret>);
 
-pub(super) struct Secret {
+pub(super) struct NamedSecret {
     value: String,
     hosts: Vec<String>,
 }
@@ -34,7 +34,7 @@ pub(super) struct Secret {
 /// A secret as the file has it.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Entry {
+struct DeclaredSecret {
     hosts: Vec<String>,
     value: Option<String>,
     env: Option<String>,
@@ -58,9 +58,10 @@ enum EntryError {
     Value,
 }
 
-impl Secret {
+impl NamedSecret {
     fn read(entry: toml::Value, folder: &Path) -> Result<Self, EntryError> {
-        let Entry { hosts, value, env, file } = entry.try_into().map_err(|_| EntryError::Shape)?;
+        let DeclaredSecret { hosts, value, env, file } =
+            entry.try_into().map_err(|_| EntryError::Shape)?;
         if hosts.is_empty() || hosts.iter().any(|host| address_of("http", host).is_none()) {
             return Err(EntryError::Hosts);
         }
@@ -95,14 +96,14 @@ impl Secret {
     }
 }
 
-impl Secrets {
+impl NamedSecrets {
     pub(in crate::reactions) fn read(file: &Path) -> io::Result<Self> {
         let text = fs::read_to_string(file)?;
         let entries: toml::Table = toml::from_str(&text)
             .map_err(|error| io::Error::other(crate::access::without_source(&error)))?;
         let mut secrets = BTreeMap::new();
         for (name, entry) in entries {
-            let secret = Secret::read(entry, file.parent().unwrap_or(Path::new("")))
+            let secret = NamedSecret::read(entry, file.parent().unwrap_or(Path::new("")))
                 .map_err(|error| io::Error::other(format!("the secret `{name}`: {error}")))?;
             secrets.insert(name, secret);
         }
@@ -110,7 +111,7 @@ impl Secrets {
     }
 
     /// Returns the secret that a field of a reaction names.
-    pub(super) fn get(&self, field: &'static str, name: &str) -> Result<&Secret, Unfit> {
+    pub(super) fn get(&self, field: &'static str, name: &str) -> Result<&NamedSecret, Unfit> {
         let hint = "put it into the file of --reaction-secrets";
         let missing = || Unfit::new(field, format!("the node has no secret `{name}`: {hint}"));
         self.0.get(name).ok_or_else(missing)
@@ -145,7 +146,7 @@ impl Secrets {
 
     /// Returns a value of a response without the secrets that it repeats.
     pub(super) fn redact(&self, value: Value) -> Value {
-        let forms: Vec<String> = self.0.values().flat_map(Secret::forms).collect();
+        let forms: Vec<String> = self.0.values().flat_map(NamedSecret::forms).collect();
         redact(value, &forms)
     }
 }

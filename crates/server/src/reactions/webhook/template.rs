@@ -4,7 +4,7 @@ use everview_core::Timestamp;
 use everview_core::json::Json;
 use reqwest::header::HeaderName;
 
-use super::Secrets;
+use super::NamedSecrets;
 use crate::output::json::quoted;
 use crate::reactions::id::Id;
 use crate::reactions::settings::Unfit;
@@ -14,7 +14,7 @@ pub(in crate::reactions) struct Inputs<'a> {
     pub(in crate::reactions) id: Id,
     pub(in crate::reactions) timestamp: Timestamp,
     pub(in crate::reactions) row: Json<'a>,
-    pub(in crate::reactions) secrets: &'a Secrets,
+    pub(in crate::reactions) secrets: &'a NamedSecrets,
 }
 
 /// Why no request can be made of a row. The journal keeps it, so it has no values.
@@ -43,11 +43,11 @@ pub(super) struct Template {
 pub(super) enum Part {
     Text(String),
     Secret(String),
-    Data { source: Source, is_html: bool },
+    Data { source: DataSource, is_html: bool },
 }
 
 #[derive(Debug)]
-pub(super) enum Source {
+pub(super) enum DataSource {
     Id,
     Timestamp,
     Row,
@@ -63,10 +63,10 @@ impl Part {
         };
         let source = match name.split_once('.') {
             Some(("secrets", name)) if !is_html => return Some(Self::Secret(name.into())),
-            Some(("row", column)) => Source::Column(column.into()),
-            None if name == "row" => Source::Row,
-            None if name == "id" => Source::Id,
-            None if name == "timestamp" => Source::Timestamp,
+            Some(("row", column)) => DataSource::Column(column.into()),
+            None if name == "row" => DataSource::Row,
+            None if name == "id" => DataSource::Id,
+            None if name == "timestamp" => DataSource::Timestamp,
             _ => return None,
         };
         Some(Self::Data { source, is_html })
@@ -77,7 +77,7 @@ impl Part {
     }
 }
 
-impl Source {
+impl DataSource {
     fn json(&self, inputs: &Inputs<'_>) -> String {
         match self {
             Self::Id => format!("\"{}\"", inputs.id),
@@ -127,7 +127,7 @@ impl Template {
 
     pub(super) fn columns(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match part {
-            Part::Data { source: Source::Column(name), .. } => Some(&**name),
+            Part::Data { source: DataSource::Column(name), .. } => Some(&**name),
             _ => None,
         })
     }

@@ -10,10 +10,10 @@ use crate::reactions::id::Id;
 const SECRETS: &str = "KEY = { hosts = ['a.example'], value = 'made+up/key' }
 CHAT = { hosts = ['a.example'], value = 'https://a.example/hooks/MadeUpToken0123' }";
 
-fn secrets(text: &str) -> std::io::Result<Secrets> {
+fn secrets(text: &str) -> std::io::Result<NamedSecrets> {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, text).unwrap();
-    Secrets::read(file.path())
+    NamedSecrets::read(file.path())
 }
 
 /// Returns the request for a row whose column `v` has this value, or the reason why there is none.
