@@ -6,6 +6,7 @@ mod declared;
 mod derived;
 mod document;
 mod erasure;
+mod failover;
 mod fold;
 mod growth;
 mod lists;
@@ -86,6 +87,8 @@ enum Bench {
     Node,
     /// Erasures from logs of these two lengths, and the waits of another user meanwhile.
     Erasure,
+    /// The time from an election of `JetStream` until commands are answered again.
+    Failover,
     /// The download size of the npm package.
     Package,
     /// The download size of the dashboard.
@@ -175,6 +178,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Erasure) && options.wants_who("everview-native") {
         erasure::run(size, &mut report)?;
+    }
+    if options.wants(Bench::Failover) && options.wants_who("everview-native") {
+        failover::run(size, &mut report)?;
     }
     if options.wants(Bench::Package) {
         size::of_package(&mut report)?;

@@ -20,8 +20,8 @@ pub(crate) struct ClusterOptions {
 }
 
 pub(crate) fn run(options: &ClusterOptions) -> Result<()> {
-    let mut script = script()?;
     if options.rounds.is_none() && !options.speed {
+        let mut script = script()?;
         script.env("EVERVIEW", demo::build(false)?).arg("lab.mjs");
         return shell::run_observed(&mut script, shell::Observed::Output, |address| {
             demo::open(&format!("{address}/#/chaos"));
@@ -29,9 +29,17 @@ pub(crate) fn run(options: &ClusterOptions) -> Result<()> {
     }
     let program = if options.speed { "wrk" } else { "faketime" };
     packages::require(program, program)?;
+    shell::run(
+        script_with_release()?.arg("measure.mjs").arg(options.rounds.unwrap_or(0).to_string()),
+    )
+}
+
+/// Returns [`script`] with release builds of the server and the package.
+pub(crate) fn script_with_release() -> Result<Command> {
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
+    let mut script = script()?;
     script.env("EVERVIEW", project::target("release/everview")).env("PACKAGE", npm::build()?);
-    shell::run(script.arg("measure.mjs").arg(options.rounds.unwrap_or(0).to_string()))
+    Ok(script)
 }
 
 /// Returns Node.js in the folder with the scripts that run clusters.

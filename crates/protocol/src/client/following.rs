@@ -14,6 +14,9 @@ use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Proof, Request};
 /// much for each of them, at most so much, and so much if the node has not said how many they are.
 const SPREAD_MS: (u64, u64, u64) = (2, 3_000, 100);
 
+/// The pause that a node without its log asks for, with the most jitter, in milliseconds.
+const OUTAGE_PAUSE_MS: i64 = 1_250;
+
 /// The state of the request for events.
 #[derive(Debug, Default)]
 pub(super) struct Feed {
@@ -153,6 +156,18 @@ impl Client {
             self.abort(&is_events);
             self.step_link(LinkInput::Closed { request });
         }
+        self.end_feed_pause();
+    }
+
+    /// Notes that a node has accepted a command. So the outage is over for which it has asked for a short pause.
+    pub(super) fn note_recovery(&mut self, node: usize) {
+        if self.feed.barred[node] < self.now + OUTAGE_PAUSE_MS {
+            self.feed.barred[node] = self.now;
+            self.end_feed_pause();
+        }
+    }
+
+    fn end_feed_pause(&mut self) {
         if let Some(mirror) = &mut self.mirror {
             mirror.link_mut().follower.end_pause(Timestamp::from_millis(self.now));
         }

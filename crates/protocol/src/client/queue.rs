@@ -277,6 +277,7 @@ impl Client {
                 let last = positions.iter().copied().max().unwrap_or_default();
                 let outcome = Outcome::Accepted { positions, version };
                 self.queue.all[at].accepted = Some((outcome, last, self.now));
+                self.note_recovery(node);
             }
             other => {
                 self.queue.all.remove(at);

@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, change, erasure, growth, lists, rules, simulator, timeline, visit};
+use super::{Size, change, erasure, failover, growth, lists, rules, simulator, timeline, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -22,10 +22,11 @@ type Body = fn(&Report) -> String;
 const CHANGE: &str = "One more event as views grow";
 const RULES: &str = "Rules in TypeScript";
 const QUEUE: &str = "A long queue of commands";
+const FAILOVER: &str = "Commands after an election of JetStream";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 14] = [
+const SECTIONS: [(&str, Body); 15] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
@@ -39,6 +40,7 @@ const SECTIONS: [(&str, Body); 14] = [
     ("The dashboard of a long log", |report| with_goals(report, &visit::FIRST_ROWS)),
     ("A node as its log grows", growth),
     ("Erasures", erasure),
+    (FAILOVER, |report| with_goals(report, &failover::FIGURES)),
     ("Sizes", sizes),
 ];
 
@@ -52,12 +54,18 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let how_queued = self::how(Size { events: 2_000, ..size })?;
     let how_changed =
         self::how(Size { events: 10_000, rounds: size.rounds.min(change::MOST_ROUNDS) })?;
+    let how_failed = format!(
+        "{}, {} faults of each kind in turns.",
+        conditions()?,
+        failover::FAULTS_A_ROUND * size.rounds
+    );
     let sections = SECTIONS.map(|(title, body)| match body(report) {
         body if body.is_empty() => section(written, title).to_owned(),
         body if title == CHANGE => format!("## {title}\n\n{how_changed}\n\n{body}\n"),
         body if title == RULES => format!("## {title}\n\n{how_decided}\n\n{body}\n"),
         body if title == VISIT => format!("## {title}\n\n{how_visited}\n\n{body}\n"),
         body if title == QUEUE => format!("## {title}\n\n{how_queued}\n\n{body}\n"),
+        body if title == FAILOVER => format!("## {title}\n\n{how_failed}\n\n{body}\n"),
         body => format!("## {title}\n\n{how}\n\n{body}\n"),
     });
     let text = format!("{before}{BEGIN}\n{}{END}{after}", sections.concat());
@@ -66,16 +74,23 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
 
 /// Returns the date and the conditions of the measurement.
 fn how(Size { events, rounds }: Size) -> Result<String> {
+    Ok(format!(
+        "{}, {} events, medians of {rounds} rounds in turns.",
+        conditions()?,
+        grouped(events)
+    ))
+}
+
+/// Returns the date and the machine.
+fn conditions() -> Result<String> {
     let today = shell::output(
         shell::command("node").args(["-p", "new Date().toISOString().slice(0, 10)"]),
     )?;
     let cores = thread::available_parallelism().map_or(1, Into::into);
-    let (today, events) = (today.trim(), grouped(events));
+    let today = today.trim();
     let processor = shell::output(shell::command("node").args(["-p", "os.cpus()[0].model"]))?;
     let processor = processor.trim();
-    Ok(format!(
-        "{today}, {cores} cores of {processor}, {events} events, medians of {rounds} rounds in turns."
-    ))
+    Ok(format!("{today}, {cores} cores of {processor}"))
 }
 
 /// Returns the section with this title as it was written before, or nothing.

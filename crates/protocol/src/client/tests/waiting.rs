@@ -84,6 +84,19 @@ fn waking_ends_a_pause_but_not_one_that_the_server_has_asked_for() {
 }
 
 #[test]
+fn an_accepted_command_ends_the_pause_of_an_outage_but_no_longer_one() {
+    for (header, requests) in [("retry-after: 1", 3), ("retry-after: 7", 2)] {
+        let mut driver = Driver::following(&NODES[..1], 1);
+        driver.lose("/events");
+        driver.answer("/events", 503, header, "");
+        driver.wait(10);
+        driver.send(1);
+        driver.answer("/commands", 200, "", &accepted(1));
+        assert_eq!(driver.times("/events").len(), requests, "{header}");
+    }
+}
+
+#[test]
 fn a_node_that_never_sends_events_is_given_up_with_the_cause() {
     let mut driver = Driver::new(&NODES[..1], 1);
     driver.find(1);

@@ -16,7 +16,7 @@ use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
 use futures_util::StreamExt as _;
-use futures_util::future::select_all;
+use futures_util::stream::FuturesUnordered;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
@@ -41,8 +41,9 @@ const NOT_STORED: u64 = 10_077;
 /// The most bytes of the headers of a message.
 const HEADER_BYTES: usize = 128;
 
-/// The time after which the head is asked for once more.
+/// The silence after which a question is asked once more, and how often it is asked at most.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
+const MOST_ASKS: usize = 10;
 
 /// The nanoseconds without a sign of a replica after which it counts as down. It gives one each second.
 const SILENT_NANOS: u64 = 3_000_000_000;
@@ -63,8 +64,38 @@ pub(super) struct JetStream {
     listening: JoinSet<()>,
 }
 
-/// Connects to one of the servers.
+/// Connects to the server of this `attempt`, or to a later one while that stays silent.
 pub(super) async fn connect(
+    store: &StoreAddress,
+    attempt: usize,
+    hear: Hear,
+) -> Result<JetStream, LogError> {
+    let servers = Address::read(&store.settings.log)?.servers.len();
+    first_answer(servers, |turn| connect_to(store, attempt + turn, Hear::clone(&hear))).await
+}
+
+/// Makes a call, and up to `most` in all while none has succeeded. Only an error of the first one counts.
+async fn first_answer<T, F: Future<Output = Result<T, LogError>>>(
+    most: usize,
+    call: impl Fn(usize) -> F,
+) -> Result<T, LogError> {
+    let mut first = Box::pin(call(0));
+    let mut later = FuturesUnordered::new();
+    let mut turn = 1;
+    loop {
+        tokio::select! {
+            biased;
+            answer = &mut first => return answer,
+            Some(answer) = later.next() => if Result::is_ok(&answer) { return answer },
+            () = tokio::time::sleep(ASK_AGAIN), if turn < most => {
+                later.push(call(turn));
+                turn += 1;
+            }
+        }
+    }
+}
+
+async fn connect_to(
     store: &StoreAddress,
     attempt: usize,
     hear: Hear,
@@ -214,6 +245,18 @@ impl JetStream {
     }
 }
 
+fn is_down(replica: &Value) -> bool {
+    replica["offline"] == true
+        || replica["active"].as_u64().is_none_or(|it| it == 0 || SILENT_NANOS < it)
+}
+
+/// Returns true if a stream has a leader that hears a majority. One that is cut off goes on answering.
+fn is_led(cluster: &Value) -> bool {
+    let replicas = cluster["replicas"].as_array().map_or(&[][..], Vec::as_slice);
+    cluster["leader"].is_string()
+        && 2 * replicas.iter().filter(|it| is_down(it)).count() <= replicas.len()
+}
+
 fn has_code(error: &Value, codes: &[u64]) -> bool {
     codes.iter().any(|code| error["err_code"] == *code)
 }
@@ -258,10 +301,8 @@ impl Store for JetStream {
         let info = self.call(format!("STREAM.INFO.{}", self.address.name), json!({}), &[]).await?;
         let (cluster, mut status) = (&info.unwrap_or_default()["cluster"], StoreStatus::default());
         let replica = |replica: &Value| {
-            let is_silent =
-                replica["active"].as_u64().is_none_or(|it| it == 0 || SILENT_NANOS < it);
             let state = match replica["lag"].as_u64() {
-                _ if replica["offline"] == true || is_silent => ServerState::Down,
+                _ if is_down(replica) => ServerState::Down,
                 Some(lag) if IN_FLIGHT < lag => ServerState::Behind,
                 _ => ServerState::Current,
             };
@@ -282,34 +323,39 @@ impl Store for JetStream {
 
     async fn head(&self) -> Result<u64, LogError> {
         // A request during an election gets no answer, also not from the winner.
-        let ask = async |turn: u32| {
-            if 0 < turn {
-                tokio::time::sleep(turn * ASK_AGAIN).await;
-            }
+        let ask = |_| async {
             let info =
                 self.call(format!("STREAM.INFO.{}", self.address.name), json!({}), &[]).await?;
-            let is_led =
-                |info: &Value| info.get("cluster").is_none_or(|of| of["leader"].is_string());
-            let head = info.filter(is_led).and_then(|info| info["state"]["last_seq"].as_u64());
+            let info = info.filter(|info| info.get("cluster").is_none_or(is_led));
+            let head = info.and_then(|info| info["state"]["last_seq"].as_u64());
             head.ok_or_else(|| LogError::Unavailable("JetStream has no leader".into()))
         };
-        select_all((0..10).map(|turn| Box::pin(ask(turn)))).await.0
+        first_answer(MOST_ASKS, ask).await
     }
 
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
-        let inbox = self.client.new_inbox();
-        let mut answers = self.client.subscribe(inbox.clone()).await.map_err(unavailable)?;
-        let (subject, log) = (
-            format!("{}.DIRECT.GET.{}", self.api, self.address.name),
-            format!("{}.log", self.address.name),
-        );
-        let page = json!({
+        let subject = &format!("{}.DIRECT.GET.{}", self.api, self.address.name);
+        let log = format!("{}.log", self.address.name);
+        let page = &json!({
             "seq": after + 1, "next_by_subj": log, "batch": PAGE_ENTRIES, "max_bytes": PAGE_BYTES,
         });
-        let entries = async {
+
+        let ask = |turn| async move {
+            if 0 < turn {
+                // On a slow line, the first page comes before this answer, and is not sent twice.
+                self.ask(&format!("STREAM.INFO.{}", self.address.name), &json!({})).await?;
+            }
+            let inbox = self.client.new_inbox();
+            let mut answers = self.client.subscribe(inbox.clone()).await.map_err(unavailable)?;
             let asked =
                 self.client.publish_with_reply(subject.clone(), inbox, page.to_string().into());
             asked.await.map_err(unavailable)?;
+            let first = answers.next().await;
+            Ok(futures_util::stream::iter(first).chain(answers))
+        };
+        let entries = async {
+            // NATS gives the request to any replica, also to a silent one.
+            let mut answers = first_answer(MOST_ASKS, ask).await?;
             let mut entries = Vec::new();
             while let Some(Message { status, headers, payload, .. }) = answers.next().await {
                 let number =
@@ -323,7 +369,7 @@ impl Store for JetStream {
             }
             Err(LogError::Unavailable("no server of JetStream has the log".into()))
         };
-        self.unless_denied(&subject, entries).await
+        self.unless_denied(subject, entries).await
     }
 
     async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError> {
@@ -357,5 +403,38 @@ impl Store for JetStream {
             .publish(format!("{}.notices", self.address.name), notice)
             .await
             .map_err(unavailable)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_silent_server_and_a_failing_one_are_passed_over() {
+        let call = |turn| async move {
+            match turn {
+                0 => std::future::pending().await,
+                1 => Err(LogError::Full),
+                _ => Ok(turn),
+            }
+        };
+        assert_eq!(first_answer(3, call).await.ok(), Some(2));
+        assert_eq!(first_answer(3, |turn| call(turn + 1)).await.ok(), None);
+    }
+
+    #[test]
+    fn a_leader_needs_a_majority_with_itself() {
+        for (silences, expected) in
+            [(&[][..], true), (&[9], false), (&[1, 9], true), (&[9, 9], false)]
+        {
+            let replicas: Value =
+                silences.iter().map(|it| json!({ "active": it * 1_000_000_000_u64 })).collect();
+            assert_eq!(
+                is_led(&json!({ "leader": "a", "replicas": replicas })),
+                expected,
+                "{silences:?}"
+            );
+        }
     }
 }
