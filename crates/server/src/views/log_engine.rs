@@ -131,7 +131,10 @@ impl LogEngine {
     ) -> Result<(), String> {
         let lines = commit.lines_after(self.engine.head());
         let versions = commit.versions_after(self.engine.head());
-        self.receive(commit.epoch(), &String::from_utf8_lossy(&lines), versions);
+        // Checking is several times as fast as replacing.
+        let lines =
+            str::from_utf8(&lines).map_or_else(|_| String::from_utf8_lossy(&lines), Into::into);
+        self.receive(commit.epoch(), &lines, versions);
         self.arrive(commit.last().max(self.engine.head()), goes_on)
     }
 
