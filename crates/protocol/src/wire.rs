@@ -39,7 +39,7 @@ pub use piece::{ACCEPT_PIECES, PieceWriter};
 pub use resume::{Resume, ResumeError};
 pub use slice::{
     COMPARE, EXPIRY_HEADER, NO_TAG, RIGHTS_HEADER, ROLE_HEADER, SLICE_HEADER, SliceSum,
-    USER_HEADER, own_key, write_later, write_left,
+    StreamFinder, USER_HEADER, own_key, write_later, write_left,
 };
 pub use status::{
     FollowerStatus, FollowersReport, HistoryReport, Lag, Liveness, NodeStatus, Period,

@@ -14,6 +14,8 @@ use core::fmt::{self, Write as _};
 
 use everview_core::Digest;
 use everview_core::json::quote;
+use memchr::memchr;
+use memchr::memmem::Finder;
 
 use super::decode::bits;
 use super::write_data;
@@ -72,6 +74,30 @@ pub fn own_key(tag: &str, key: &str) -> String {
     format!("{tag}·{key}")
 }
 
+/// Finds the streams of events that a node has checked, without parsing them.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct StreamFinder(Finder<'static>);
+
+impl Default for StreamFinder {
+    fn default() -> Self {
+        Self(Finder::new("\"subject\""))
+    }
+}
+
+impl StreamFinder {
+    /// Returns the `subject` of an event, or none if only a parser can tell it.
+    pub fn find<'a>(&self, json: &'a str) -> Option<&'a str> {
+        let bytes = json.as_bytes();
+        let at = self.0.find(bytes)?;
+        let value = json.get(at + self.0.needle().len()..)?.strip_prefix(":\"")?;
+        let is_plain = memchr(b'\\', bytes).is_none()
+            && memchr(b'{', bytes.get(1..at)?).is_none()
+            && self.0.find(value.as_bytes()).is_none();
+        value.get(..memchr(b'"', value.as_bytes())?).filter(|name| is_plain && !name.is_empty())
+    }
+}
+
 /// A sum over events that does not depend on their order.
 ///
 /// Each event that a follower has adds the digest of its stream's name. In a heartbeat, each event
@@ -114,4 +140,26 @@ impl fmt::Display for SliceSum {
 
 fn times(text: &str, count: u64) -> Digest {
     Digest::from_u128(Digest::of(text.as_bytes()).to_u128().wrapping_mul(count.into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::StreamFinder;
+
+    #[test]
+    fn a_stream_is_found_only_where_a_parser_would_agree() {
+        let finder = StreamFinder::default();
+        assert_eq!(finder.find(r#"{"id":"1","subject":"ä-1","data":{}}"#), Some("ä-1"));
+        for unclear in [
+            r#"{"data":{"subject":"a"}}"#,
+            r#"{"subject":"a","subject":"b"}"#,
+            r#"{"subject":"a","s\u0075bject":"b"}"#,
+            r#"{"type":"subject","subject":"a"}"#,
+            r#"{"subject":"a\"b"}"#,
+            r#"{"subject":7}"#,
+            r#"{"subject":""}"#,
+        ] {
+            assert_eq!(finder.find(unclear), None, "{unclear}");
+        }
+    }
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use everview_core::{EventParser, Position};
+use everview_protocol::wire::StreamFinder;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
@@ -93,6 +94,7 @@ impl Readers {
         self.lend(move |reader| {
             let mut records = Vec::new();
             let (mut run, mut parser) = (Vec::new().into_iter(), EventParser::default());
+            let finder = StreamFinder::default();
             for (at, (position, stream)) in wanted.iter().enumerate() {
                 if run.as_slice().is_empty() {
                     // Neighbours are read together.
@@ -103,7 +105,8 @@ impl Readers {
                 }
                 // The stream may have been erased meanwhile, or the log replaced.
                 let is_its = |record: &Record| {
-                    parser.parse(&record.json).is_ok_and(|it| it.subject == **stream)
+                    finder.find(&record.json) == Some(stream)
+                        || parser.parse(&record.json).is_ok_and(|it| it.subject == **stream)
                 };
                 let record = run.next().filter(is_its);
                 let other = || LogError::Other(format!("event {position} has changed").into());

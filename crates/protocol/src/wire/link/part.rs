@@ -1,6 +1,5 @@
 //! The part of a log that a link follows: the events that pass a filter, or a slice.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -10,8 +9,13 @@ use core::fmt::Write as _;
 use everview_cluster::Entry;
 use everview_core::json::quote;
 use everview_core::{Epoch, Position};
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 use crate::wire::SliceSum;
+
+/// The number of events of each stream.
+type Counts = HashMap<Arc<str>, u64, FixedState>;
 
 /// The events of a part. Their positions in the engine have no gaps.
 #[derive(Debug, Default)]
@@ -33,7 +37,7 @@ pub(super) struct Part {
 pub(super) struct Slice {
     /// The stream of each event in the engine, the number of events of each stream, and their sum.
     streams: Vec<Arc<str>>,
-    counts: BTreeMap<Arc<str>, u64>,
+    counts: Counts,
     sum: SliceSum,
     /// The events of entering streams and all that came after them, in order. The engine gets them
     /// together, so that it never has a part of a stream.
@@ -102,7 +106,7 @@ impl Slice {
         }
         let mut counts = self.counts.clone();
         for entry in &self.waiting {
-            *counts.entry(entry.event.subject.as_str().into()).or_default() += 1;
+            count(&mut counts, &entry.event.subject);
         }
         let mut list = String::from("{");
         for (stream, count) in &counts {
@@ -118,14 +122,6 @@ impl Slice {
         let mut sum = self.sum;
         self.waiting.iter().for_each(|entry| sum.add(&entry.event.subject, 1));
         sum
-    }
-
-    fn count(&mut self, stream: &str) -> Arc<str> {
-        let known = self.counts.get_key_value(stream).map(|(known, _)| Arc::clone(known));
-        let stream = known.unwrap_or_else(|| stream.into());
-        *self.counts.entry(Arc::clone(&stream)).or_default() += 1;
-        self.sum.add(&stream, 1);
-        stream
     }
 
     /// Removes the streams of the events from an index on.
@@ -144,8 +140,8 @@ impl Part {
     /// Notes the next event, and returns its position in the engine.
     pub(super) fn push(&mut self, position: Position, stream: &str) -> Position {
         if let Some(slice) = &mut self.slice {
-            let stream = slice.count(stream);
-            slice.streams.push(stream);
+            slice.sum.add(stream, 1);
+            slice.streams.push(count(&mut slice.counts, stream));
         }
         self.positions.push(position);
         in_engine(self.positions.len())
@@ -167,9 +163,9 @@ impl Part {
     /// Removes the events of streams that have left the slice.
     pub(super) fn leave(&mut self, streams: &[String]) -> Option<Splice> {
         let slice = self.slice.as_mut()?;
-        let mut left = BTreeMap::<Arc<str>, u64>::new();
+        let mut left = Counts::default();
         for stream in streams {
-            left.insert(stream.as_str().into(), 0);
+            count(&mut left, stream);
         }
         slice.waiting.retain(|entry| !left.contains_key(entry.event.subject.as_str()));
         let kept = slice.streams.iter().position(|stream| left.contains_key(stream))?;
@@ -232,6 +228,17 @@ impl Part {
         self.positions.truncate(kept);
         events
     }
+}
+
+/// Counts an event of a stream, and returns the name that all its events share.
+fn count(counts: &mut Counts, stream: &str) -> Arc<str> {
+    if let Some((known, count)) = counts.get_key_value_mut(stream) {
+        *count += 1;
+        return Arc::clone(known);
+    }
+    let stream = Arc::from(stream);
+    counts.insert(Arc::clone(&stream), 1);
+    stream
 }
 
 const fn in_engine(count: usize) -> Position {

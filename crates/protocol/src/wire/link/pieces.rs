@@ -9,6 +9,7 @@ use everview_core::json::Json;
 use everview_core::{Position, Timestamp};
 
 use super::{Action, Link};
+use crate::wire::StreamFinder;
 use crate::wire::piece::Piece;
 use crate::wire::transaction::is_end;
 
@@ -47,7 +48,9 @@ impl Link {
             return None;
         }
         let Some(slice) = self.slice() else { return Some(Vec::new()) };
-        let stream = |(_, json)| Json::parse(json).ok()?.get("subject")?.as_str();
+        let finder = StreamFinder::default();
+        let parsed = |json| Json::parse(json).ok()?.get("subject")?.as_str();
+        let stream = |(_, json)| finder.find(json).map(Cow::from).or_else(|| parsed(json));
         (!slice.is_waiting()).then(|| piece.events().map(stream).collect())?
     }
 

@@ -3,6 +3,9 @@
 import { coded } from "../border.js";
 import { type Bytes, CIPHER, FORMAT, newer, type Shelf, USES } from "./shelf.js";
 
+/** The files that are written at a time, so that they wait for the disk together. */
+const WRITERS = 8;
+
 interface Handle {
   writeFile(content: Bytes | string): Promise<void>;
   sync(): Promise<void>;
@@ -103,9 +106,18 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       const found = new Set(await names(prefix));
       const missing = [...wanted.keys()].filter((name) => !wanted.get(name) && !found.has(name));
       if (missing.length > 0) return missing;
-      // In order, so that the last record may name the others. A draft that is removed fails only its own writer.
-      for (const [name, bytes] of wanted)
-        if (bytes) await put(name, bytes).catch(found.has(name) ? unless("ENOENT") : undefined);
+      // A draft that is removed fails only its own writer.
+      const putAll = async (records: Iterable<[string, Bytes | undefined]>) => {
+        for (const [name, bytes] of records)
+          if (bytes) await put(name, bytes).catch(found.has(name) ? unless("ENOENT") : undefined);
+      };
+      const others = [...wanted];
+      const last = others.splice(-1);
+      const unwritten = others.values();
+      const writers = await Promise.allSettled(Array.from({ length: WRITERS }, () => putAll(unwritten)));
+      for (const writer of writers) if (writer.status === "rejected") throw writer.reason;
+      // It may name the others.
+      await putAll(last);
       for (const name of found) if (!wanted.has(name)) await remove(name);
       await syncFolder();
       return [];

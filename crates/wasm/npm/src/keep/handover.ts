@@ -42,6 +42,8 @@ export class Handover {
   #user = "";
   #store: Promise<Store | undefined> | undefined;
   #work: Promise<unknown> = Promise.resolve();
+  /** The commands of the last task, until it begins. Each write reads all records, so later commands join it. */
+  #nextWrite: Entry[] | undefined;
   #changed: () => void;
 
   constructor(changed: () => void) {
@@ -138,7 +140,12 @@ export class Handover {
 
   #write(entries: Entry[]): void {
     if (entries.length === 0) return;
+    if (this.#nextWrite) {
+      this.#nextWrite.push(...entries);
+      return;
+    }
     void this.#run(async (store) => {
+      if (this.#nextWrite === entries) this.#nextWrite = undefined;
       const found = await readCommands(store);
       let order = [...found.values()].reduce((last, sent) => Math.max(last, sent?.order ?? 0), 0);
       for (const entry of entries) {
@@ -151,10 +158,12 @@ export class Handover {
         if (entry.isEarly) this.#tell();
       }
     });
+    this.#nextWrite = this.#store && entries;
   }
 
   /** Changes the records after all earlier changes, and tells the other tabs. */
   #run<Result>(change: (store: Store) => Promise<Result>): Promise<Result | undefined> {
+    this.#nextWrite = undefined;
     const result = Promise.all([this.#store, this.#work]).then(async ([store]) => {
       if (!store) return undefined;
       const value = await change(store);

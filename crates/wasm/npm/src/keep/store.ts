@@ -86,11 +86,13 @@ export class Store {
    * nothing is written, and their names are returned.
    */
   async replace(part: string, texts: Map<string, string | undefined>): Promise<string[]> {
-    const sealed = Array.from(texts, async ([name, text]) => {
+    const sealed = new Map<string, Bytes | undefined>();
+    // One by one, since each takes several times its size meanwhile.
+    for (const [name, text] of texts) {
       const whole = `${part}.${name}`;
-      return [whole, text === undefined ? undefined : await this.#encrypt(whole, text)] as const;
-    });
-    const missing = await this.#shelf.write(`${part}.`, new Map(await Promise.all(sealed)));
+      sealed.set(whole, text === undefined ? undefined : await this.#encrypt(whole, text));
+    }
+    const missing = await this.#shelf.write(`${part}.`, sealed);
     return missing.map((whole) => whole.slice(part.length + 1));
   }
 
