@@ -11,6 +11,7 @@ mod lists;
 mod preview;
 mod relations;
 mod sampling;
+mod snapshot;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,6 +30,8 @@ pub(crate) use preview::preview;
 pub(crate) use relations::Relations;
 use sampling::Samples;
 pub(crate) use sampling::sample_slices;
+pub(crate) use snapshot::NoSnapshot;
+use snapshot::SnapshotTurns;
 
 /// The group that reads the streams of `slices.everyone`. No value of a view and no claim can name it,
 /// since an empty text is no name there.
@@ -36,6 +39,9 @@ const ALL_USERS: &str = "";
 
 /// How long the writer waits for the index. It also renews the lease, so it cannot wait long.
 const WRITER_PATIENCE: Duration = Duration::from_millis(100);
+
+/// The number of streams that are looked up at a time, so that other followers get a reader too.
+pub(crate) const LOOKUP_STREAMS: usize = 1_000;
 
 /// The sources of a slice, as a key or token has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -69,6 +75,7 @@ pub(crate) struct Slices {
     joined: Notify,
     /// True once somebody has asked for a slice.
     is_wanted: AtomicBool,
+    snapshot_turns: SnapshotTurns,
 }
 
 #[derive(Debug, Default)]

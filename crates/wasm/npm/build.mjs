@@ -27,6 +27,8 @@ const operands = Array.from({ length: 256 }, () => []);
 for (const [first, last, lanes] of [[0x20, 0x22, [1]], [0x0c, 0x0d, [2]], [0x41, 0x41, [3]], [0x42, 0x42, [4]], [0x28, 0x3e, [0, 5]]]) {
   operands.fill(lanes, first, last + 1);
 }
+// The numbers of called functions stay with their calls, but must not be taken for instructions.
+operands.fill([0], 0x10, 0x12);
 
 split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));

@@ -74,6 +74,14 @@ impl Follower {
         is_resumed
     }
 
+    /// Calls [`Client::hold_events`], and [`Client::be_patient`] if that is wanted.
+    pub fn hold(&mut self, is_held: bool, is_patient: bool) {
+        self.client.hold_events(is_held);
+        if is_patient {
+            self.client.be_patient();
+        }
+    }
+
     /// Returns the parts of [`Client::kept`] as a list, if there are any.
     pub fn kept(&mut self) -> JsValue {
         self.client.kept().map_or(JsValue::UNDEFINED, |kept| {
@@ -294,6 +302,7 @@ impl Follower {
             client.is_partial().into(),
             (self.is_building || client.awaits_definitions()).into(),
             client.outdated_views().join("\0").into(),
+            client.lacks_snapshot().into(),
         ])
     }
 }

@@ -5,7 +5,7 @@
 const OFFLINE_MS = 300;
 
 /** The events of a node on this machine. Compressing them takes longer than sending them. Browsers always ask for it. */
-const NEAR = /^https?:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?\/events\?after=/;
+const NEAR = /^https?:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?\/(events|slice)\?after=/;
 
 /** Returns an error with a code, as all errors of this package have. */
 function coded(code, message, cause) {
@@ -97,6 +97,7 @@ class Connection {
   #senders = new Map();
   /** True if kept events were there at the start, so that it needs no token to begin. */
   #isResumed = false;
+  #isPatient = false;
   /** `stream`, `poll` or `away`, as the follower was last told. */
   #pace = "stream";
   #unwatchPage;
@@ -126,6 +127,24 @@ class Connection {
 
   renew() {
     this.#step("renew");
+  }
+
+  /** Takes no events until `release`. */
+  hold() {
+    this.#follower?.hold(true, false);
+  }
+
+  /** A patient connection tries to load the events for however long that takes. */
+  release(isPatient) {
+    this.#isPatient = isPatient;
+    this.#follower?.hold(false, isPatient);
+    this.#step("tick");
+  }
+
+  /** Asks for the events anew, and is not live until a node has answered. */
+  reconnect() {
+    this.#step("away");
+    this.#step(this.#pace);
   }
 
   #setPace(pace) {
@@ -159,6 +178,11 @@ class Connection {
   /** The views of an application that the server has in another version. */
   get outdatedViews() {
     return this.#parts[11] ? this.#parts[11].split("\0") : [];
+  }
+
+  /** True if it was to start from a snapshot, and loads the events instead. */
+  get lacksSnapshot() {
+    return this.#parts[12];
   }
 
   kept() {
@@ -318,8 +342,10 @@ class Connection {
       if (mayBeOld(answer)) answer = await answer.arrayBuffer().then(attempt);
       const { headers, body } = answer;
       // Once the function has given a good token, it may do so again. So the follower gets a status that is not final.
-      const status = mayBeOld(answer) && !this.#waits.has(0) ? 503 : answer.status;
+      const status = mayBeOld(answer) && (this.#isPatient || !this.#waits.has(0)) ? 503 : answer.status;
       hear("head", { headers, status });
+      const isBeforeEvents = status === 200 && address.endsWith("/views") && this.#waits.has(0) && !this.#isResumed;
+      if (isBeforeEvents && this.#follower) this.#options.beforeEvents?.(headers.get("everview-start") === "snapshot");
       const reader = body?.getReader();
       const isStream = headers.get("content-type") === "text/event-stream";
       const decoder = !this.#options.hasViews && status === 200 && address.endsWith("/definitions") && new TextDecoder();
@@ -374,7 +400,7 @@ class Connection {
       // The request leaves after the step that asked for it.
       return typeof (await token) === "function" ? await token() : token;
     } catch (error) {
-      if (!this.#isResumed) this.#waits.get(0)?.reject(error);
+      if (!this.#isResumed && !this.#isPatient) this.#waits.get(0)?.reject(error);
       throw new Error(`the function for the token has failed: ${error?.message ?? error}`);
     }
   }

@@ -52,7 +52,7 @@ export class EngineClient {
 
 export class PageClient {
   static async open(keep) {
-    return Object.assign(new PageClient(), { db: await Everview.open({ app: { deciders, writes }, keep }) });
+    return Object.assign(new PageClient(), { db: await Everview.open({ app: { deciders, writes }, keep }), keep });
   }
 
   /** Opens lists too, which stay open through all steps. The last one is computed by the nodes. */
@@ -63,7 +63,8 @@ export class PageClient {
       teams: this.db.live(sql`SELECT team, SUM(cents) AS cents FROM accounts WHERE cents > ${0} GROUP BY team`),
       richestOfGroups: this.nodes.live(RICHEST),
     };
-    return this.db.follow(urls, { token });
+    // With `keep`, this gives the lists a head start, which such small slices would not get otherwise.
+    return this.db.follow(urls, { token, start: this.keep ? "snapshot" : "first" });
   }
 
   send({ type, stream, data, key }) {

@@ -150,6 +150,12 @@ impl Engine {
         self.snapshot_with(&[], None)
     }
 
+    /// Returns a snapshot like [`Engine::snapshot_of_views`] that is larger, but smaller after gzip.
+    pub fn uncompressed_snapshot_of_views(&mut self) -> Vec<u8> {
+        let pack = |it: Vec<u8>| packed::pack_with(packed::uncompressed, MAGIC, VERSION, &it);
+        self.snapshot_content(&[], None).map(pack).unwrap_or_default()
+    }
+
     /// Returns a snapshot like [`Engine::snapshot_of_views`] of a [window](Log::is_window), which
     /// has to be told the streams of all events, each with a number of its events. A stream may come
     /// several times. The result is empty if the numbers do not add up to the head.
@@ -167,8 +173,13 @@ impl Engine {
     }
 
     fn snapshot_with(&mut self, events: &[u8], streams: Option<&NameTable>) -> Vec<u8> {
+        let content = self.snapshot_content(events, streams);
+        content.map(|content| packed::pack(MAGIC, VERSION, &content)).unwrap_or_default()
+    }
+
+    fn snapshot_content(&mut self, events: &[u8], streams: Option<&NameTable>) -> Option<Vec<u8>> {
         if self.log.is_window() && streams.is_none() {
-            return Vec::new();
+            return None;
         }
         self.log.recognise();
         let playhead = self.position();
@@ -177,9 +188,9 @@ impl Engine {
         self.seek(playhead);
         let lacks_rows = |view: &ViewState| view.failure.is_some() && !view.is_derived();
         if self.failure().is_some() || self.views.all.iter().any(lacks_rows) {
-            return Vec::new();
+            return None;
         }
-        blob
+        Some(blob)
     }
 
     fn write_snapshot(&self, events: &[u8], streams: Option<&NameTable>) -> Vec<u8> {
@@ -206,7 +217,7 @@ impl Engine {
         out.list(self.log.receipts().iter(), receipts::write);
         out.number(events.len() as u64);
         out.bytes(events);
-        packed::pack(MAGIC, VERSION, &out.finish())
+        out.finish()
     }
 
     fn write_view(&self, out: &mut Writer, view: &ViewState) {

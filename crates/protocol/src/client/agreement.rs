@@ -78,9 +78,9 @@ impl Agreement {
         }
     }
 
-    /// Returns true if an engine has the server's definitions.
-    pub(super) fn is_of(&self, engine: &Engine) -> bool {
-        self.theirs.as_deref() == Some(engine.definitions())
+    /// Returns the server's definitions, if an engine has their table views and upcasters.
+    pub(super) fn with_tables_of(&self, engine: &Engine) -> Option<&Definitions> {
+        self.theirs.as_deref().filter(|theirs| theirs.tables() == engine.definitions().tables())
     }
 
     pub(super) fn forget_digests(&mut self) {
@@ -105,6 +105,7 @@ impl Client {
     /// Compares the definitions and the rows of an engine with the server's. Rows are compared only
     /// while its views are at the last event of the server, and show no predictions.
     pub fn compare(&mut self, engine: &Engine) {
+        self.check_own_views(engine);
         let (is_live, agreement) = (self.status() == Status::Live, &mut self.agreement);
         let Some(link) = self.mirror.as_ref().map(crate::wire::Mirror::link) else { return };
         let are_own =
@@ -201,7 +202,9 @@ impl Client {
     }
 
     pub(super) fn disagreement(&self) -> Option<&'static str> {
-        if self.phase == Phase::Reloading {
+        if self.phase == Phase::Reloading && self.target.starts_from_snapshot {
+            Some("the snapshot no longer fits, so the rows are loaded anew")
+        } else if self.phase == Phase::Reloading {
             Some("the rows differed from the server's, so its log is loaded anew")
         } else if self.link().and_then(Link::proof) == Some(Proof::Different) {
             Some("the events differ from the server's slice, and will be loaded anew")

@@ -174,6 +174,8 @@ impl Client {
     pub(super) fn delay(&self) -> Option<String> {
         let first = self.queue.all.front().filter(|first| self.now - first.since > ANSWER_MS)?;
         let cause = match (&first.accepted, &self.queue.problem) {
+            // The progress tells of that wait.
+            (Some(_), _) if self.phase == Phase::Loading => return None,
             (Some(_), _) => "its events have not arrived",
             (None, Some(problem)) => problem,
             (None, None) => "no node has answered it",

@@ -1,4 +1,4 @@
-//! A client that wants no past, and so starts from a snapshot of the node's views.
+//! A client that wants no past, and so starts from a snapshot of the node's views, or of its slice.
 //!
 //! The events always give the same rows. So whenever a snapshot cannot be used, the client loads
 //! them instead, and a notice says why.
@@ -8,11 +8,20 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use everview_cluster::Lineage;
-use everview_core::{Digest, Engine, Position};
+use everview_core::{Digest, Engine, Position, RestoreError};
 
 use super::exchange::Purpose;
 use super::{AnswerHead, Client, Phase};
-use crate::wire::{Mirror, bits, cursor};
+use crate::wire::{Link, Mirror, bits, cursor};
+
+/// The number of reloads after which a slice is loaded by its events. Then a stream that enters or
+/// leaves costs only its own.
+const MOST_RELOADS: u32 = 3;
+
+/// The most events in the snapshot of a slice. Each takes memory, and no node sends as many.
+const MOST_EVENTS: u64 = 1 << 22;
+
+const OTHER_VIEWS: &str = "the views are not the node's";
 
 /// The state of a client's start from a snapshot.
 #[derive(Debug, Default)]
@@ -56,6 +65,11 @@ impl SnapshotState {
 }
 
 impl Client {
+    /// Returns true if it was to start from a snapshot, and loads the events instead.
+    pub const fn lacks_snapshot(&self) -> bool {
+        self.snapshot.refusal.is_some()
+    }
+
     /// Decides how a new link begins.
     pub(super) fn plan_start(&mut self) {
         self.abort(&|purpose| purpose == Purpose::Snapshot);
@@ -63,8 +77,10 @@ impl Client {
             self.snapshot.stage = Stage::Unused;
         } else if self.keeping.is_on {
             self.snapshot.refuse("`keep` needs them".into());
-        } else if self.filter.is_some() || self.needs_slice() {
+        } else if self.filter.is_some() {
             self.snapshot.refuse("only a part of the log is followed".into());
+        } else if self.needs_slice() && MOST_RELOADS < self.reloads.0 {
+            self.snapshot.refuse("streams often enter or leave the slice".into());
         } else {
             self.snapshot.stage = Stage::Wanted;
         }
@@ -83,7 +99,10 @@ impl Client {
         }
         if self.snapshot.stage == Stage::Wanted {
             self.snapshot.stage = Stage::Asked;
-            self.get(Purpose::Snapshot, self.feed.node, "/snapshot");
+            let definitions = Digest::of(self.agreement.text.as_bytes());
+            let of_slice = format!("/slice/snapshot?definitions={definitions}");
+            let path = if self.follows_slice() { &of_slice } else { "/snapshot" };
+            self.get(Purpose::Snapshot, self.feed.node, path);
         }
         self.snapshot.stage == Stage::Asked || self.snapshot.has_arrived()
     }
@@ -104,22 +123,73 @@ impl Client {
         let restored = match self.snapshot.label {
             None => Err("the answer has no cursor or no digest".into()),
             Some(((_, Position::START), _)) => return false,
-            // Views with the same columns would accept the rows, and go on with other clauses.
-            _ if !self.agreement.is_of(engine) => Err("the views are not the node's".into()),
-            Some((after, digest)) => engine
-                .resume_at(&bytes, after.1, digest)
-                .map(|()| after)
-                .map_err(|error| error.to_string()),
+            Some((after, digest)) => self.give(engine, &bytes, after.1, digest).map(|()| after),
         };
         match (restored, &mut self.mirror) {
             (Ok((lineage, position)), Some(mirror)) => {
-                mirror.link_mut().start_after(lineage, position);
+                mirror.link_mut().start_after(lineage, position, engine.log());
                 self.snapshot.stage = Stage::Restored;
             }
             (Ok(_), None) => {}
             (Err(reason), _) => self.snapshot.refuse(reason),
         }
         self.snapshot.stage == Stage::Restored
+    }
+
+    fn follows_slice(&self) -> bool {
+        self.link().and_then(Link::proof).is_some()
+    }
+
+    /// Resumes a snapshot with the views of which it has the digest, and gives the engine its own again.
+    fn give(
+        &self,
+        engine: &mut Engine,
+        bytes: &[u8],
+        position: Position,
+        digest: Digest,
+    ) -> Result<(), String> {
+        // Views with the same columns would accept the rows, and go on with other clauses.
+        let theirs = self.agreement.with_tables_of(engine).ok_or(OTHER_VIEWS)?;
+        let own = engine.definitions().clone();
+        let mut resume = || -> Result<(), RestoreError> {
+            if self.follows_slice() {
+                engine.define(&theirs.tables())?;
+                // The sum of the slice will show whether it has the events up to that position.
+                engine.resume(bytes)?;
+                if MOST_EVENTS < engine.head().get() {
+                    return Err(RestoreError::Foreign);
+                }
+            } else {
+                engine.define(theirs)?;
+                engine.resume_at(bytes, position, digest)?;
+            }
+            Ok(engine.define(&own)?)
+        };
+        let Err(error) = resume() else { return Ok(()) };
+        let undone = engine.clear().and_then(|()| engine.define(&own));
+        Err(undone.map_or_else(RestoreError::from, |()| error).to_string())
+    }
+
+    /// Ends the request for a snapshot that an engine with views of its own could not use.
+    pub(super) fn check_own_views(&mut self, engine: &Engine) {
+        if self.snapshot.stage == Stage::Asked
+            && self.target.has_views
+            && !engine.definitions().views.is_empty()
+            && self.agreement.with_tables_of(engine).is_none()
+        {
+            self.abort(&|purpose| purpose == Purpose::Snapshot);
+            self.snapshot.refuse(OTHER_VIEWS.into());
+            self.is_due(self.now + 1);
+        }
+    }
+
+    /// Drops the snapshot of a slice if a stream enters or leaves that has events before it.
+    pub(super) fn check_splices(&mut self, engine: &Engine) {
+        if self.snapshot.stage == Stage::Restored
+            && self.mirror.as_ref().is_some_and(|it| it.splices_before(engine.log().base()))
+        {
+            self.start_again();
+        }
     }
 
     /// Drops the snapshot once the log has events of two regions: a late one may belong before it.

@@ -201,7 +201,9 @@ impl Link {
         let Some(positions) = self.positions() else {
             return Some(position).filter(|it| (Position::new(1)..=self.position()).contains(it));
         };
-        positions.get(usize::try_from(position.get().checked_sub(1)?).ok()?).copied()
+        let at = usize::try_from(position.get().checked_sub(1)?).ok()?;
+        // Of the events in a snapshot, only the last has its own position.
+        positions.get(at).filter(|it| positions.get(at + 1) != Some(it)).copied()
     }
 
     /// Returns the position in the node's log up to which all wanted events were passed on.

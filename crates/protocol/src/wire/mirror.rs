@@ -126,6 +126,11 @@ impl Mirror {
         self.merger.as_ref().is_some_and(Merger::has_stamps)
     }
 
+    /// Returns true if a stream enters or leaves a slice with events up to a position of the engine.
+    pub(crate) fn splices_before(&self, position: Position) -> bool {
+        self.changes.iter().any(|it| matches!(it, Action::Splice(splice) if splice.kept < position))
+    }
+
     /// Handles an input at the time `now`.
     pub fn step(&mut self, now: Timestamp, input: LinkInput<'_>) -> Wanted {
         let mut wanted = Wanted { open: None, until: now };

@@ -112,7 +112,8 @@ impl Need {
             ("GET", "/inquiry") => (Read, Target::Views),
             (
                 "GET",
-                "/slice" | "/views" | "/definitions" | "/commands" | "/cluster" | "/status",
+                "/slice" | "/slice/snapshot" | "/views" | "/definitions" | "/commands" | "/cluster"
+                | "/status",
             )
             // Each command of a batch is checked again.
             | ("POST", "/slice" | "/commands") => (Read, Target::Slice),

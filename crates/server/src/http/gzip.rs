@@ -29,12 +29,13 @@ const LAST_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Dense;
 
-/// Compresses a text response if the client accepts gzip.
+/// Compresses a response with text, or a [`Dense`] one, if the client accepts gzip.
 pub(super) async fn pack(request: Request, next: Next) -> Response {
     let is_accepted = is_accepted(request.headers());
     let mut response = next.run(request).await;
+    let is_dense = response.extensions().get::<Dense>().is_some();
     let headers = response.headers_mut();
-    if headers.contains_key(header::CONTENT_ENCODING) || !is_text(headers) {
+    if headers.contains_key(header::CONTENT_ENCODING) || !(is_dense || is_text(headers)) {
         return response;
     }
     headers.append(header::VARY, HeaderValue::from_static("accept-encoding"));
@@ -45,7 +46,6 @@ pub(super) async fn pack(request: Request, next: Next) -> Response {
     let headers = response.headers_mut();
     headers.remove(header::CONTENT_LENGTH);
     headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-    let is_dense = response.extensions().get::<Dense>().is_some();
     let level = if is_dense { Compression::default() } else { Compression::fast() };
     response.map(|body| {
         Body::new(GzipBody { body, level, sum: Crc::new(), has_header: false, is_ended: false })

@@ -31,7 +31,7 @@ pub(crate) struct Allowed {
 /// The response headers that pages may read.
 const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position, \
                     everview-count, everview-errors, everview-left-out, everview-role, everview-slice, \
-                    everview-user, everview-rights, everview-expires-in, ratelimit, \
+                    everview-user, everview-rights, everview-expires-in, everview-start, ratelimit, \
                     ratelimit-policy, retry-after, www-authenticate";
 
 /// An allowed origin or host name that is none.

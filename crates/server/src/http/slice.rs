@@ -1,6 +1,7 @@
 //! The address at which a key or token follows its slice. `everview_protocol::wire` has the messages.
 
 mod sending;
+pub(super) mod snapshot;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -90,8 +91,7 @@ async fn answer(
     let sum = sum.ok_or_else(|| {
         Problem::bad_request("sum-invalid", "expected 32 hexadecimal digits as `sum`")
     })?;
-    let slice =
-        of(&node, reach.unwrap_or(Reach { streams: vec!["*".into()], ..Reach::default() }))?;
+    let slice = of(&node, reach.unwrap_or_else(all_streams))?;
     slice.note_login();
     // The history is read first. If a term follows, the answer ends with that history.
     let (history, _, shared) = events::place_of(&node, &resume, Followed::Slice).await?;
@@ -119,6 +119,11 @@ async fn answer(
         response.extensions_mut().insert(Dense);
     }
     Ok(response)
+}
+
+/// Returns the reach of a key or token that may read everything.
+fn all_streams() -> Reach {
+    Reach { streams: vec!["*".into()], ..Reach::default() }
 }
 
 /// Returns the slice of a key or token.

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use everview_core::Digest;
 use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole, RegionReport};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -194,11 +195,14 @@ pub(super) async fn snapshot(State(node): State<Arc<Node>>) -> Result<Response, 
         let detail = "there is no snapshot while a table view has failed: see /views";
         return Err(Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "view-failed", detail));
     }
-    let cursor = cursor_at(&history, position);
-    let headers = [
-        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+    Ok((snapshot_headers(cursor_at(&history, position), digest), bytes).into_response())
+}
+
+pub(super) fn snapshot_headers(cursor: String, digest: Digest) -> [(HeaderName, String); 4] {
+    [
+        (header::CONTENT_TYPE, "application/octet-stream".into()),
+        (header::CACHE_CONTROL, "no-store".into()),
         (HeaderName::from_static("everview-cursor"), cursor),
         (HeaderName::from_static("everview-digest"), digest.to_string()),
-    ];
-    Ok((headers, bytes).into_response())
+    ]
 }

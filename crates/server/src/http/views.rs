@@ -19,7 +19,7 @@ use crate::node::Node;
 use crate::output::csv_header;
 use crate::output::json::quoted;
 use crate::reads::{self, RowsError, group_column};
-use crate::slices::matches;
+use crate::slices::{Slice, matches};
 use crate::views::{NotInLog, PastError, PointInTime, notices};
 
 /// The number of rows that are returned without `limit`.
@@ -139,8 +139,9 @@ pub(super) struct BuildProgress {
 pub(super) async fn list(
     State(node): State<Arc<Node>>,
     Within(reach): Within,
-) -> Result<axum::Json<ViewList>, Problem> {
+) -> Result<Response, Problem> {
     let slices = Arc::clone(&node.views.slices);
+    let slice = reach.clone().filter(|_| node.region.is_none()).map(|reach| slices.of(reach));
     let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
     let views = node.views.run_on_latest(move |engine| {
         let position = engine.position().get();
@@ -171,7 +172,9 @@ pub(super) async fn list(
             notices: Some(of_reactions.chain(notices(engine, &slices)).collect()),
         }
     });
-    Ok(axum::Json(views.await?))
+    let views = axum::Json(views.await?);
+    let advice = slice.filter(Slice::gains_from_snapshot).map(|_| [("everview-start", "snapshot")]);
+    Ok((advice, views).into_response())
 }
 
 /// Rows of a view.

@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::closing::has_rights;
 use super::comparison::PageRows;
-use super::{Following, Held, Reach, Slice, SliceChange};
-use crate::log::{Readers, Record};
+use super::{Following, Held, LOOKUP_STREAMS, Reach, Slice, SliceChange};
+use crate::log::{LogError, Readers, Record};
 use crate::views::Views;
 
 /// The number of users whose slices are compared.
@@ -116,16 +116,26 @@ impl Sample {
     }
 }
 
+/// Returns the position and the stream of each event of a whole slice, in the order of the log.
+pub(super) async fn events_of(
+    whole: &SliceChange,
+    readers: &Readers,
+) -> Result<Vec<(Position, Arc<str>)>, LogError> {
+    let mut events = Vec::new();
+    for some in whole.missing.chunks(LOOKUP_STREAMS) {
+        let streams = some.iter().map(|it| Arc::clone(&it.stream)).collect();
+        let found = readers.positions(streams, (Position::START, whole.position)).await?;
+        for (missing, positions) in some.iter().zip(found) {
+            events.extend(positions.into_iter().map(|it| (it, Arc::clone(&missing.stream))));
+        }
+    }
+    events.sort_unstable();
+    Ok(events)
+}
+
 /// Returns the events of a whole slice in the order of the log, unless they are too large or cannot be read.
 pub(super) async fn records_of(whole: &SliceChange, readers: &Readers) -> Option<Vec<Record>> {
-    let streams: Vec<_> = whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
-    let positions =
-        readers.positions(streams.clone(), (Position::START, whole.position)).await.ok()?;
-    let mut wanted = Vec::new();
-    for (stream, positions) in streams.iter().zip(positions) {
-        wanted.extend(positions.into_iter().map(|position| (position, Arc::clone(stream))));
-    }
-    wanted.sort_unstable();
+    let wanted = events_of(whole, readers).await.ok()?;
     let count = wanted.len();
     readers.at(wanted, MAX_BYTES).await.ok().filter(|records| records.len() == count)
 }

@@ -519,7 +519,8 @@ export class Everview<Types extends AppTypes = any> {
 
   async #find(query: Asked, position?: number, aggregates?: string): Promise<Table> {
     this.#usage.noteQuery(query);
-    const table = await this.#engine.call("find", query, position, aggregates);
+    const { call } = this.#engine;
+    const table = await (position === undefined ? call("find", query, position, aggregates) : call("findAt", query, position));
     if (table.leftOut) this.#warnings.expect();
     return table;
   }

@@ -74,7 +74,7 @@ export interface Definitions {
   projectors: readonly (readonly [name: string, projector: Projector])[];
   /** The names of the functions that the worker must have imported itself. */
   imported?: string;
-  /** For an application: the text with its slices, which a node's snapshot has too. */
+  /** For an application: the text with its slices, which tells its versions apart. */
   ofNode?: string | undefined;
 }
 

@@ -6,10 +6,12 @@ import { Crowd } from "./crowd.js";
 import type { Definitions } from "./definitions.js";
 import { findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
-import type { AtTime, Command, ContextDecider, Intake, Live, LoadProgress, Outcome, ReadOptions } from "./exports.js";
+import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
+import type { Following } from "./following.js";
+import { HeadStart } from "./headstart.js";
 import type { HostedEngine } from "./hosted.js";
 import { type Inquiries, inquiries } from "./inquiries.js";
-import { Keeper, type KeptConnection } from "./keep/keeper.js";
+import { Keeper } from "./keep/keeper.js";
 import type { Keep } from "./keep/option.js";
 import type { Keeping, Submitted } from "./keep/state.js";
 import { loginOf } from "./login.js";
@@ -40,6 +42,8 @@ export interface Connection {
   readonly node?: string;
   /** Present while the log of a node is loaded, and while the engine is at least 1,000 events behind. */
   readonly progress?: LoadProgress;
+  /** Present while the rows come from a snapshot, and the events before it are loaded. Predictions and the past wait for them. */
+  readonly past?: LoadProgress;
   /** Present if the node runs another version of something that this page uses of its `app`. */
   readonly outdated?: Outdated;
 }
@@ -70,18 +74,6 @@ export interface News {
 /** The result of adding events. */
 export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
 
-/** An engine with the connection of `live.js`. */
-type Following = HostedEngine & Pick<Live, "close" | "serverPosition" | "state"> & {
-  __connection: KeptConnection & {
-    isPartial: boolean | undefined;
-    hasOldViews: boolean | undefined;
-    outdatedViews: string[];
-    notePage(change: PageChange): void;
-    renew(): void;
-    sync(key: string, signal: AbortSignal): Promise<unknown>;
-  };
-};
-
 /** How far a command has come that the program posts itself, as `notePosted` takes it. */
 const [ACCEPTED, ANSWERED, OVERDUE, DONE] = [0, 1, 2, 3];
 
@@ -104,6 +96,7 @@ export class Host {
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
   #following: Following | undefined;
+  #headStart: HeadStart | undefined;
   /** True until it is known what is at the other end. */
   #isOpening = false;
   /** The functions that take the logins of commands, by the numbers of their waits. */
@@ -125,6 +118,11 @@ export class Host {
     return this.#following === this.#engine ? this.#following : undefined;
   }
 
+  /** The engine of a head start, while queries read it. */
+  get #early(): Following | undefined {
+    return this.#headStart?.shown;
+  }
+
   constructor(changed: () => void) {
     this.#changed = changed;
     this.#keeper = new Keeper(changed);
@@ -133,6 +131,7 @@ export class Host {
 
   /** Runs a call of the page, after those that wait for the data of time zones. */
   inTurn(name: string, run: () => unknown): unknown {
+    if (this.#headStart?.delays(name)) return this.#headStart.ended.then(() => this.inTurn(name, run));
     return name === "giveZones" ? run() : this.#zones.inTurn(run);
   }
 
@@ -141,24 +140,37 @@ export class Host {
   }
 
   news(): News {
-    const { position, head, confirmed } = this.#engine;
-    const serverPosition = this.#node && (this.#node.serverPosition(confirmed) ?? 0);
+    const ofNode = this.#early ?? this.#node;
+    const engine = ofNode ?? this.#engine;
+    const { position, head, confirmed } = engine;
+    const serverPosition = ofNode && (ofNode.serverPosition(confirmed) ?? 0);
     const begun = performance.now();
     const queries = [...this.#queries].flatMap(([number, watched]) => {
-      const change = watched.changed(this.#engine, this.#zones.explain);
+      const change = watched.changed(engine, this.#zones.explain);
       if (change && "rows" in change) this.#notices.note(watched.query, change);
       return change ? [[number, change] as const] : [];
     });
     const ended = performance.now();
     this.#restsUntil = ended + Math.max(REST_MS, REST_TIMES * (ended - begun));
-    const state = this.#following?.state;
-    const progress = state?.progress && { progress: state.progress };
-    const node = this.#node && { node: this.#node.state.node };
-    const keeping = this.#keeper.news(predictedRejections(this.#engine));
+    const keeping = this.#keeper.news(predictedRejections(engine));
     const tokens = this.#untoldTokens.splice(0);
-    const reloads = state?.reloads ?? 0;
-    const { hasOldViews, outdatedViews } = this.#node?.__connection ?? {};
-    return { position, head, confirmed, serverPosition, reloads, hasOldViews, outdatedViews, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping, wantsZones: this.#zones.news() };
+    const reloads = this.#following?.state?.reloads ?? 0;
+    const { hasOldViews, outdatedViews } = ofNode?.__connection ?? {};
+    return { position, head, confirmed, serverPosition, reloads, hasOldViews, outdatedViews, connection: this.#connection(), queries, tokens, keeping, wantsZones: this.#zones.news() };
+  }
+
+  #connection(): Connection | undefined {
+    const own = this.#following?.state;
+    if (!own) return undefined;
+    const early = this.#early?.state;
+    const { status, node, progress, position } = early ?? own;
+    return {
+      status,
+      problem: this.#headStart?.engine?.state.problem ?? own.problem,
+      ...((early ?? this.#node) && { node }),
+      ...(progress && { progress }),
+      ...(early && { past: own.progress ?? { loaded: position, total: position } }),
+    };
   }
 
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
@@ -186,16 +198,20 @@ export class Host {
   }
 
   unwatch(number: number): void {
-    this.#queries.get(number)?.end(this.#engine);
+    this.#queries.get(number)?.end(this.#early ?? this.#engine);
     this.#queries.delete(number);
   }
 
   /** Returns the rows of a query, or aggregates over them, now or at a position. */
   find(asked: Asked, position?: number, aggregates?: string): Table {
     const query = withTexts(asked);
-    const table = findRows(this.#engine, query, position, aggregates);
+    const table = findRows(this.#early ?? this.#engine, query, position, aggregates);
     this.#notices.note(query, table);
     return table;
+  }
+
+  findAt(asked: Asked, position: number): Table {
+    return this.find(asked, position);
   }
 
   inquire(name: keyof Inquiries, values: unknown[]): unknown {
@@ -212,6 +228,7 @@ export class Host {
       throw coded("define-refused", "the views are those of the followed server: open with `views` to have your own");
     }
     this.#engine.define(text);
+    this.#headStart?.end();
     if (this.#isOpening && !this.#node) this.#following?.define(text);
     this.#definitions = { ...this.#definitions, text, ofNode: undefined };
   }
@@ -226,7 +243,7 @@ export class Host {
 
   /** Reads a part of an input. Returns the result for the input so far. */
   read(input: number, part: Uint8Array | string, isLast: boolean, options?: ReadOptions): Added {
-    if (this.#node) throw coded("add-refused", "the events are those of the followed server: send it a command");
+    if (this.#early ?? this.#node) throw coded("add-refused", "the events are those of the followed server: send it a command");
     const bytes = typeof part === "string" ? new TextEncoder().encode(part) : part;
     const begun = this.#inputs.get(input) ?? { reader: new Reader(options), before: this.#engine.intake() };
     const { reader, before } = begun;
@@ -260,9 +277,7 @@ export class Host {
     this.#unfollow();
     forgetUser(this.#engine);
     const token = given === true ? () => this.#askForToken() : given;
-    const engine = new Engine() as HostedEngine as Following;
-    const { ofNode } = this.#definitions;
-    this.#prepare(engine, start === "snapshot" ? ofNode : undefined);
+    const engine = this.#newEngine();
     let messages: Messages;
     const read = (bytes: Uint8Array, isFirst: boolean) => {
       if (isFirst) messages = new Messages();
@@ -274,9 +289,11 @@ export class Host {
     const found = () => {
       this.#engine.free();
       this.#engine = engine;
+      this.#keeper.keepEvents(engine.__connection);
       this.#keeper.follow(engine.__connection);
     };
     const watch = () => {
+      this.#headStart?.check();
       this.#keeper.changed();
       clearTimeout(this.#rest);
       // Answering large queries after each piece would take longer than the events do.
@@ -285,22 +302,43 @@ export class Host {
       else this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, app: ofNode, token, watch, found, start, loginOf, crowd: new Crowd(), prepare: this.#zones.prepare };
+    const options = { addresses: [url].flat(), hasViews, app: this.#definitions.ofNode, token, watch, found, start, loginOf, crowd: new Crowd(), prepare: this.#zones.prepare };
     this.#following = engine;
     const opening = this.#during(wait, async (signal) => {
       const loading = this.#keeper.load(options.addresses, () => engine.__connection?.user);
       const keeping = loading && (await loading);
       if (keeping && !hasViews) await this.#zones.prepare(keeping.definitions());
       if (this.#following !== engine) throw coded("closed", "the server is not followed any more");
-      return followWith(engine, { ...options, keeping, signal, messages: Array.isArray(url) ? undefined : read });
+      // Without `keep`, this engine takes the snapshot itself if the program wants one.
+      const beforeEvents = (isAdvised: boolean) => (start === "snapshot" ? keeping : isAdvised) && this.#beginHeadStart(engine, options);
+      const own = { keeping, signal, beforeEvents, messages: Array.isArray(url) ? undefined : read };
+      return followWith(engine, { ...options, ...own, ...(keeping && start === "snapshot" && { start: "first" }) });
     });
     this.#isOpening = true;
     const hasFailed = await opening.then(() => false, () => true);
     if (this.#following === engine) {
       this.#isOpening = false;
       this.#keeper.loaded(hasFailed);
+      this.#headStart?.handOver();
+      await this.#headStart?.ended;
     }
     await opening;
+  }
+
+  /** Lets the live queries have their rows from a snapshot, before an engine loads its events. */
+  #beginHeadStart(own: Following, options: { addresses: string[] }): void {
+    if (this.#headStart || this.#queries.size === 0 || this.#definitions.projectors.length > 0) return;
+    // A filter has no snapshot, and a single URL may be that of the node's events.
+    if (options.addresses[0].includes("?")) return;
+    const addresses = options.addresses.length > 1 ? options.addresses : [own.state.node];
+    const headStart = new HeadStart(this.#newEngine(), own, { ...options, addresses }, this.#changed);
+    this.#headStart = headStart;
+    void headStart.begun.then(() => {
+      if (!headStart.shown) return;
+      this.#keeper.follow(own.__connection);
+      // If the head start fails, these lists have to replace its rows.
+      for (const watched of this.#queries.values()) watched.end(this.#engine);
+    });
   }
 
   /** Resolves when the events that have arrived are kept. */
@@ -357,10 +395,12 @@ export class Host {
 
   renewToken(): void {
     this.#following?.__connection?.renew();
+    this.#headStart?.engine?.__connection.renew();
   }
 
   notePage(change: PageChange): void {
     this.#following?.__connection?.notePage(change);
+    this.#early?.__connection.notePage(change);
     if (change === "leave") return;
     this.#zones.wake();
     this.#keeper.outbox.wake();
@@ -374,7 +414,14 @@ export class Host {
     this.#isClosed = true;
   }
 
-  #prepare(engine: HostedEngine, text = this.#definitions.text): void {
+  #newEngine(): Following {
+    const engine = new Engine() as HostedEngine;
+    this.#prepare(engine);
+    return engine as Following;
+  }
+
+  #prepare(engine: HostedEngine): void {
+    const { text } = this.#definitions;
     this.#definitions.projectors.forEach(([name, projector]) => engine.register(name, projector));
     if (text !== undefined) engine.define(text);
     this.#deciders.forEach((decider) => engine.registerDecider(decider));
@@ -415,6 +462,8 @@ export class Host {
     this.#tokens.clear();
     clearTimeout(this.#rest);
     this.#keeper.unfollow();
+    this.#headStart?.end();
+    this.#headStart = undefined;
     if (this.#node) this.#node.close();
     else this.#following?.free();
     this.#following = undefined;

@@ -109,9 +109,9 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     this.#change = before === this.#shown && !watch.rows.every(Array.isArray) ? watch : undefined;
   }
 
-  /** Takes back first rows that are still shown. */
-  forget(first: First): void {
-    if (this.#shown === first.table) [this.#shown, this.isReady] = [undefined, false];
+  /** Takes back first rows that are still shown, or else any rows. */
+  forget(first?: First): void {
+    if (!first || this.#shown === first.table) [this.#shown, this.isReady] = [undefined, false];
   }
 
   /** Shows the answer unless it is held. Returns the function that tells the listeners, if something has changed. */

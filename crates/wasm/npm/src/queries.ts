@@ -64,13 +64,20 @@ export class Queries {
 
   /** Takes over what the engine has told. Returns a function that tells the listeners. */
   take(changes: readonly (readonly [number, Watch])[], state: State): () => void {
-    const { head } = this.#state;
+    const { head, connection } = this.#state;
     this.#state = state;
+    // A head start loses its rows when the user may no longer see some of them.
+    if (connection?.past && head > 0 && state.head === 0) for (const { live } of this.#all.values()) live.forget();
     for (const [number, watch] of changes) this.#all.get(number)?.live.take(watch);
-    if (this.#isLoaded && head > 0 && state.head === 0 && state.connection?.status === "reconnecting") {
+    if (
+      this.#isLoaded &&
+      head > 0 &&
+      state.head === 0 &&
+      (connection?.past || state.connection?.status === "reconnecting")
+    ) {
       // The log is loaded anew.
       this.#isLoaded = false;
-    } else if (this.#follows === 0 && state.connection?.status === "live") {
+    } else if ((this.#follows === 0 || state.connection?.past) && state.connection?.status === "live") {
       this.#isLoaded = true;
     }
     return this.#show();
@@ -152,7 +159,9 @@ export class Queries {
         answer !== query.saved &&
         position === head &&
         serverPosition !== undefined &&
-        connection?.status !== "closed"
+        connection?.status !== "closed" &&
+        // Without kept events, nothing would remove these rows after an erasure.
+        !connection?.past
       ) {
         this.#last?.save(query.key, answer, serverPosition, this.#server);
         query.saved = answer;

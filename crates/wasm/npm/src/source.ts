@@ -20,6 +20,8 @@ export interface ConnectionState {
   readonly node: string | undefined;
   /** Present while the client catches up. */
   readonly progress?: NonNullable<Connection["progress"]>;
+  /** Present while the rows come from a snapshot, and the events before it are loaded. */
+  readonly past?: NonNullable<Connection["past"]>;
   /** Present if the node runs another version of something that this page uses. */
   readonly outdated?: NonNullable<Connection["outdated"]>;
   /** The number of commands that wait for the server. */
@@ -33,7 +35,7 @@ const states = new WeakMap<Source, ConnectionState>();
 
 /** Returns the same object until something has changed. */
 export function connectionOf(source: Source): ConnectionState {
-  const { status = "connecting", problem, node, progress, outdated } = source.connection ?? {};
+  const { status = "connecting", problem, node, progress, past, outdated } = source.connection ?? {};
   const before = states.get(source) ?? CONNECTING;
   const isFirst = before.status === "connecting" && status === "reconnecting" && problem === undefined;
   const now: ConnectionState = {
@@ -41,6 +43,7 @@ export function connectionOf(source: Source): ConnectionState {
     problem,
     node,
     ...(progress && { progress }),
+    ...(past && { past }),
     ...(outdated && { outdated }),
     pending: source.pending?.length ?? 0,
   };

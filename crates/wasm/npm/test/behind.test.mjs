@@ -235,7 +235,7 @@ describe("a client that starts from a snapshot", { concurrency: true, timeout: 1
     assert.ok(live.row("orders", ["north-0"]).includes("cancelled"));
 
     const user = await own(connect(shop.url, { start, token: token("bob") }));
-    assert.deepEqual([user.rows("orders").total, /only a part/.test(user.notices())], [1, true]);
+    assert.deepEqual([user.rows("orders").total, user.event(1)], [1, undefined]);
   });
 });
 

@@ -25,7 +25,8 @@ export class Server {
   }
 
   get dataFolder() {
- return this.#folder; }
+    return this.#folder;
+  }
 
   /** Starts the server, again at the same address. */
   async start() {

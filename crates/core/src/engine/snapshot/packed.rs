@@ -28,12 +28,32 @@ pub(in crate::engine) enum Flaw {
 }
 
 pub(in crate::engine) fn pack(magic: &[u8], version: u64, content: &[u8]) -> Vec<u8> {
+    pack_with(lz4_flex::block::compress, magic, version, content)
+}
+
+/// Returns a block of LZ4 that has the bytes as they are: one run of literals.
+pub(super) fn uncompressed(block: &[u8]) -> Vec<u8> {
+    let mut out = alloc::vec![block.len().min(15).to_le_bytes()[0] << 4];
+    if let Some(more) = block.len().checked_sub(15) {
+        out.resize(1 + more / 255, 255);
+        out.push((more % 255).to_le_bytes()[0]);
+    }
+    out.extend_from_slice(block);
+    out
+}
+
+pub(super) fn pack_with(
+    compress: impl Fn(&[u8]) -> Vec<u8>,
+    magic: &[u8],
+    version: u64,
+    content: &[u8],
+) -> Vec<u8> {
     let mut out = Vec::with_capacity(content.len() / 2 + 64);
     out.extend_from_slice(magic);
     out.extend_from_slice(&version.to_le_bytes());
     out.extend_from_slice(&(content.len() as u64).to_le_bytes());
     for block in content.chunks(BLOCK_BYTES) {
-        let packed = lz4_flex::block::compress(block);
+        let packed = compress(block);
         // A packed block is hardly longer than an unpacked one, so its length fits.
         let length = u32::try_from(packed.len()).unwrap_or(u32::MAX);
         out.extend_from_slice(&length.to_le_bytes());
@@ -99,7 +119,7 @@ mod tests {
     use alloc::vec;
     use alloc::vec::Vec;
 
-    use super::{BLOCK_BYTES, Flaw, pack, unpack};
+    use super::{BLOCK_BYTES, Flaw, pack, pack_with, uncompressed, unpack};
     use crate::Digest;
 
     const MAGIC: &[u8] = b"magic";
@@ -113,6 +133,14 @@ mod tests {
         let checksum = Digest::of(&bytes).to_u128();
         bytes.extend_from_slice(&checksum.to_le_bytes());
         bytes
+    }
+
+    #[test]
+    fn uncompressed_bytes_come_back() {
+        for length in [1, 14, 15, 16, 269, 270, 271, BLOCK_BYTES + 1] {
+            let packed = pack_with(uncompressed, MAGIC, 2, &content(length));
+            assert_eq!(unpack(&packed, MAGIC, 2..=2, u64::MAX), Ok((2, content(length))));
+        }
     }
 
     #[test]

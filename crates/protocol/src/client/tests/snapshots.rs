@@ -95,7 +95,7 @@ fn all_events_are_loaded_if_the_snapshot_cannot_be_used() {
         (COUNTS, &|it| it.answer("/snapshot", 200, "", "<html>"), "no cursor"),
         (COUNTS, &|it| it.lose("/snapshot"), "no route"),
         (COUNTS, &|it| it.give_snapshot(node(COUNTS, 3), |bytes| _ = bytes.pop()), "damaged"),
-        (DOUBLES, &whole, "not the node's"),
+        (DOUBLES, &|_| {}, "not the node's"),
         (
             COUNTS,
             &|it| {

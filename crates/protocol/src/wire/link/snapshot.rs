@@ -1,13 +1,21 @@
 //! A link that goes on from a snapshot, of which it knows only the cursor.
 
 use everview_cluster::{Cursor, History, Lineage, Term};
-use everview_core::{Epoch, Position};
+use everview_core::{Epoch, Log, Position};
 
 use super::Link;
 
 impl Link {
-    /// Lets a new link begin after a snapshot.
-    pub(crate) fn start_after(&mut self, lineage: Lineage, position: Position) {
+    /// Lets a new link begin after a snapshot, from which an engine has this log.
+    pub(crate) fn start_after(&mut self, lineage: Lineage, position: Position, log: &Log) {
+        if let Some(part) = &mut self.part {
+            // The proof of a slice counts these events too. They all get the position of the last.
+            for (stream, events) in log.streams() {
+                for _ in 0..events {
+                    part.push(position, stream);
+                }
+            }
+        }
         // This term only gives the first request its cursor. No node has it, so the follower forgets
         // the snapshot unless it is confirmed.
         let term = Term { lineage, epoch: Epoch::default(), first: Position::START.next() };

@@ -20,15 +20,12 @@ use crate::http::guard::Limited;
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
 use crate::node::Node;
-use crate::slices::{Following, Missing, SliceChange};
+use crate::slices::{Following, LOOKUP_STREAMS, Missing, SliceChange};
 use crate::status::{Connected, Visitor};
 
 /// The most events in a piece, and the bytes after which it ends.
 const PIECE_EVENTS: usize = 2_000;
 const PIECE_BYTES: usize = 1 << 20;
-
-/// The number of streams that are looked up at a time, so that other followers get a reader too.
-const LOOKUP_STREAMS: usize = 1_000;
 
 /// The number of missing streams from which compressing densely takes longer than it saves.
 const LARGE_STREAMS: usize = 10_000;

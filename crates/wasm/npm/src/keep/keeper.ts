@@ -89,10 +89,14 @@ export class Keeper {
     return loaded.then(() => log.load()).then(() => keeping);
   }
 
+  /** Notes that a connection has a whole log. */
+  keepEvents(connection: KeptConnection): void {
+    if (this.#log) this.#log.source = connection;
+  }
+
   /** Notes that there is a node at the addresses. */
   follow(connection: KeptConnection): void {
     const log = this.#log;
-    if (log) log.source = connection;
     const destination: Destination = {
       servers: this.#servers,
       user: () => connection.user,

@@ -228,8 +228,9 @@ fn no_answer_to_a_limited_key_has_data_of_others() {
 
     let answers: Vec<Answer> = answers.into_iter().map(Answer::ended).collect();
     for Answer { request, text, .. } in &answers {
-        // A follower of a slice folds the views itself, so it gets their definitions.
-        let is_folded = request.starts_with("GET /definitions");
+        // A follower of a slice folds the views itself, so it gets their names and columns.
+        let is_folded =
+            ["GET /definitions", "GET /slice/snapshot"].iter().any(|it| request.starts_with(it));
         let names = ["MARK_view", "MARK_column"].into_iter().filter(|_| is_folded);
         let rest = names.fold(text.clone(), |text, name| text.replace(name, ""));
         assert!(!rest.to_ascii_uppercase().contains("MARK"), "{request}: {text}");
