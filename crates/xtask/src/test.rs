@@ -4,6 +4,8 @@ mod analysis;
 mod count;
 mod deploy;
 mod e2e;
+#[cfg(test)]
+mod folding;
 mod gate;
 mod javascript;
 mod layers;

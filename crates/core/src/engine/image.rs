@@ -1,7 +1,8 @@
 //! Images: the table views of an engine, in pieces that are quick to write and to read.
 //!
-//! An image is a cache. Unlike a snapshot it has no streams and no checksum, and only the program
-//! that wrote it may read it. The first piece describes the log and the views. Each later one has
+//! An image is a cache. Unlike a snapshot it has no streams and no checksum, and only a program with
+//! the same [`ImageWriter::FOLDING_VERSION`] may read it.
+//! The first piece describes the log and the views. Each later one has
 //! some rows of one view, after the texts that they are the first to use.
 
 use alloc::collections::VecDeque;
@@ -126,6 +127,10 @@ impl Engine {
 }
 
 impl ImageWriter {
+    /// A number that grows whenever the same events and declared table views may give another image:
+    /// by other rows, or by another layout.
+    pub const FOLDING_VERSION: u32 = 1;
+
     /// Returns the next piece, or none after the last. `engine` is the one that began the image,
     /// and has not been replaced or cleared since.
     pub fn next_piece(&mut self, engine: &Engine) -> Option<Vec<u8>> {

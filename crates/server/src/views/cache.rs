@@ -1,28 +1,20 @@
 //! A folder of files that are computed from the log, each for a position and a label.
 //!
-//! The name of a file has a hash of its label, of the log's history up to its position, and of the
-//! program. So a file that no longer fits is not found. Its content is a row of frames, each with its
+//! The name of a file has a hash of its label, of the log's history up to its position, and of the way of
+//! folding. So a file that no longer fits is not found. Its content is a row of frames, each with its
 //! length and a checksum that goes on from the position, the label and the frames before.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock};
-use std::{env, process, time};
+use std::sync::Arc;
 
 use everview_cluster::History;
-use everview_core::{Digest, Position};
+use everview_core::{Digest, ImageWriter, Position};
 
 use crate::feed::cursor_at;
 use crate::log::LogKeys;
 use crate::machine::{create_folder_for_owner, for_owner};
-
-/// The size and time of the program file. Another build may have other views written in Rust.
-static PROGRAM: LazyLock<String> = LazyLock::new(|| {
-    let about = env::current_exe().and_then(fs::metadata);
-    let about = about.and_then(|about| Ok((about.len(), about.modified()?)));
-    format!("{:?}", about.unwrap_or_else(|_| (process::id().into(), time::SystemTime::now())))
-});
 
 /// The folder, and the log that it belongs to.
 #[derive(Debug, Clone)]
@@ -37,8 +29,9 @@ pub(super) struct CacheFolder {
 impl CacheFolder {
     fn name(&self, label: &str, position: Position) -> String {
         let (cursor, is_encrypted) = (cursor_at(&self.history, position), self.keys.is_some());
-        let hash =
-            blake3::hash(format!("{cursor} {is_encrypted} {}\n{label}", *PROGRAM).as_bytes());
+        // `lower` and its like go by the tables of the compiler.
+        let folding = format!("{} {:?}", ImageWriter::FOLDING_VERSION, char::UNICODE_VERSION);
+        let hash = blake3::hash(format!("{cursor} {is_encrypted} {folding}\n{label}").as_bytes());
         format!("{}-{}", position.get(), &hash.to_hex()[..32])
     }
 

@@ -142,8 +142,11 @@ impl FarPast {
         let serves = |second: &SecondEngine| {
             let (base, head) = second.range();
             let is_near = || {
-                let nearest =
-                    snapshot::nearest(&archive.snapshots, &snapshot::label(definitions), position);
+                let nearest = snapshot::nearest(
+                    &archive.snapshots,
+                    &snapshot::label(latest, definitions),
+                    position,
+                );
                 nearest.get() <= head.get() + archive.budget.interval(second.bytes())
             };
             second.definitions == *definitions

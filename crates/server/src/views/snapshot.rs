@@ -3,7 +3,8 @@
 //! Each is an image of the engine, written and read in steps. One that is damaged is removed, and
 //! an earlier one is used, or else the log from its first event.
 
-use std::io;
+use std::sync::LazyLock;
+use std::{env, fs, io, process, time};
 
 use everview_core::{Definitions, Engine, ImageReader, ImageWriter, Position};
 use everview_protocol::definitions::to_toml;
@@ -13,9 +14,17 @@ use super::cache::{CacheFolder, FrameReader, FrameWriter};
 /// The most bytes of a snapshot for each event since the one before. Only the latest may have more.
 const EVENT_BYTES: u64 = 128;
 
-/// Returns the label of the snapshots of some definitions. Other derived views keep it.
-pub(super) fn label(definitions: &Definitions) -> String {
-    to_toml(&definitions.tables())
+/// The size and time of the program file. Another build may have other views written in Rust.
+static PROGRAM: LazyLock<String> = LazyLock::new(|| {
+    let about = env::current_exe().and_then(fs::metadata);
+    let about = about.and_then(|about| Ok((about.len(), about.modified()?)));
+    format!("{:?}", about.unwrap_or_else(|_| (process::id().into(), time::SystemTime::now())))
+});
+
+/// Returns the label of the snapshots that an engine has with some definitions. Other derived views
+/// keep it, and so does another program, unless the engine has code in Rust.
+pub(super) fn label(engine: &Engine, definitions: &Definitions) -> String {
+    to_toml(&definitions.tables()) + if engine.has_code() { &PROGRAM } else { "" }
 }
 
 /// Returns the position of the last snapshot up to a position, or else the start of the log.
@@ -39,7 +48,7 @@ impl SnapshotWriter {
         if engine.views().any(|view| view.failure().is_some() && !view.is_derived()) {
             return None;
         }
-        let label = label(engine.definitions());
+        let label = label(engine, engine.definitions());
         let file = folder.create(&label, engine.head()).ok()?;
         Some(Self { image: engine.image()?, file: Some(file), label })
     }
@@ -82,7 +91,7 @@ pub(super) struct SnapshotReader {
 
 impl SnapshotReader {
     pub(super) fn new(blank: Engine, folder: &CacheFolder, position: Position) -> Self {
-        let label = label(blank.definitions());
+        let label = label(&blank, blank.definitions());
         Self { position: nearest(folder, &label, position), blank, label, open: None }
     }
 

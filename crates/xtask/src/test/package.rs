@@ -92,9 +92,11 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "released-app.test.mjs",
         "rights.test.mjs",
         "slices.test.mjs",
+        "snapshots.test.mjs",
         "rules.test.mjs",
         "start.test.mjs",
         "transactions.test.mjs",
+        "update.test.mjs",
     ];
     let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)

@@ -203,7 +203,7 @@ impl Folding {
             Some(error) => engine.note_awaited(Err(error)),
             None if has_arrived => {
                 engine.cancel_define();
-                self.label = snapshot::label(&build.definitions);
+                self.label = snapshot::label(engine, &build.definitions);
                 self.go_on_as(build);
             }
             None => {
@@ -232,7 +232,7 @@ impl Folding {
     }
 
     fn note_definitions(&mut self) {
-        let label = snapshot::label(self.current.engine().definitions());
+        let label = snapshot::label(self.current.engine(), self.current.engine().definitions());
         if std::mem::replace(&mut self.label, label) != self.label {
             self.current.lose_snapshots();
         }
