@@ -1,6 +1,7 @@
 //! `cargo xtask bench`: measures speed and size, also of other programs for the same task.
 
 mod change;
+mod chart;
 mod contender;
 mod declared;
 mod derived;
@@ -8,6 +9,7 @@ mod document;
 mod erasure;
 mod failover;
 mod fold;
+mod follow;
 mod growth;
 mod lists;
 mod native;
@@ -31,7 +33,7 @@ pub(crate) struct BenchOptions {
     /// Write all figures to this file too.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write the figures to docs/measured.md too.
+    /// Write the figures to docs/measured.md and docs/speed.svg too.
     #[arg(long)]
     document: bool,
     /// The number of events.
@@ -79,6 +81,8 @@ enum Bench {
     Rules,
     /// A page's scripts, second visit and clicks in Chromium, beside two other programs.
     Visit,
+    /// The bytes of a first visit to a slice, and the time to load a long log with `keep` or as a slice.
+    Follow,
     /// The time in which a page sends 2,000 commands that have waited, and its longest task.
     Queue,
     /// The time until the dashboard of a node with this many events shows right rows.
@@ -167,6 +171,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     if options.wants(Bench::Visit) && options.wants_who("everview-chromium") {
         visit::run(size, &mut report)?;
     }
+    if options.wants(Bench::Follow) && options.wants_who("everview-wasm") {
+        follow::run(size, &mut report)?;
+    }
     if options.wants(Bench::Queue) && options.wants_who("everview-chromium") {
         visit::queue(size, &mut report)?;
     }
@@ -194,6 +201,10 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.document {
         document::write(&report, size)?;
+        // With only some programs, it would lose the others.
+        if options.who.is_empty() {
+            chart::write(&report)?;
+        }
     }
     Ok(())
 }

@@ -44,7 +44,7 @@ let events = 0;
 function next() {
   events += 1;
   const stream = `order-${Math.floor(events / 5)}`;
-  return { id: `${events}`, stream, type: "ItemAdded", data: { note: "x".repeat(128) } };
+  return { id: crypto.randomUUID(), stream, type: "ItemAdded", data: { note: "x".repeat(128) } };
 }
 
 function percentile(values, percent) {

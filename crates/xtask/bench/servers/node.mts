@@ -6,7 +6,16 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { appendFileSync, cpSync, createReadStream, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  chmodSync,
+  cpSync,
+  createReadStream,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
@@ -51,10 +60,32 @@ async function start(command: string, data: string, views: string, ...more: stri
       await ask(`/views/${view}?limit=0&after=${head}&where=${view === "orders" ? "subject" : "sku"}=''`);
     },
     megabytes: () => Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${program.pid}/status`, "utf8"))?.[1]) / 1_024,
+    writtenBytes: () => Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${program.pid}/io`, "utf8"))?.[1]),
     end,
   };
 }
 type Node = Awaited<ReturnType<typeof start>>;
+
+/** Starts the PostgreSQL of `measure.mjs`. Its `write` returns the seconds that it takes for the same batches. */
+async function startPeer() {
+  const { startPostgres } = await import(pathToFileURL("crates/xtask/bench/servers/postgres.mjs").href);
+  chmodSync(folder, 0o711);
+  mkdirSync(join(folder, "postgres"));
+  const { connect, stop } = await startPostgres(join(folder, "postgres"), { notifies: true });
+  process.prependListener("exit", stop);
+  const eventOf = (line: string) => JSON.parse(line.replace('"subject"', '"stream"'));
+  const write = async (bodies: string[]) => {
+    const left = bodies.map((body) => body.trimEnd().split("\n").map(eventOf)).values();
+    const connection = async () => {
+      const writer = await connect();
+      for (const events of left) await writer.writeAll(events);
+      await writer.close();
+    };
+    return seconds(() => Promise.all(Array.from({ length: CONNECTIONS }, connection)));
+  };
+  return { write, stop };
+}
+const postgres = await startPeer();
 
 /** Returns the milliseconds of the slowest read by key while a query sorts a seventh of all orders. */
 async function longestRead(node: Node): Promise<number> {
@@ -78,7 +109,9 @@ async function measureNodes(size: number, head: number) {
     const bodies = batches(head + round * WRITTEN, WRITTEN);
     for (const [who, node] of nodes)
       note("writes", size, who, WRITTEN / (await seconds(() => node.write(bodies, "orders"))));
+    note("writes", size, "postgres", WRITTEN / (await postgres.write(bodies)));
   }
+  for (const [who, node] of nodes) note("written", size, who, node.writtenBytes() / (ROUNDS * WRITTEN));
   for (const [who, node] of nodes) note("memory-orders", size, who, node.megabytes());
   for (let round = 0; round < ROUNDS; round += 1) {
     for (const [who, node] of nodes) note("longest-read", size, who, await longestRead(node));
@@ -96,6 +129,20 @@ async function measureNodes(size: number, head: number) {
     await node.end("SIGTERM");
   }
   assert.deepEqual(answers.slice(0, 2), answers.slice(2), "both programs have the same rows and digests");
+}
+
+/** Measures an ordinary start, and that of another program file. */
+async function measureUpdate(size: number) {
+  const updated = join(folder, "updated");
+  for (let round = 0; round < ROUNDS; round += 1) {
+    cpSync(everview, updated);
+    for (const [name, command] of Object.entries({ restart: everview, update: updated })) {
+      const began = performance.now();
+      const node = await start(command, "everview", ORDERS);
+      note(name, size, "everview", (performance.now() - began) / 1_000);
+      await node.end("SIGTERM");
+    }
+  }
 }
 
 /** Measures a start that folds the whole log into a view of 100 rows, and the memory after more events. */
@@ -171,7 +218,7 @@ for (const size of [1, 10]) {
   for (; head < size * EVENTS; head += WRITTEN) {
     const bodies = batches(head, WRITTEN);
     appendFileSync(FILE, bodies.join(""));
-    await node.write(bodies, "orders");
+    await Promise.all([node.write(bodies, "orders"), postgres.write(bodies)]);
   }
   note("memory-filled", size, "everview", node.megabytes());
   if (size === 1) await measureClient(size, node);
@@ -181,7 +228,9 @@ for (const size of [1, 10]) {
   // Otherwise the copies would be written to the disk during the measurements.
   execFileSync("sync");
   await measureNodes(size, head);
+  await measureUpdate(size);
   await measureSmallView(size, head + ROUNDS * WRITTEN);
   for (const [who] of PROGRAMS) rmSync(join(folder, who), { recursive: true });
 }
+await postgres.stop();
 printFigures();

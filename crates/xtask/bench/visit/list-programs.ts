@@ -43,11 +43,8 @@ const QUERIES = {
 /** The events that are written at once while a table is filled. */
 const BATCH = 5_000;
 
-let written = 0;
-
 function eventOf({ subject, ...data }: Item) {
-  written += 1;
-  return { specversion: "1.0", id: `${written}`, source: "/game", type: "Scored", subject, data };
+  return { specversion: "1.0", id: crypto.randomUUID(), source: "/game", type: "Scored", subject, data };
 }
 
 function followed(rows: () => readonly Item[], subscribe: (listener: () => void) => unknown, close: () => unknown) {

@@ -60,7 +60,7 @@ async function fill(url: string): Promise<Order[]> {
       };
       if (step > 0) order.cents += item.quantity * item.price_cents;
       const [type, data] = step > 0 ? ["ItemAdded", item] : ["OrderPlaced", { customer, region }];
-      return { specversion: "1.0", id: `${subject}/${step}`, source: "/shop", type, subject, data };
+      return { specversion: "1.0", id: crypto.randomUUID(), source: "/shop", type, subject, data };
     });
     const headers = {
       "content-type": "application/cloudevents-batch+json",

@@ -8,7 +8,9 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, change, erasure, failover, growth, lists, rules, simulator, timeline, visit};
+use super::{
+    Size, change, erasure, failover, follow, growth, lists, rules, simulator, timeline, visit,
+};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -26,7 +28,7 @@ const FAILOVER: &str = "Commands after an election of JetStream";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 15] = [
+const SECTIONS: [(&str, Body); 16] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
@@ -37,6 +39,7 @@ const SECTIONS: [(&str, Body); 15] = [
     (RULES, rules),
     (VISIT, visit),
     (QUEUE, |report| with_goals(report, &visit::QUEUE)),
+    ("The first load of a client", |report| with_goals(report, &follow::FIGURES)),
     ("The dashboard of a long log", |report| with_goals(report, &visit::FIRST_ROWS)),
     ("A node as its log grows", growth),
     ("Erasures", erasure),
@@ -365,7 +368,7 @@ fn sizes(report: &Report) -> String {
     out
 }
 
-fn number(row: &Row) -> String {
+pub(super) fn number(row: &Row) -> String {
     if row.value < 100.0 {
         let digits = if row.value < 10.0 { 2 } else { 1 };
         return format!("{:.digits$}", row.value);

@@ -2,12 +2,14 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::Result;
 
 use super::Size;
 use super::contender::measured;
 use super::report::Report;
+use super::rules::FOLDER;
 use crate::{cluster, node, npm, project, shell};
 
 /// The commit of the release that a node is compared with.
@@ -17,35 +19,39 @@ const RELEASE: &str = "34c20cb";
 pub(super) const LENGTHS: [u64; 2] = [1, 10];
 
 /// The figures: their names, units and peers, and what they are in words.
-pub(super) const FIGURES: [(&str, &str, &str, &str); 12] = [
+pub(super) const FIGURES: [(&str, &str, &str, &str); 15] = [
     ("memory-articles", "MB", "release", "memory with a view of 100 rows"),
     ("memory-orders", "MB", "release", "memory with the four views of orders"),
     ("memory-filled", "MB", "release", "the same, on the node that took all events"),
     ("ready", "s", "release", "ready after `kill -9`"),
+    ("restart", "s", "release", "ready after a stop"),
+    ("update", "s", "release", "ready after a stop and an update of the program"),
     ("refold", "s", "release", "ready after a start with another view, which folds the whole log"),
     ("first-past", "s", "release", "the first response with `at`, after that"),
     ("memory-past", "MB", "release", "memory right after that response"),
     ("longest-read", "ms", "release", "the longest read by key beside a heavy query"),
-    ("writes", "events/s", "release", "durable events in batches"),
+    ("writes", "events/s", "postgres", "durable events in batches"),
+    ("written", "bytes", "release", "written to the disk for each of these events"),
     ("catch-up", "s", "file", "`follow` until the rows are right"),
     ("new-node", "s", "release", "a new node of a cluster on JetStream, until it is ready"),
     ("replay", "s", "duckdb", "`everview replay`"),
 ];
 
 /// The peers that the document shows, each with the words for its row.
-pub(super) const PEERS: [(&str, &str); 2] =
-    [("file", "the same events from a file"), ("duckdb", "DuckDB on the same file")];
+pub(super) const PEERS: [(&str, &str); 3] = [
+    ("postgres", "the same batches into PostgreSQL"),
+    ("file", "the same events from a file"),
+    ("duckdb", "DuckDB on the same file"),
+];
 
 /// Builds the programs, and measures them. `release` is the command of the release, if it is built.
 pub(super) fn run(size: Size, release: Option<&Path>, report: &mut Report) -> Result<()> {
     let release = release.map_or_else(build_release, |command| Ok(command.canonicalize()?))?;
     let (package, python) = (npm::build()?, python_with_duckdb()?);
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
-    let (built, mut esbuild) = (project::target("bench/node.mjs"), node::esbuild()?);
-    esbuild.args(["crates/xtask/bench/servers/node.mts", "--platform=node"]);
-    shell::run(esbuild.arg(format!("--outfile={}", built.display())))?;
-    let mut script = shell::command("node");
-    script.arg(built);
+    node::install(FOLDER)?;
+    let mut script = script("node")?;
+    script.env("POSTGRES", cluster::postgres()?);
     script.args([project::target("release/everview"), release, package, python, cluster::nats()?]);
     let found = measured("node", script.args([size.events.to_string(), size.rounds.to_string()]))?;
     for (name, unit, peer, _) in FIGURES {
@@ -55,6 +61,17 @@ pub(super) fn run(size: Size, release: Option<&Path>, report: &mut Report) -> Re
         }
     }
     Ok(())
+}
+
+/// Bundles a script of the servers' benchmarks, and returns its command.
+pub(super) fn script(name: &str) -> Result<Command> {
+    let built = project::target(&format!("bench/{name}.mjs"));
+    let mut esbuild = node::esbuild()?;
+    esbuild.args([&format!("{FOLDER}/{name}.mts"), "--platform=node"]);
+    shell::run(esbuild.arg(format!("--outfile={}", built.display())))?;
+    let mut script = shell::command("node");
+    script.arg(built);
+    Ok(script)
 }
 
 /// Builds the server of the release from the history of the repository.
@@ -75,7 +92,7 @@ fn python_with_duckdb() -> Result<PathBuf> {
     let folder = project::target("bench/duckdb");
     shell::run(shell::command("python3").args(["-m", "venv"]).arg(&folder))?;
     let python = folder.join("bin/python");
-    let mut install = std::process::Command::new(&python);
+    let mut install = Command::new(&python);
     shell::run(install.args(["-m", "pip", "install", "--quiet", "duckdb==2.0.1"]))?;
     Ok(python)
 }

@@ -9,7 +9,7 @@ use super::contender::measured;
 use super::report::Report;
 use crate::{node, project, shell};
 
-const FOLDER: &str = "crates/xtask/bench/servers";
+pub(super) const FOLDER: &str = "crates/xtask/bench/servers";
 
 /// The figures: their names, units and goals, and what they are in words.
 pub(super) const FIGURES: [(&str, &str, &str, &str); 4] = [
