@@ -262,7 +262,7 @@ fn copy(
         event::insert(&transaction, &events)?;
         end = events.last().map_or(end, StoredEvent::end);
         recent.add(&events);
-        if end.position == head || LONGEST_PERIOD <= indexer.lag(end) {
+        if end.position == head || 2 * LONGEST_PERIOD <= indexer.lag(end) {
             indexer.write_all(&transaction, &recent, end)?;
         }
         transaction.commit()?;

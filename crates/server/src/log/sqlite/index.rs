@@ -21,9 +21,9 @@ use crate::log::LogError;
 /// Half of a fingerprint, and the position of an event that has it.
 pub(super) type IndexEntry = (i64, i64);
 
-/// The number of first bits of a half that choose its bucket. A bucket has some 64 entries at most,
+/// The number of first bits of a half that choose its bucket. A bucket has some 40 entries at most,
 /// and those of its long streams.
-const BUCKET_BITS: u32 = 15;
+const BUCKET_BITS: u32 = 14;
 
 /// The entries that may not be in the file yet, shared by the writer and the readers. The buckets
 /// and their entries are in the order of the file.
@@ -70,10 +70,6 @@ impl RecentEntries {
         let mut buckets = self.buckets_mut();
         for entry in events.iter().flat_map(StoredEvent::entries) {
             let bucket = &mut buckets[part_of(entry.0, BUCKET_BITS)];
-            if bucket.len() == bucket.capacity() {
-                // Doubling would waste a third of their memory.
-                bucket.reserve_exact(8 + bucket.len() / 8);
-            }
             bucket.insert(bucket.partition_point(|other| *other < entry), entry);
         }
     }
@@ -86,7 +82,6 @@ impl RecentEntries {
         }
         for bucket in &mut *buckets {
             bucket.make_contiguous().sort_unstable();
-            bucket.shrink_to_fit();
         }
     }
 

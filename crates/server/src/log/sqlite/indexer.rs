@@ -15,7 +15,7 @@ use super::terms::End;
 /// within these bounds. The more pages there are, the more entries must be written together for a
 /// page to take several. The upper bound limits the memory and the time of a start.
 const SHORTEST_PERIOD: u64 = 1 << 15;
-pub(super) const LONGEST_PERIOD: u64 = if cfg!(test) { 1 << 8 } else { 1 << 20 };
+pub(super) const LONGEST_PERIOD: u64 = if cfg!(test) { 1 << 8 } else { 1 << 18 };
 const PERIOD_DIVISOR: u64 = 8;
 
 /// The entries that are written with each event. An event adds two, so a sweep takes 0.4 periods.

@@ -1,9 +1,9 @@
 //! The writer's lookups of streams and ids, with as few reads of the file as possible.
 
+use std::collections::HashMap;
 use std::fmt;
 
 use everview_core::Position;
-use hashbrown::HashMap;
 use rusqlite::Connection;
 
 use super::StreamEnd;
@@ -16,11 +16,10 @@ use crate::log::LogError;
 /// The most results that are kept. They take 2 MB.
 const MOST_KEPT: usize = 28_000;
 
-/// The fewest events of a group that fills the filter, the entries that it reads for each, and the most
-/// that it reads, in about 25 ms. Until the filter is full, each new id costs as much as 100 entries.
+/// The fewest events of a group that fills the filter, and the entries that it reads for each. That
+/// takes half as long as the lookups that a full filter would spare it.
 const LARGE_GROUP: usize = 64;
-const FILLED_PER_EVENT: usize = 256;
-const MOST_FILLED: usize = 1 << 18;
+const FILLED_PER_EVENT: usize = 32;
 
 /// The position of the last event with a fingerprint, and its stream as of then.
 type Last = Option<(Position, StreamEnd)>;
@@ -74,7 +73,7 @@ impl Lookups {
         if events < LARGE_GROUP {
             return Ok(());
         }
-        self.filter.fill(file, MOST_FILLED.min(FILLED_PER_EVENT * events))
+        self.filter.fill(file, FILLED_PER_EVENT * events)
     }
 
     /// Notes the events and index entries of a transaction.

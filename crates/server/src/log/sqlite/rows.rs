@@ -1,8 +1,9 @@
 //! Writes a group in two steps: check and encrypt it, then insert it. In a cluster, the shared log
 //! carries it from the first step on one node to the second on all of them.
 
+use std::collections::{HashMap, HashSet};
+
 use everview_core::{EventParser, NewEvent, Position};
-use hashbrown::{HashMap, HashSet};
 use rusqlite::{Connection, TransactionBehavior};
 use serde::{Deserialize, Serialize};
 

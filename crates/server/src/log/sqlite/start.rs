@@ -7,7 +7,6 @@ use std::{panic, thread};
 use everview_core::Position;
 use rusqlite::Connection;
 
-use super::fingerprint::Fingerprint;
 use super::index::{self, IndexEntry};
 use super::reader::{PAGE, Shared};
 use super::{event, file, salvage};
@@ -15,9 +14,6 @@ use crate::log::LogError;
 
 /// How many of the last events are always checked, and also decrypted.
 const ALWAYS_CHECKED: u64 = 4_096;
-
-/// The most events that are checked because the index lacks them. Of earlier ones, only the names are read.
-const MOST_CHECKED: u64 = if cfg!(test) { 1 << 13 } else { 1 << 16 };
 
 /// The fewest earlier events that two threads read.
 const FEWEST_SHARED: u64 = 4_096;
@@ -39,54 +35,21 @@ pub(super) fn read_latest(
     let checked = Position::new(head.get().saturating_sub(ALWAYS_CHECKED));
     let first = indexed.min(checked);
     let middle = Position::new(first.get().midpoint(checked.get()));
-    let add = |entries: Vec<IndexEntry>| {
-        shared
-            .recent
-            .add_all(entries.into_iter().filter(|(_, at)| indexed.get() < at.cast_unsigned()));
-    };
-    let read = |connection: &Connection, mut after: Position, until: Position| {
-        let unchecked = until.min(Position::new(head.get().saturating_sub(MOST_CHECKED)));
-        let mut all = Vec::new();
-        // If a name cannot be read, the check finds out which events are damaged.
-        if let Some(named) = unchecked_entries(connection, after, unchecked) {
-            all = named;
-            after = unchecked;
-        }
-        all.extend(entries(connection, shared, (after, until), false)?);
-        add(all);
-        Ok::<_, LogError>(())
-    };
-    add(entries(connection, shared, (checked, head), true)?);
-    if checked.get() - first.get() < FEWEST_SHARED {
-        read(connection, first, checked)?;
+    let (earlier, later) = if checked.get() - first.get() < FEWEST_SHARED {
+        (entries(connection, shared, (first, checked), false)?, Vec::new())
     } else {
         thread::scope(|scope| {
-            let earlier = scope.spawn(|| read(&file::open_to_read(file)?, first, middle));
-            let later = read(connection, middle, checked);
-            earlier.join().unwrap_or_else(|panic| panic::resume_unwind(panic)).and(later)
-        })?;
-    }
+            let earlier =
+                scope.spawn(|| entries(&file::open_to_read(file)?, shared, (first, middle), false));
+            let later = entries(connection, shared, (middle, checked), false);
+            let earlier = earlier.join().unwrap_or_else(|panic| panic::resume_unwind(panic));
+            Ok::<_, LogError>((earlier?, later?))
+        })?
+    };
+    let last = entries(connection, shared, (checked, head), true)?;
+    let all = [earlier, later, last].into_iter().flatten();
+    shared.recent.add_all(all.filter(|(_, position)| indexed.get() < position.cast_unsigned()));
     Ok(indexed)
-}
-
-/// Returns the entries of the events after a position up to another, if each has its names.
-fn unchecked_entries(
-    connection: &Connection,
-    after: Position,
-    until: Position,
-) -> Option<Vec<IndexEntry>> {
-    let select =
-        "SELECT position, stream, identity FROM events WHERE ?1 < position ORDER BY position";
-    let mut statement = connection.prepare(select).ok().filter(|_| after < until)?;
-    let mut rows = statement.query([after.get().cast_signed()]).ok()?;
-    let mut entries = Vec::new();
-    for position in after.next().get().cast_signed()..=until.get().cast_signed() {
-        let row = rows.next().ok()?.filter(|row| row.get(0) == Ok(position))?;
-        for column in [1, 2] {
-            entries.push((row.get::<_, Fingerprint>(column).ok()?.half(), position));
-        }
-    }
-    Some(entries)
 }
 
 /// Checks the pages with answers and memos, if that takes only a moment. No checksum shows a row that

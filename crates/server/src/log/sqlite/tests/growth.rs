@@ -80,12 +80,11 @@ fn an_id_is_found_right_after_it_was_missed_and_written() {
 }
 
 #[test]
-fn a_start_indexes_all_events_that_the_index_of_the_file_lacks_and_checks_the_later_ones() {
+fn a_start_checks_and_indexes_all_events_that_the_index_of_the_file_lacks() {
     let (folder, mut log) = filled(0);
     let drafts: Vec<Draft> = (1..=8_200).map(|version| draft("cart", version)).collect();
     log.append(&drafts, &[]).unwrap();
     drop(log);
-    assert_eq!(open(folder.path()).find("/shop", "cart-1").unwrap(), Some(Position::new(1)));
 
     // These are read by the second thread, and by the first.
     for damaged in [4_000, 70] {
