@@ -21,7 +21,14 @@ const MOST_RELOADS: u32 = 3;
 /// The most events in the snapshot of a slice. Each takes memory, and no node sends as many.
 const MOST_EVENTS: u64 = 1 << 22;
 
-const OTHER_VIEWS: &str = "the views are not the node's";
+/// The reason why an engine cannot take a snapshot.
+#[derive(Debug, thiserror::Error)]
+enum UnfitSnapshot {
+    #[error("the views are not the node's")]
+    OtherViews,
+    #[error(transparent)]
+    Restore(RestoreError),
+}
 
 /// The state of a client's start from a snapshot.
 #[derive(Debug, Default)]
@@ -123,7 +130,10 @@ impl Client {
         let restored = match self.snapshot.label {
             None => Err("the answer has no cursor or no digest".into()),
             Some(((_, Position::START), _)) => return false,
-            Some((after, digest)) => self.give(engine, &bytes, after.1, digest).map(|()| after),
+            Some((after, digest)) => self
+                .give(engine, &bytes, after.1, digest)
+                .map(|()| after)
+                .map_err(|error| error.to_string()),
         };
         match (restored, &mut self.mirror) {
             (Ok((lineage, position)), Some(mirror)) => {
@@ -147,9 +157,9 @@ impl Client {
         bytes: &[u8],
         position: Position,
         digest: Digest,
-    ) -> Result<(), String> {
+    ) -> Result<(), UnfitSnapshot> {
         // Views with the same columns would accept the rows, and go on with other clauses.
-        let theirs = self.agreement.with_tables_of(engine).ok_or(OTHER_VIEWS)?;
+        let theirs = self.agreement.with_tables_of(engine).ok_or(UnfitSnapshot::OtherViews)?;
         let own = engine.definitions().clone();
         let mut resume = || -> Result<(), RestoreError> {
             if self.follows_slice() {
@@ -167,7 +177,7 @@ impl Client {
         };
         let Err(error) = resume() else { return Ok(()) };
         let undone = engine.clear().and_then(|()| engine.define(&own));
-        Err(undone.map_or_else(RestoreError::from, |()| error).to_string())
+        Err(UnfitSnapshot::Restore(undone.map_or_else(RestoreError::from, |()| error)))
     }
 
     /// Ends the request for a snapshot that an engine with views of its own could not use.
@@ -178,7 +188,7 @@ impl Client {
             && self.agreement.with_tables_of(engine).is_none()
         {
             self.abort(&|purpose| purpose == Purpose::Snapshot);
-            self.snapshot.refuse(OTHER_VIEWS.into());
+            self.snapshot.refuse(UnfitSnapshot::OtherViews.to_string());
             self.is_due(self.now + 1);
         }
     }

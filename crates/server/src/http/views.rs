@@ -141,7 +141,9 @@ pub(super) async fn list(
     Within(reach): Within,
 ) -> Result<Response, Problem> {
     let slices = Arc::clone(&node.views.slices);
-    let slice = reach.clone().filter(|_| node.region.is_none()).map(|reach| slices.of(reach));
+    // Asking for a slice makes the node index all streams, which a key for views alone does not need.
+    let with_streams = reach.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
+    let slice = with_streams.filter(|_| node.region.is_none()).map(|reach| slices.of(reach));
     let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
     let views = node.views.run_on_latest(move |engine| {
         let position = engine.position().get();

@@ -93,7 +93,8 @@ impl Folding {
         mut archive: Archive,
         (state, relations): (watch::Sender<ViewsState>, Relations),
     ) -> Self {
-        let (label, head) = (snapshot::label(&engine, engine.definitions()), archive.head);
+        let label = snapshot::label(&engine, engine.definitions());
+        let head = archive.head;
         archive.snapshots.retain(&[&label], head);
         engine.set_memory_budget(archive.budget.views());
         // Reactions tell the rows of erased streams by them.
