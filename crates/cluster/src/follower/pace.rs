@@ -28,8 +28,9 @@ impl Follower {
         self.link = Link::Waiting { until };
     }
 
-    /// Ends that pause with the next step.
+    /// Ends that pause with the next step. All nodes are asked before the next one, since only some may be back.
     pub fn end_pause(&mut self, now: Timestamp) {
+        self.failures = 0;
         if let Link::Waiting { until } = &mut self.link {
             *until = now.min(*until);
         }

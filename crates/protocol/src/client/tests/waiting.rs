@@ -97,6 +97,20 @@ fn an_accepted_command_ends_the_pause_of_an_outage_but_no_longer_one() {
 }
 
 #[test]
+fn after_an_accepted_command_each_node_is_asked_for_events_without_a_pause() {
+    let mut driver = Driver::following(&NODES, 1);
+    while driver.open.iter().any(|it| it.address.contains("/events")) {
+        driver.lose("/events");
+        driver.wait(100);
+    }
+    let before = driver.times("/events").len();
+    driver.send(1);
+    driver.answer("/commands", 200, "", &accepted(1));
+    driver.lose("/events");
+    assert_eq!(driver.times("/events")[before..], [driver.now; 2]);
+}
+
+#[test]
 fn a_node_that_never_sends_events_is_given_up_with_the_cause() {
     let mut driver = Driver::new(&NODES[..1], 1);
     driver.find(1);
