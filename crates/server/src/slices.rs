@@ -40,9 +40,6 @@ const ALL_USERS: &str = "";
 /// How long the writer waits for the index. It also renews the lease, so it cannot wait long.
 const WRITER_PATIENCE: Duration = Duration::from_millis(100);
 
-/// The number of streams that are looked up at a time, so that other followers get a reader too.
-pub(crate) const LOOKUP_STREAMS: usize = 1_000;
-
 /// The sources of a slice, as a key or token has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Reach {

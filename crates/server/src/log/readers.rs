@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use everview_core::{EventParser, Position};
 use everview_protocol::wire::StreamFinder;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
@@ -12,6 +13,12 @@ use super::{LogError, LogReader, Record};
 
 /// How many events are read from the log at a time.
 const PAGE_EVENTS: usize = 2_000;
+
+/// The number of streams that a reader looks up at a time, so that other requests get it too.
+const LOOKUP_STREAMS: usize = 1_000;
+
+/// The number of readers that look up the streams of one slice.
+const LOOKUP_READERS: usize = 2;
 
 /// A fixed number of readers. Each is lent to one request at a time, so many slow followers open few
 /// files and hold few events in memory.
@@ -77,8 +84,11 @@ impl Readers {
         streams: Vec<Arc<str>>,
         range: (Position, Position),
     ) -> Result<Vec<Vec<Position>>, LogError> {
-        self.lend(move |reader| streams.iter().map(|it| reader.positions(it, range)).collect())
-            .await
+        let parts: Vec<_> = streams.chunks(LOOKUP_STREAMS).map(<[_]>::to_vec).collect();
+        let look_up = |part: Vec<Arc<str>>| {
+            self.lend(move |reader| part.iter().map(|it| reader.positions(it, range)).collect())
+        };
+        stream::iter(parts).map(look_up).buffered(LOOKUP_READERS).try_concat().await
     }
 
     /// Returns the events at these positions, or the first ones that have `bytes` of JSON together.

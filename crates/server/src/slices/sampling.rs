@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::closing::has_rights;
 use super::comparison::PageRows;
-use super::{Following, Held, LOOKUP_STREAMS, Reach, Slice, SliceChange};
+use super::{Following, Held, Reach, Slice, SliceChange};
 use crate::log::{LogError, Readers, Record};
 use crate::views::Views;
 
@@ -122,12 +122,10 @@ pub(super) async fn events_of(
     readers: &Readers,
 ) -> Result<Vec<(Position, Arc<str>)>, LogError> {
     let mut events = Vec::new();
-    for some in whole.missing.chunks(LOOKUP_STREAMS) {
-        let streams = some.iter().map(|it| Arc::clone(&it.stream)).collect();
-        let found = readers.positions(streams, (Position::START, whole.position)).await?;
-        for (missing, positions) in some.iter().zip(found) {
-            events.extend(positions.into_iter().map(|it| (it, Arc::clone(&missing.stream))));
-        }
+    let streams = whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
+    let found = readers.positions(streams, (Position::START, whole.position)).await?;
+    for (missing, positions) in whole.missing.iter().zip(found) {
+        events.extend(positions.into_iter().map(|it| (it, Arc::clone(&missing.stream))));
     }
     events.sort_unstable();
     Ok(events)

@@ -20,7 +20,7 @@ use crate::http::guard::Limited;
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
 use crate::node::Node;
-use crate::slices::{Following, LOOKUP_STREAMS, Missing, SliceChange};
+use crate::slices::{Following, Missing, SliceChange};
 use crate::status::{Connected, Visitor};
 
 /// The most events in a piece, and the bytes after which it ends.
@@ -207,14 +207,12 @@ impl Sending {
             }
         }
         let after = if claim.is_some() { self.position } else { Position::START };
-        for some in unknown.chunks(LOOKUP_STREAMS) {
-            let streams = some.iter().map(|(stream, _)| Arc::clone(stream)).collect();
-            let found = self.node.readers.positions(streams, (after, position)).await?;
-            for ((stream, had), positions) in some.iter().zip(found) {
-                before.remove(stream, positions.len() as u64);
-                let lacking = positions.into_iter().skip(usize::try_from(*had).unwrap_or_default());
-                self.unsent.extend(lacking.map(|position| (position, Arc::clone(stream))));
-            }
+        let streams = unknown.iter().map(|(stream, _)| Arc::clone(stream)).collect();
+        let found = self.node.readers.positions(streams, (after, position)).await?;
+        for ((stream, had), positions) in unknown.iter().zip(found) {
+            before.remove(stream, positions.len() as u64);
+            let lacking = positions.into_iter().skip(usize::try_from(*had).unwrap_or_default());
+            self.unsent.extend(lacking.map(|position| (position, Arc::clone(stream))));
         }
         self.unsent.sort_unstable_by_key(|(position, _)| std::cmp::Reverse(*position));
         // The follower takes in the past of entering streams only with the next sum.
