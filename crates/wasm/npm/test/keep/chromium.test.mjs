@@ -13,6 +13,7 @@ import { after, test } from "node:test";
 
 import { chromium } from "playwright-core";
 
+import { hold, Network } from "../network.mjs";
 import { fixture, order, Shop, token, until } from "./shop.mjs";
 
 const full = { skip: !process.env.EVERVIEW_FULL && "needs --full" };
@@ -375,4 +376,34 @@ test("format 1 opens from IndexedDB, and a newer one is left alone", full, async
   await device.visit({ page });
   assert.match(await page.evaluate(() => db.storage.problem), /newer one.*reload the page/);
   assert.equal(await page.evaluate(write, [2, records]), count);
+});
+
+test("a first visit has live rows before its events, and keeps these", full, async (context) => {
+  const device = await Device.open(context);
+  for (let from = 1; from < 10_000; from += 1_000) await device.shop.place("north", from, from + 1_000);
+  const network = await new Network().open(device.shop.url);
+  context.after(() => network.close());
+  for (const worker of [true, false]) {
+    const release = hold(network, /^GET \/slice\?after=0&/);
+    const page = await device.tab(await device.browser.newContext());
+    const begin = async ({ token, url, worker }) => {
+      globalThis.db = await (await import("/everview.js")).Everview.open({ keep: "ann", worker });
+      globalThis.list = db.live({ view: "orders", orderBy: "subject", limit: 2 });
+      globalThis.followed = db.follow(url, { token });
+    };
+    await page.evaluate(begin, { token: token("ann"), url: network.url, worker });
+    await holds(page, () => list.isCurrent && list.rows.length === 2 && db.connection.past);
+    const stream = `new-${worker}`;
+    await leave(page, order(stream));
+    await holds(page, (stream) => list.rows[0].subject === stream && db.connection.past, stream);
+
+    release();
+    await page.evaluate(() => followed);
+    await settled(page);
+    network.asked.length = 0;
+    await device.visit({ page, url: network.url, worker });
+    await until(async () => (await streams(page)).length === 10_001 + (await device.shop.done()).length);
+    assert.doesNotMatch(network.asked.join(), /snapshot|after=0&/);
+  }
+  assert.deepEqual(await device.shop.done(), ["new-true", "new-false"]);
 });
