@@ -62,8 +62,6 @@ function issueEvent(number: number, update: number): string {
 
 async function measureVisits() {
   const node = await start("issues", ISSUES);
-  const line = new Line();
-  const url = `${await line.open(new Map(), node.address)}/node`;
   for (let update = 0; update <= 5; update += 1) {
     for (let first = 0; first < ROWS; first += 500)
       await node.ask("/events", Array.from({ length: 500 }, (_, at) => issueEvent(first + at, update)).join(""));
@@ -71,7 +69,9 @@ async function measureVisits() {
     const { rows } = await node.ask("/views/issues?limit=50");
     // Without a live query, a client only loads the events, as those of earlier releases do.
     for (const way of ["snapshot", "events"]) {
-      line.hangUp();
+      // Each visit has a line of its own, since `fetch` would use the connections of the last one.
+      const line = new Line();
+      const url = `${await line.open(new Map(), node.address)}/node`;
       const db = await Everview.open();
       const query = { view: "issues", limit: 50 };
       const list = way === "snapshot" ? db.live(query) : undefined;
