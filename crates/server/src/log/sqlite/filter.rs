@@ -178,12 +178,14 @@ mod tests {
     fn an_entry_that_is_out_of_order_is_damage_and_hides_no_other() {
         let file = Connection::open_in_memory().unwrap();
         // An index that is sorted otherwise than its definition says stands for a damaged one.
+        // The threes fill a page, so only the entry after it shows the damage.
         file.execute_batch(
-            "CREATE TABLE entries (half INTEGER PRIMARY KEY DESC);
-             INSERT INTO entries VALUES (1), (2), (3);
+            "CREATE TABLE entries (half);
+             CREATE INDEX halves ON entries (half DESC);
+             INSERT INTO entries VALUES (1), (2), (3), (3), (3), (3), (3), (3), (3);
              PRAGMA writable_schema = on;
-             UPDATE sqlite_schema SET sql = 'CREATE TABLE entries (half INT PRIMARY KEY)'
-             WHERE name = 'entries';
+             UPDATE sqlite_schema SET sql = 'CREATE INDEX halves ON entries (half)'
+             WHERE name = 'halves';
              PRAGMA writable_schema = reset",
         )
         .unwrap();
