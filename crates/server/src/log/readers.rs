@@ -8,6 +8,7 @@ use everview_protocol::wire::StreamFinder;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 
 use super::{LogError, LogReader, Record};
 
@@ -168,9 +169,20 @@ impl Readers {
         &self,
         task: impl FnOnce(&mut dyn LogReader) -> Result<T, LogError> + Send + 'static,
     ) -> Result<T, LogError> {
-        let permit = Arc::clone(&self.permits).acquire_owned().await;
-        let permit = permit.map_err(|error| LogError::Other(error.into()))?;
-        let (free, damage) = (Arc::clone(&self.free), Arc::clone(&self.damage));
+        // A response is not polled while its client does not read. If it waited for the permit itself, it
+        // would get one and keep it from all others. Dropping the set ends the wait.
+        let mut waiting = JoinSet::new();
+        waiting.spawn(self.clone().run(task));
+        let ended = waiting.join_next().await.expect("the set has a task");
+        ended.map_err(|error| LogError::Other(error.into()))?
+    }
+
+    async fn run<T: Send + 'static>(
+        self,
+        task: impl FnOnce(&mut dyn LogReader) -> Result<T, LogError> + Send + 'static,
+    ) -> Result<T, LogError> {
+        let Self { free, permits, damage } = self;
+        let permit = permits.acquire_owned().await.map_err(|it| LogError::Other(it.into()))?;
         let read = move || {
             // The request may be cancelled meanwhile. The reader is still in use then, so the permit
             // stays here.
@@ -220,9 +232,12 @@ impl LogReader for BlockingReader {
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
     use std::sync::mpsc::{Receiver, Sender, channel};
+    use std::time::Duration;
 
     use everview_core::Epoch;
+    use futures_util::FutureExt as _;
 
     use super::*;
 
@@ -274,6 +289,24 @@ mod tests {
         tokio::task::yield_now().await;
         allow.send(()).unwrap();
         allow.send(()).unwrap();
+
+        assert_eq!(next.await.unwrap().unwrap().len(), 1);
+    }
+
+    #[tokio::test]
+    async fn a_read_that_is_no_longer_polled_keeps_no_reader() {
+        let (started, _starts) = channel();
+        let (allow, allowed) = channel();
+        let readers = Readers::new([Box::new(PausedReader { started, allowed }) as _]);
+        let mut first = pin!(readers.read(Position::START, 1));
+        let mut stalled = pin!(readers.read(Position::START, 1));
+        assert!(first.as_mut().now_or_never().is_none());
+        assert!(stalled.as_mut().now_or_never().is_none());
+        for _ in 0..3 {
+            allow.send(()).unwrap();
+        }
+
+        let next = tokio::time::timeout(Duration::from_secs(10), readers.read(Position::START, 1));
 
         assert_eq!(next.await.unwrap().unwrap().len(), 1);
     }
