@@ -77,11 +77,11 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
 
 /// Returns the date and the conditions of the measurement.
 fn how(Size { events, rounds }: Size) -> Result<String> {
-    Ok(format!(
-        "{}, {} events, medians of {rounds} rounds in turns.",
-        conditions()?,
-        grouped(events)
-    ))
+    let method = match rounds {
+        1 => "one round".to_owned(),
+        _ => format!("medians of {rounds} rounds in turns"),
+    };
+    Ok(format!("{}, {} events, {method}.", conditions()?, grouped(events)))
 }
 
 /// Returns the date and the machine.
