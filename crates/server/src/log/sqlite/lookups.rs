@@ -2,12 +2,14 @@
 
 use std::collections::HashMap;
 use std::fmt;
+use std::path::Path;
 
 use everview_core::Position;
 use rusqlite::Connection;
 
 use super::StreamEnd;
 use super::event::StoredEvent;
+use super::file::open_to_read;
 use super::filter::Filter;
 use super::fingerprint::Fingerprint;
 use super::index::{Column, IndexEntry, RecentEntries};
@@ -16,10 +18,8 @@ use crate::log::LogError;
 /// The most results that are kept. They take 2 MB.
 const MOST_KEPT: usize = 28_000;
 
-/// The fewest events of a group that fills the filter, and the entries that it reads for each. That
-/// takes half as long as the lookups that a full filter would spare it.
+/// The fewest events of a group that fills the filter.
 const LARGE_GROUP: usize = 64;
-const FILLED_PER_EVENT: usize = 32;
 
 /// The position of the last event with a fingerprint, and its stream as of then.
 type Last = Option<(Position, StreamEnd)>;
@@ -69,11 +69,11 @@ impl Lookups {
     }
 
     /// Fills the filter further if a group with so many events is large.
-    pub(super) fn prepare(&mut self, file: &Connection, events: usize) -> Result<(), LogError> {
+    pub(super) fn prepare(&mut self, path: &Path, events: usize) -> Result<(), LogError> {
         if events < LARGE_GROUP {
             return Ok(());
         }
-        self.filter.fill(file, FILLED_PER_EVENT * events)
+        self.filter.fill(|| open_to_read(path))
     }
 
     /// Notes the events and index entries of a transaction.

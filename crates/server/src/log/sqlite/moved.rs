@@ -169,7 +169,7 @@ impl SqliteLog {
         let is_whole = after.is_some();
         self.with_connection(|log, connection| {
             let (file, keys) = (connection.transaction()?, log.shared.keys.as_deref());
-            log.lookups.borrow_mut().prepare(&file, events.len())?;
+            log.lookups.borrow_mut().prepare(&log.file, events.len())?;
             let (mut made, mut position) = (MovedRows::default(), log.end.position);
             let (mut streams, mut identities) = (HashMap::new(), HashSet::new());
             for moved in events {

@@ -87,7 +87,7 @@ impl SqliteLog {
         let mut events = Vec::with_capacity(drafts.len());
         let mut streams = HashMap::with_capacity(drafts.len());
         let mut identities = HashSet::with_capacity(drafts.len());
-        self.lookups.borrow_mut().prepare(connection, drafts.len())?;
+        self.lookups.borrow_mut().prepare(&self.file, drafts.len())?;
         for draft in drafts {
             let NewEvent { source, id, subject, .. } = &draft.event;
             let stream = self.shared.hide(event::stream_of(subject));
