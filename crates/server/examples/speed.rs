@@ -192,7 +192,7 @@ async fn follow(
             let frame: String = text.drain(..end + 2).collect();
             if frame.contains("event: continue") {
                 latencies.send(None)?;
-            } else if let Some((_, sent)) = frame.split_once("\"sent\":") {
+            } else if let Some((_, sent)) = frame.split_once("\"data\":{\"sent\":") {
                 let sent = sent.split('}').next().unwrap_or_default().parse()?;
                 latencies
                     .send(Some(begin.elapsed().saturating_sub(Duration::from_micros(sent))))?;

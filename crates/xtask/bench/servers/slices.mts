@@ -178,7 +178,9 @@ async function bytesOf(sliced: Sliced) {
     const far = connect(sliced.node.port, "127.0.0.1").on("data", ({ length }) => {
       bytes += length;
     });
-    near.on("error", () => far.destroy()).pipe(far);
+    // The package asks a node on its own machine for no compression. From any other it takes gzip.
+    near.on("data", (request) => far.write(`${request}`.replace("encoding: identity", "encoding: gzip")));
+    near.on("error", () => far.destroy()).on("end", () => far.end());
     far.on("error", () => near.destroy()).pipe(near);
   }).listen(0, "127.0.0.1");
   await once(counter, "listening");
@@ -206,6 +208,7 @@ async function measureLogs() {
   const sizes = (part: "stream" | "slice") => (has(part) ? values[`${part}-logs`].split(",").map(Number) : []);
   const [[short, long], streams] = [sizes("slice"), sizes("stream")];
   if (!has("slice")) return grow("long", streams, [], async () => {});
+  assert.ok(0 < short && 0 < long, `expected two lengths in --slice-logs, found ${values["slice-logs"]}`);
   await grow("short", [], [short], (one) => grow("long", streams, [long], (other) => readSlices([one, other])));
 }
 
