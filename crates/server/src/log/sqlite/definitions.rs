@@ -92,10 +92,14 @@ impl StoredDefinitions {
         Fingerprint::of(Kind::Definitions, &[&[self.are_chosen.into()], &self.bytes])
     }
 
-    /// Returns their text. Somebody may have written it into the folder of an encrypted log.
+    /// Returns their bytes without encryption. Somebody may have written plain ones into the folder of
+    /// an encrypted log.
+    pub(super) fn plain(&self, keys: Option<&LogKeys>) -> Vec<u8> {
+        keys.and_then(|keys| keys.open_whole(0, &self.bytes)).unwrap_or_else(|| self.bytes.clone())
+    }
+
     pub(crate) fn text(&self, keys: Option<&LogKeys>) -> Result<String, LogError> {
-        let opened = keys.and_then(|keys| keys.open_whole(0, &self.bytes));
-        text_of(opened.as_deref().unwrap_or(&self.bytes))
+        text_of(&self.plain(keys))
             .ok_or_else(|| LogError::Corrupt { detail: "its definitions cannot be read".into() })
     }
 

@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
+use everview_core::text_of;
 use everview_protocol::definitions;
 use everview_protocol::release::Release;
 
@@ -48,8 +49,9 @@ impl DefinitionsMismatch {
         if has_first && stored.is_none() && via == "start" {
             return Ok(None);
         }
-        let found = stored.and_then(|stored| stored.text(keys).ok());
-        if found.as_ref().is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == *hash) {
+        let found = stored.map(|stored| stored.plain(keys));
+        let text = found.as_deref().and_then(text_of);
+        if text.is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == *hash) {
             return Ok(None);
         }
         let replacement = memo(&text_memo(&hash))?
@@ -120,10 +122,27 @@ impl fmt::Display for DefinitionsMismatch {
     }
 }
 
-/// Returns true if a text cannot be parsed, is cut short, or has one other byte.
-fn looks_damaged(found: &str, recorded: &str) -> bool {
-    let changed = found.bytes().zip(recorded.bytes()).filter(|(one, other)| one != other).count();
-    recorded.starts_with(found)
-        || found.len() == recorded.len() && changed == 1
-        || definitions::parse(found).is_err()
+/// Returns true if a file has one other byte, is cut short, or cannot be parsed.
+fn looks_damaged(found: &[u8], recorded: &str) -> bool {
+    // Bytes are compared, since one that is no UTF-8 makes the whole file read in another encoding.
+    let changed = found.iter().zip(recorded.as_bytes()).filter(|(one, other)| one != other).count();
+    let is_broken =
+        |text: String| recorded.starts_with(&text) || definitions::parse(&text).is_err();
+    found.len() == recorded.len() && changed == 1 || text_of(found).is_none_or(is_broken)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::looks_damaged;
+
+    #[test]
+    fn any_flipped_bit_is_damage_and_an_edit_is_not() {
+        let recorded = "# Größe\n[views.orders]\nkey = \"subject\"\non.Placed = {}\n";
+        for bit in 0..8 * recorded.len() {
+            let mut found = recorded.as_bytes().to_vec();
+            found[bit / 8] ^= 1 << (bit % 8);
+            assert!(looks_damaged(&found, recorded), "bit {bit}");
+        }
+        assert!(!looks_damaged(recorded.replace("Placed", "Paid").as_bytes(), recorded));
+    }
 }
