@@ -147,7 +147,7 @@ test("nodes are upgraded one after the other while commands are answered", async
 test("a node that meets a newer format keeps its views, takes no writes and says why", async (context) => {
   const { nodes: [node], store } = await started(context, new Postgres(), { count: 1 });
   await node.append("kept", "1", {});
-  store.sql(0, "INSERT INTO everview_log SELECT max(number) + 1, '\\x020000' FROM everview_log");
+  store.sql(0, "INSERT INTO everview_log SELECT max(number) + 1, '\\xff0000' FROM everview_log");
   const { status, text } = await node.append("refused", "2", {});
 
   assert.equal(status, 503);
@@ -219,6 +219,8 @@ for (const isWriting of [true, false]) {
     const late = isWriting && b.append("s", "late", {});
     await b.mend();
     if (isWriting) assert.equal((await late).status, 201);
+    // Both logs may have the same length and views, so B can agree before it has noticed.
+    await until("B has the later events", async () => /"later-/.test((await b.ask("/events")).text));
     await cluster.agree();
 
     const { text } = await b.ask("/events");
