@@ -65,6 +65,8 @@ test("PostgreSQL: tables made beforehand are checked", async (context) => {
     /unlogged[\s\S]*REVOKE ALL ON shop.everview_log FROM (PUBLIC, anon|anon, PUBLIC)/,
   );
 
+  // That node has joined the log, and had no keys.
+  site.sql("TRUNCATE shop.everview_log");
   alter("ENABLE ROW LEVEL SECURITY");
   await site.refuses(log, /CREATE POLICY node ON shop.everview_log TO shop USING \(true\)/);
   site.sql("CREATE POLICY node ON shop.everview_log TO shop USING (true)");
@@ -175,19 +177,24 @@ test("NATS: each missing permission is named, at the start and later", async (co
   const site = new Site(context);
   const all = documented("Permissions");
   const server = await site.nats(users(all));
-  const [log, options] = [`nats://shop:secret@127.0.0.1:${server.port}/shop`, ["--log-keys", site.file("log.keys")]];
+  const log = `nats://shop:secret@127.0.0.1:${server.port}/shop`;
+  let options = ["--log-keys", site.file("log.keys")];
+  const deleteLog = () => publish(server.port, "$JS.API.STREAM.DELETE.shop", "", { user: "root", pass: "root" });
   const without = ({ 0: text, index }) => `${all.slice(0, index)}"none"${all.slice(index + text.length)}`;
   // Those for creating streams come first, since they are needed only once.
   for (const subject of [...all.matchAll(/"(.*?)"/g)].reverse()) {
     await server.reload(users(without(subject)));
     const named = new RegExp(`Violation for .*"${subject[1].replace("$", ".").replace(/[>*]/, "")}`);
-    if (subject[1] === "shop.secrets.*") assert.match(await site.starts(log), named);
-    else await site.refuses(log, named, { options });
-    if (subject[1].endsWith("CREATE.shop_secrets"))
-      await publish(server.port, "$JS.API.STREAM.DELETE.shop", "", { user: "root", pass: "root" });
+    if (subject[1] === "shop.secrets.*") {
+      // A log without keys does without this one.
+      await deleteLog();
+      options = [];
+      assert.match(await site.starts(log), named);
+    } else await site.refuses(log, named, { options });
+    if (subject[1].endsWith("CREATE.shop_secrets")) await deleteLog();
     if (!subject[1].endsWith("CREATE.shop")) continue;
     await server.reload(users(all));
-    await site.starts(log);
+    await site.starts(log, { options });
   }
 
   await server.reload(users(all));
