@@ -65,7 +65,7 @@ test("PostgreSQL: tables made beforehand are checked", async (context) => {
     /unlogged[\s\S]*REVOKE ALL ON shop.everview_log FROM (PUBLIC, anon|anon, PUBLIC)/,
   );
 
-  // That node has joined the log, and had no keys.
+  // The log is emptied, since the first node wrote to it without keys and the next ones have keys.
   site.sql("TRUNCATE shop.everview_log");
   alter("ENABLE ROW LEVEL SECURITY");
   await site.refuses(log, /CREATE POLICY node ON shop.everview_log TO shop USING \(true\)/);
@@ -186,7 +186,7 @@ test("NATS: each missing permission is named, at the start and later", async (co
     await server.reload(users(without(subject)));
     const named = new RegExp(`Violation for .*"${subject[1].replace("$", ".").replace(/[>*]/, "")}`);
     if (subject[1] === "shop.secrets.*") {
-      // A log without keys does without this one.
+      // A node without keys starts without this permission, and only warns.
       await deleteLog();
       options = [];
       assert.match(await site.starts(log), named);
