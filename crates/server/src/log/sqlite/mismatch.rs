@@ -124,11 +124,14 @@ impl fmt::Display for DefinitionsMismatch {
 
 /// Returns true if a file has one other byte, is cut short, or cannot be parsed.
 fn looks_damaged(found: &[u8], recorded: &str) -> bool {
-    // Bytes are compared, since one that is no UTF-8 makes the whole file read in another encoding.
-    let changed = found.iter().zip(recorded.as_bytes()).filter(|(one, other)| one != other).count();
-    let is_broken =
-        |text: String| recorded.starts_with(&text) || definitions::parse(&text).is_err();
-    found.len() == recorded.len() && changed == 1 || text_of(found).is_none_or(is_broken)
+    let recorded = recorded.as_bytes();
+    let is_close = |bytes: &[u8]| {
+        let changed = bytes.iter().zip(recorded).filter(|(one, other)| one != other).count();
+        recorded.starts_with(bytes) || bytes.len() == recorded.len() && changed == 1
+    };
+    let is_broken = |text: String| is_close(text.as_bytes()) || definitions::parse(&text).is_err();
+    // The bytes count too, since one that is no UTF-8 makes the whole file read in another encoding.
+    is_close(found) || text_of(found).is_none_or(is_broken)
 }
 
 #[cfg(test)]
@@ -144,5 +147,15 @@ mod tests {
             assert!(looks_damaged(&found, recorded), "bit {bit}");
         }
         assert!(!looks_damaged(recorded.replace("Placed", "Paid").as_bytes(), recorded));
+    }
+
+    #[test]
+    fn damage_is_found_within_a_character_and_behind_a_byte_order_mark() {
+        let recorded = "[views.orders]\nkey = \"subject\"\non.Placed = {}\n# Größe\n";
+        for length in 0..recorded.len() {
+            assert!(looks_damaged(&recorded.as_bytes()[..length], recorded), "{length} bytes");
+        }
+        let marked = format!("\u{feff}{}", recorded.replace("Placed", "Plaged"));
+        assert!(looks_damaged(marked.as_bytes(), recorded));
     }
 }
