@@ -59,6 +59,8 @@ export function source(page: Page) {
 
 /** Opens a page by the navigation, or by a search if it is not there. */
 export async function go(page: Page, name: string): Promise<void> {
+  // Until its module has started, the page has no links and hears no keys.
+  await expect(source(page)).toBeAttached();
   const link = page.getByRole("navigation").getByRole("link", { name, exact: true });
   if (await link.count()) {
     await link.click();

@@ -149,6 +149,8 @@ test("the dashboard has rows, past and Why of such views from the node, and fork
   await expect(page.getByRole("progressbar", { name: "Loading the log" })).toBeHidden();
   await book("A3", "ann");
   await expect(count).toHaveText(/3$/);
+  // The node is asked for the rows and for its head separately.
+  await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "3");
   await timeBar(page).press("ArrowLeft");
   await expect(count).toHaveText(/2$/);
   await count.click();
