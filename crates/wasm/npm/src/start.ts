@@ -4,6 +4,7 @@ import { coded } from "./border.js";
 import { Compiled, type Input, notLoaded, whole } from "./compile.js";
 import type { Host, News } from "./host.js";
 import { loadZones, parts } from "./parts.js";
+import type { PageWorker } from "./platform.js";
 import { type Port, type Remote, connected, remote, serve } from "./port.js";
 import { unpack } from "./unpack.js";
 
@@ -32,7 +33,7 @@ export interface Running {
 }
 
 /** Starts an engine. `take` is called with what has changed. */
-export async function start(inWorker: boolean | Worker, take: (news: News) => void): Promise<Running> {
+export async function start(inWorker: boolean | PageWorker, take: (news: News) => void): Promise<Running> {
   // The module and the script are fetched side by side. A failure is met again below.
   compiled().catch(() => undefined);
   const worker = typeof inWorker === "object" ? await prepared(inWorker) : inWorker && (await startWorker());
