@@ -256,10 +256,18 @@ impl Client {
         if self.phase == Phase::Closed {
             return self.problem.clone();
         }
+        let old_source = (self.is_source_current() == Some(false))
+            .then_some("the node lacks the latest changes of its database");
         let problem = self.problem.clone().or_else(|| self.silence());
         problem
             .or_else(|| self.delay())
-            .or_else(|| self.disagreement().or(self.closure()).map(Into::into))
+            .or_else(|| self.disagreement().or(self.closure()).or(old_source).map(Into::into))
+    }
+
+    /// Returns true if the node has the latest changes of the database whose tables it reads, or none
+    /// if it reads none.
+    pub fn is_source_current(&self) -> Option<bool> {
+        self.link()?.decoder.notes.is_source_current
     }
 
     /// Returns the connection to the nodes, once they are found.

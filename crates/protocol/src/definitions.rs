@@ -25,6 +25,7 @@ use everview_core::Definitions;
 pub mod reactions;
 mod shape;
 pub mod slices;
+pub mod sources;
 pub mod span;
 #[cfg(test)]
 mod tests;
@@ -71,7 +72,8 @@ pub enum DefinitionsError {
 /// TOML.
 ///
 /// Only the structure is checked. The engine checks the expressions when it defines the views.
-/// `[slices]` and the `group` of a view become [further views](slices).
+/// `[slices]` and the `group` of a view become [further views](slices), and so do
+/// [`[tables]`](sources).
 ///
 /// # Errors
 ///

@@ -43,7 +43,8 @@ pub use slice::{
 };
 pub use status::{
     FollowerStatus, FollowersReport, HistoryReport, Lag, Liveness, NodeStatus, Period,
-    ReactionStatus, Sample, ServerState, StatusReport, StoreServer, StoreStatus,
+    ReactionStatus, Sample, ServerState, SourcePhase, SourceStatus, StatusReport, StoreServer,
+    StoreStatus,
 };
 
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.
@@ -119,6 +120,8 @@ pub struct PulseNotes {
     pub sum: Option<SliceSum>,
     /// For a follower of a slice, true if a part of it is closed until the views are repaired.
     pub is_closed: bool,
+    /// If the node reads tables of a database, true while it has their latest changes.
+    pub is_source_current: Option<bool>,
 }
 
 impl PulseNotes {
@@ -140,6 +143,9 @@ impl PulseNotes {
         }
         if let Some(sum) = self.sum {
             let _ = write!(out, ",\"sum\":\"{sum}\"");
+        }
+        if let Some(is_current) = self.is_source_current {
+            let _ = write!(out, ",\"source\":{is_current}");
         }
         if self.is_closed {
             out.push_str(",\"closed\":true");

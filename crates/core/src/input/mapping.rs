@@ -90,6 +90,20 @@ impl Default for EventParser {
 }
 
 impl EventParser {
+    /// Creates a parser for records with another envelope.
+    ///
+    /// # Errors
+    ///
+    /// When a field is not a valid path.
+    pub fn mapped(mapping: &Mapping) -> Result<Self, MappingError> {
+        mapping.compile().map(Self)
+    }
+
+    /// Returns the outermost fields that it reads.
+    pub fn fields(&self) -> impl Iterator<Item = &String> {
+        self.0.paths.iter().flatten().filter_map(|path| path.first())
+    }
+
     /// Reads an event from CloudEvents 1.0 JSON.
     ///
     /// # Errors

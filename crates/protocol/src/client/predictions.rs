@@ -274,7 +274,9 @@ impl Predictions {
         let tests: [&dyn Fn(&Shown) -> bool; 3] = [
             &|shown| {
                 (is_near(shown) || has_key && (is_marked || shown.stage != CommandStage::Queued))
-                    && is_named(&event.id, &self.named(&shown.key))
+                    && (is_named(&event.id, &self.named(&shown.key))
+                        // Another server does not know the user's tag.
+                        || shown.stage != CommandStage::Queued && is_event_of(&shown.key, &event.id))
             },
             &|shown| !has_key && is_open(shown) && shown.events.iter().any(is_equal),
             &|shown| {

@@ -215,7 +215,9 @@ impl Client {
 
     fn send_alone(&mut self, ticket: u64, node: usize) {
         let Some(command) = self.queue.current().and_then(|queued| queued.command.as_ref()) else {
-            return self.get(Purpose::Command(ticket), node, "/views");
+            let path =
+                if self.is_source_current().is_some() { "/views?source=true" } else { "/views" };
+            return self.get(Purpose::Command(ticket), node, path);
         };
         let (kind, stream) = (encoded(&command.command_type), encoded(&command.stream));
         let address = format!("{}/commands/{kind}?stream={stream}", self.nodes[node]);

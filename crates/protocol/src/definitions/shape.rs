@@ -11,8 +11,10 @@ use everview_core::{
 };
 
 use super::tree::{Fields, Node, Wrong};
-use super::{reactions, slices, span, upcaster};
+use super::{reactions, slices, sources, span, upcaster};
 
+const FILE: [&str; 8] =
+    ["views", "upcasters", "version", "slices", "app", "reactions", "tables", "events"];
 const VIEW: [&str; 9] =
     ["key", "each", "columns", "on", "retain", "sql", "indexes", "unique", "group"];
 const CLAUSE: [&str; 7] = ["when", "set", "add", "max", "min", "append", "delete"];
@@ -35,19 +37,30 @@ pub(super) fn definitions(file: &Node<'_>) -> Result<Definitions, Wrong> {
 }
 
 fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
-    let file = file.fields(&["views", "upcasters", "version", "slices", "app", "reactions"])?;
+    let file = file.fields(&FILE)?;
     file.text("app")?;
     let (mut definitions, mut groups) = (Definitions::default(), Vec::new());
-    for (name, node) in file.need("views")?.entries()? {
-        let fields = node.fields(&VIEW)?;
-        definitions.views.push((name.to_owned(), view(&format!("views.{name}"), fields)?));
-        if let Some(column) = fields.text("group")? {
-            groups.push(slices::group((name, column), &mut definitions));
-        }
-        for (field, is_unique) in [("indexes", false), ("unique", true)] {
-            for columns in fields.get(field).map_or(Ok(&[][..]), Node::list)? {
-                let (view, columns) = (name.to_owned(), columns.one_or_list()?);
-                definitions.indexes.push(IndexDefinition { view, columns, is_unique });
+    if file.get("tables").or(file.get("events")).is_none() {
+        file.need("views")?;
+    }
+    for (part, known) in [("tables", &sources::TABLE[..]), ("views", &VIEW)] {
+        let Some(views) = file.get(part) else { continue };
+        for (name, node) in views.entries()? {
+            let fields = node.fields(known)?;
+            let view = if part == "views" {
+                view(&format!("views.{name}"), fields)
+            } else {
+                sources::view(name, fields)
+            };
+            definitions.views.push((name.to_owned(), view?));
+            if let Some(column) = fields.text("group")? {
+                groups.push(slices::group((name, column), &mut definitions));
+            }
+            for (field, is_unique) in [("indexes", false), ("unique", true)] {
+                for columns in fields.get(field).map_or(Ok(&[][..]), Node::list)? {
+                    let (view, columns) = (name.to_owned(), columns.one_or_list()?);
+                    definitions.indexes.push(IndexDefinition { view, columns, is_unique });
+                }
             }
         }
     }

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::definitions::slices::is_about_rights;
-use crate::definitions::{self, DefinitionsError, NO_APP, app_of, reactions};
+use crate::definitions::{self, DefinitionsError, NO_APP, app_of, reactions, sources};
 
 /// A part of the definitions that a node leaves out for some readers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,6 +16,8 @@ pub enum HiddenPart {
     Reactions,
     /// The slices and the groups of views.
     Rights,
+    /// The tables of the source.
+    Tables,
 }
 
 impl HiddenPart {
@@ -25,6 +27,9 @@ impl HiddenPart {
         match self {
             Self::Reactions => {
                 "# Reactions are left out here. Edit /definitions?original=true instead."
+            }
+            Self::Tables => {
+                "# Source tables are left out here. Edit /definitions?original=true instead."
             }
             Self::Rights => "# Rights are left out here. Edit /definitions?original=true instead.",
         }
@@ -37,6 +42,14 @@ impl HiddenPart {
                 let kept = reactions_of(next);
                 let lost = reactions_of(current).into_iter().filter(|it| !kept.contains(it));
                 lost.map(|reaction| format!("reactions.{}", reaction.name)).collect()
+            }
+            Self::Tables => {
+                let kept = tables_of(next);
+                tables_of(current)
+                    .iter()
+                    .filter(|it| !kept.contains(it))
+                    .map(sources::SourceTable::place)
+                    .collect()
             }
             Self::Rights => {
                 let views = |text| definitions::parse(text).unwrap_or_default().views;
@@ -52,6 +65,10 @@ fn reactions_of(text: &str) -> Vec<reactions::Reaction> {
     reactions::parse(text).ok().flatten().unwrap_or_default()
 }
 
+fn tables_of(text: &str) -> Vec<sources::SourceTable> {
+    sources::parse(text).unwrap_or_default()
+}
+
 fn places(text: &str) -> BTreeSet<String> {
     let parsed = definitions::parse(text).unwrap_or_default();
     let mut places = BTreeSet::new();
@@ -60,12 +77,14 @@ fn places(text: &str) -> BTreeSet<String> {
     }
     places.extend(parsed.upcasters.iter().map(|(name, _)| format!("upcasters.{name}")));
     places.extend(reactions_of(text).iter().map(|it| format!("reactions.{}", it.name)));
+    places.extend(tables_of(text).iter().map(sources::SourceTable::place));
     places.extend(app_of(text).filter(|app| app != NO_APP).map(|_| "app".into()));
     places
 }
 
 /// Returns the parts that the current definitions have and the next ones lack, sorted: `app`,
-/// `reactions.NAME`, `slices.NAME`, `upcasters.TYPE`, `views.NAME` and `views.NAME.group`.
+/// `events.NAME`, `reactions.NAME`, `slices.NAME`, `tables.NAME`, `upcasters.TYPE`, `views.NAME` and
+/// `views.NAME.group`.
 pub fn removed_parts(current: &str, next: &str) -> Vec<String> {
     places(current).difference(&places(next)).cloned().collect()
 }
@@ -77,7 +96,7 @@ pub fn removed_parts(current: &str, next: &str) -> Vec<String> {
 ///
 /// Returns an error that names what would be lost.
 pub fn check_keeps_hidden(current: &str, next: &str) -> Result<(), DefinitionsError> {
-    let hidden = [HiddenPart::Reactions, HiddenPart::Rights].into_iter();
+    let hidden = [HiddenPart::Reactions, HiddenPart::Rights, HiddenPart::Tables].into_iter();
     let hidden = hidden.filter(|part| next.contains(part.placeholder()));
     let lost: Vec<String> = hidden.flat_map(|part| part.lost(current, next)).collect();
     if lost.is_empty() {

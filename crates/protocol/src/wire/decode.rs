@@ -220,6 +220,7 @@ impl Decoder {
                 followers: number(data, "followers"),
                 sent: number(data, "sent").map(Position::new),
                 sum: data.get("sum").and_then(|text| SliceSum::parse(&text.as_str()?)),
+                is_source_current: data.get("source").and_then(Json::as_bool),
                 is_closed: data.get("closed").is_some_and(|it| it.text() == "true"),
             };
         }

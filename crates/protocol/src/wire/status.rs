@@ -43,6 +43,8 @@ pub struct StatusReport {
     pub is_apart: bool,
     /// True if `cargo xtask cluster` takes faults for these nodes.
     pub has_faults: bool,
+    /// The database whose tables the nodes read, if there is one.
+    pub source: Option<SourceStatus>,
 }
 
 impl StatusReport {
@@ -50,6 +52,55 @@ impl StatusReport {
     pub fn is_log_silent(&self) -> bool {
         self.store.as_ref().is_some_and(|store| store.silent_ms.is_some())
     }
+}
+
+/// The database whose tables the nodes read.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct SourceStatus {
+    /// The work of the node that reads it.
+    pub phase: SourcePhase,
+    /// The reason why that node waits or has stopped.
+    pub problem: Option<String>,
+    /// The time for which the log has lacked a change, in milliseconds.
+    pub lag_ms: u64,
+    /// The place in the WAL up to which the log has all changes.
+    pub lsn: u64,
+    /// The WAL that the database keeps for the nodes, if that is known.
+    pub retained_bytes: Option<u64>,
+    /// The number of rows that the running copy has read.
+    pub copied_rows: u64,
+    /// The reasons why views differ from their tables, a sentence each.
+    pub notices: Vec<String>,
+}
+
+impl SourceStatus {
+    /// Returns true if the views have all changes that are older than two seconds.
+    pub fn is_current(&self) -> bool {
+        self.phase == SourcePhase::Following && self.lag_ms < 2_000
+    }
+}
+
+/// The work of the node that reads a source.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum SourcePhase {
+    /// It waits for the database, the slot or the log.
+    #[default]
+    Connecting,
+    /// It compares tables with the log, and appends what differs.
+    Copying,
+    /// It appends the changes from before it was connected.
+    #[serde(rename = "catching-up")]
+    CatchingUp,
+    /// It appends each change.
+    Following,
+    /// It waits for an operator.
+    Stopped,
 }
 
 /// A node.

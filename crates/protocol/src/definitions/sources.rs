@@ -1,0 +1,238 @@
+//! The parts of a definitions file that name tables of a database.
+//!
+//! Each of `[tables]` becomes an ordinary table view. Only a node reads the rest.
+
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use everview_core::{Clause, Mapping, TableDefinition, ViewDefinition, quote_name};
+
+use super::DefinitionsError;
+use super::tree::{self, Fields, Node, Wrong};
+
+pub(super) const TABLE: [&str; 5] = ["key", "columns", "table", "indexes", "group"];
+const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
+
+/// A table of the database.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SourceTable {
+    /// The name by which its events are known for good.
+    pub name: String,
+    /// Its name in the database, maybe after a schema and a dot.
+    pub table: String,
+    /// The columns that name a row; none for a table of events.
+    pub key: Vec<String>,
+    /// The other columns that are listed.
+    pub columns: Vec<String>,
+    /// The meaning of the columns, if each row is an event.
+    pub layout: Option<EventLayout>,
+}
+
+/// The places of an event's parts in a row.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EventLayout {
+    /// The columns, or the paths into them.
+    pub mapping: Mapping,
+    /// The columns by which a copy is sorted.
+    pub order: Vec<String>,
+    /// The column whose value goes before the name of the stream.
+    pub tenant: Option<String>,
+    /// The values of that column that stand for no tenant.
+    pub default_tenants: &'static [&'static str],
+    /// A column, and the value that it has in the rows that are events.
+    pub only: Option<(&'static str, &'static str)>,
+    /// True if rows are deleted, so that a copy cannot make up for missed ones.
+    pub is_outbox: bool,
+}
+
+impl SourceTable {
+    /// Returns its place in the file, such as `tables.issues`.
+    pub fn place(&self) -> String {
+        format!("{}.{}", if self.layout.is_some() { "events" } else { "tables" }, self.name)
+    }
+}
+
+impl EventLayout {
+    /// The names of the known layouts.
+    pub const NAMES: [&str; 4] = ["emmett", "marten", "message-db", "outbox"];
+
+    /// Returns a known layout.
+    pub fn named(name: &str) -> Option<Self> {
+        Some(match name {
+            "emmett" => Self {
+                tenant: Some("partition".into()),
+                default_tenants: &["emt:default", "global"],
+                only: Some(("message_kind", "E")),
+                ..Self::new("message_id", "message_type", "stream_id", "message_data")
+                    .with_history("created", "global_position")
+            },
+            "marten" => Self {
+                tenant: Some("tenant_id".into()),
+                default_tenants: &["*DEFAULT*"],
+                ..Self::new("id", "type", "stream_id", "data").with_history("timestamp", "seq_id")
+            },
+            "message-db" => Self::new("id", "type", "stream_name", "data")
+                .with_history("time", "global_position"),
+            "outbox" => Self {
+                tenant: Some("aggregatetype".into()),
+                is_outbox: true,
+                ..Self::new("id", "type", "aggregateid", "payload")
+            },
+            _ => return None,
+        })
+    }
+
+    fn new(id: &str, event_type: &str, stream: &str, data: &str) -> Self {
+        let mapping = Mapping {
+            id: Some(id.into()),
+            event_type: Some(event_type.into()),
+            subject: Some(stream.into()),
+            data: Some(data.into()),
+            ..Mapping::default()
+        };
+        Self { mapping, ..Self::default() }
+    }
+
+    fn with_history(mut self, time: &str, order: &str) -> Self {
+        self.mapping.time = Some(time.into());
+        self.order.push(order.into());
+        self
+    }
+}
+
+/// Reads `[events]`, and then `[tables]`. A node checks them against the database.
+///
+/// # Errors
+///
+/// Returns [`DefinitionsError`] for the first problem.
+pub fn parse(text: &str) -> Result<Vec<SourceTable>, DefinitionsError> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    tree::read(text).and_then(|file| read(&file)).map_err(|wrong| wrong.within(text))
+}
+
+/// Returns true if a definitions file has one of these parts, which earlier releases refuse.
+pub fn are_in(text: &str) -> bool {
+    let file = tree::read(text.strip_prefix('\u{feff}').unwrap_or(text));
+    file.is_ok_and(|file| file.member("tables").or(file.member("events")).is_some())
+}
+
+fn read(file: &Node<'_>) -> Result<Vec<SourceTable>, Wrong> {
+    let mut all: Vec<SourceTable> = Vec::new();
+    for (part, known) in [("events", &EVENTS[..]), ("tables", &TABLE)] {
+        let Some(node) = file.member(part) else { continue };
+        for (name, node) in node.entries()? {
+            let fields = node.fields(known)?;
+            let wrong = |problem: &str| Wrong::meaning(format!("{part}.{name}"), problem);
+            if name.is_empty() || !name.chars().all(|it| it.is_alphanumeric() || "_-".contains(it))
+            {
+                return Err(wrong(
+                    "expected a name of letters, digits, `_` and `-`: put any other into `table`",
+                ));
+            }
+            if all.iter().any(|other| other.name == name) {
+                return Err(wrong(
+                    "`events` has this name too: choose another one, and add `table`",
+                ));
+            }
+            let key = names(fields, "key")?;
+            let mut columns = names(fields, "columns")?;
+            columns.retain(|column| !key.contains(column));
+            let table = fields.text("table")?.unwrap_or_else(|| name.into());
+            let layout = (part == "events").then(|| layout(node, fields)).transpose()?;
+            all.push(SourceTable { name: name.into(), table, key, columns, layout });
+        }
+    }
+    Ok(all)
+}
+
+fn names(fields: Fields<'_, '_>, field: &str) -> Result<Vec<String>, Wrong> {
+    fields.get(field).map_or(Ok(Vec::new()), Node::one_or_list)
+}
+
+fn layout(node: &Node<'_>, fields: Fields<'_, '_>) -> Result<EventLayout, Wrong> {
+    let mut layout = EventLayout::default();
+    if let Some(named) = fields.get("layout") {
+        let unknown = || named.unlike(&format!("one of {}", EventLayout::NAMES.join(", ")));
+        layout = EventLayout::named(&named.text()?).ok_or_else(unknown)?;
+    }
+    if let Some(map) = fields.get("map") {
+        let parts = ["id", "type", "subject", "time", "data"];
+        let map = map.fields(&parts)?;
+        let Mapping { id, event_type, subject, time, data, .. } = &mut layout.mapping;
+        for (part, path) in parts.into_iter().zip([id, event_type, subject, time, data]) {
+            *path = map.text(part)?.or(path.take());
+        }
+        layout.tenant.take_if(|_| layout.is_outbox && map.get("subject").is_some());
+    }
+    layout.tenant = fields.text("tenant")?.or(layout.tenant);
+    if fields.get("order").is_some() {
+        layout.order = names(fields, "order")?;
+    }
+    let Mapping { id, event_type, subject, data, .. } = &layout.mapping;
+    if [id, event_type, subject].contains(&&None) {
+        Err(node.wrong("expected `layout`, or a `map` with `id`, `type` and `subject`"))
+    } else if data.is_some() == fields.get("columns").is_some() {
+        Err(node.wrong("expected either `data` in `map`, or the `columns` that are the data"))
+    } else if layout.order.is_empty() && !layout.is_outbox {
+        Err(node.wrong("expected `order`, the column by which the events are sorted"))
+    } else {
+        Ok(layout)
+    }
+}
+
+/// Returns the view that has the rows of one of `[tables]`.
+pub(super) fn view(name: &str, fields: Fields<'_, '_>) -> Result<ViewDefinition, Wrong> {
+    let field = |column: &str| ["data.", &quote_name(column)].concat();
+    let mut table = TableDefinition::default();
+    for column in fields.need("key")?.one_or_list()? {
+        table.key.push(field(&column));
+    }
+    let mut written = Clause::default();
+    for column in fields.need("columns")?.one_or_list()? {
+        let value = field(&column);
+        if !table.key.contains(&value) {
+            written.set.push((column, value));
+        }
+    }
+    table.on.push(([name, ".inserted, ", name, ".updated"].concat(), written));
+    table.on.push((name.to_owned() + ".deleted", Clause { delete: true, ..Clause::default() }));
+    Ok(ViewDefinition::Table(table))
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::string::ToString as _;
+
+    use everview_core::Engine;
+
+    use crate::definitions::{self, to_toml};
+
+    #[test]
+    fn a_table_becomes_a_view_that_earlier_releases_read() {
+        let text = "[tables.issues]\nkey = ['Team Id', 'id']\ncolumns = ['id', 'type', 'a.\"b']";
+        let parsed = definitions::parse(text).unwrap();
+        let mut engine = Engine::default();
+        engine.define(&parsed).unwrap();
+
+        assert_eq!(engine.view("issues").unwrap().columns(), ["Team Id", "id", "type", "a.\"b"]);
+        assert_eq!(definitions::parse(&to_toml(&parsed)), Ok(parsed));
+    }
+
+    #[test]
+    fn an_incomplete_table_of_events_is_refused() {
+        let map = "map = { id = 'a', type = 'b', subject = 'c' }";
+        for (fields, expected) in [
+            ("layout = 'emmet'", "one of emmett, marten"),
+            ("map.id = 'a'", "a `map` with `id`"),
+            (map, "either `data`"),
+            (&[map, "columns = ['d']"].join("\n"), "expected `order`"),
+        ] {
+            let error = super::parse(&["[events.e]\n", fields].concat()).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}
