@@ -11,7 +11,9 @@ pub use everview_core::*;
 pub use everview_derive::Message;
 pub use everview_protocol::definitions;
 #[cfg(all(feature = "server", not(target_family = "wasm")))]
-pub use everview_server::{Error, Everview, NamedView, Result, Running, ServeError, Server, log};
+pub use everview_server::{
+    Error, Everview, NamedView, Result, Running, ServeError, Server, Source, log,
+};
 
 /// The names that most programs need.
 pub mod prelude {

@@ -3,6 +3,7 @@
 mod backup;
 mod budget;
 mod capsule;
+mod drop_source;
 mod erase;
 mod import;
 mod input;
@@ -51,6 +52,8 @@ enum Command {
     Import(Box<import::ImportOptions>),
     /// Check a log or a backup to its end
     Verify(Box<verify::VerifyOptions>),
+    /// Remove what nodes have made in the database of --source
+    Source(drop_source::SourceOptions),
     /// Replay event files into views and write the views to standard output
     Replay(replay::ReplayOptions),
     /// Replay a capsule and check that its views are the same, or make one
@@ -99,6 +102,7 @@ pub fn main() -> ExitCode {
             Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
             Err(error) => Err((error.to_string(), error.exit_code())),
         },
+        Command::Source(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Verify(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Replay(options) => match replay::run(&options) {
             Ok(replay::ReplayOutcome::Clean) => Ok(()),

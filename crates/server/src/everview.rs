@@ -93,6 +93,7 @@ impl Everview {
             region: None,
             max_ahead: None,
             reactions: ReactionSettings::default(),
+            source: None,
             memory: None,
         };
         Ok(Self::start(folder, NodeLog::Own(log), setup)?)

@@ -4,9 +4,10 @@
 //! when its connection can send more, so a slow one delays nobody. Older events are read from the
 //! log.
 
+mod publisher;
 mod uniform;
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -18,8 +19,9 @@ use everview_core::{Epoch, Position};
 use everview_protocol::wire::{self, PieceWriter};
 use tokio::sync::{Notify, watch};
 
-use crate::log::{Draft, EventLog, Histories, Record};
+use crate::log::{Draft, Histories, Record};
 use crate::traces::Spans;
+pub(crate) use publisher::{Hold, LogChange, Publisher};
 pub(crate) use uniform::{for_followers, uniform};
 
 /// The most text that is kept, in bytes.
@@ -290,6 +292,22 @@ impl Feed {
         }
     }
 
+    /// Moves the head like [`Feed::publish`], past events that followers have to read from the log.
+    pub(crate) fn skip_to(&self, last: Position, queue_for_views: impl FnOnce()) {
+        let mut recent = self.recent.write().unwrap_or_else(PoisonError::into_inner);
+        *recent = RecentCommits::default();
+        self.head.send_modify(|head| {
+            *head = last;
+            queue_for_views();
+        });
+        drop(recent);
+        let streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        #[expect(clippy::iter_over_hash_type, reason = "followers wake in any order")]
+        for followers in streams.values() {
+            followers.notify_waiters();
+        }
+    }
+
     /// Returns a notification for each new event of a stream.
     pub(crate) fn follow(&self, stream: &str) -> Arc<Notify> {
         let mut streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
@@ -414,33 +432,6 @@ pub(crate) fn lineage_at(history: &History, position: Position) -> Lineage {
     let begun = terms.partition_point(|term| term.first <= position);
     begun.checked_sub(1).map_or_else(Lineage::default, |at| terms[at].lineage)
 }
-
-/// A change of the log.
-pub(crate) enum LogChange {
-    Appended(Arc<Commit>),
-    /// A term has begun, and the log has these histories now.
-    Term(Histories),
-    /// Events of the past have changed, and the log has these histories and this head now.
-    Rewritten {
-        histories: Histories,
-        head: Position,
-        /// The new names of the streams, if their erasure is all that has changed.
-        erased: BTreeSet<String>,
-    },
-}
-
-impl LogChange {
-    pub(crate) fn rewritten(log: &dyn EventLog, erased: impl IntoIterator<Item = String>) -> Self {
-        Self::Rewritten {
-            histories: Histories::of(log),
-            head: log.head(),
-            erased: erased.into_iter().collect(),
-        }
-    }
-}
-
-/// Called with each change, before the requests are answered.
-pub(crate) type Publish = Box<dyn FnMut(LogChange) + Send>;
 
 #[cfg(test)]
 mod tests {

@@ -117,6 +117,7 @@ pub(crate) fn routes(
         .layer(Extension(Arc::clone(&forwarder)))
         .layer(from_fn_with_state((forwarder, Arc::clone(&node)), forward::forward))
         .layer(from_fn(conditions::check))
+        .layer(from_fn_with_state(Arc::clone(&node), views::tell_source))
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(bodies::Memory::new(), bodies::receive))
         .layer(from_fn(problem::explain))

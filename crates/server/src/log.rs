@@ -428,6 +428,15 @@ pub trait LogReader: Send + fmt::Debug {
         Ok(records)
     }
 
+    /// Returns the last event of a stream.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn last_of_stream(&mut self, stream: &str) -> Result<Option<Record>, LogError> {
+        Ok(whole_stream(self, stream)?.pop())
+    }
+
     /// Returns the positions of a stream's events after the first position, up to the second.
     ///
     /// # Errors

@@ -23,11 +23,12 @@ use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
-use crate::feed::{EventFilter, Feed, LogChange, Publish};
+use crate::feed::{EventFilter, Feed, Hold, LogChange, Publisher};
 use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogKeys, Readers, Record};
 use crate::metrics::Metrics;
 use crate::reactions::Reactions;
 use crate::reads::SharedLists;
+use crate::sources::SourceWatch;
 use crate::status::Status;
 use crate::views::{Archive, LogStreams, MemoryBudget, Views};
 use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
@@ -60,6 +61,7 @@ pub(crate) struct Node {
     pub(crate) readers: Readers,
     pub(crate) metrics: Metrics,
     pub(crate) reactions: Reactions,
+    pub(crate) source: SourceWatch,
     pub(crate) status: Status,
     /// How far after the node's clock an event may be dated, if that is limited.
     max_ahead: Option<Duration>,
@@ -103,21 +105,23 @@ impl Node {
         mut node_log: NodeLog,
         setup: NodeSetup<E>,
     ) -> Result<(Arc<Self>, Threads), E> {
-        let (log, cluster): (&dyn EventLog, _) = match &mut node_log {
+        let (log, cluster): (&mut dyn EventLog, _) = match &mut node_log {
             NodeLog::Own(log) => {
                 log.lead()?;
-                (&**log, None)
+                (&mut **log, None)
             }
-            NodeLog::Shared(replica) => (&replica.copy, Some(Arc::clone(&replica.cluster))),
+            NodeLog::Shared(replica) => (&mut replica.copy, Some(Arc::clone(&replica.cluster))),
         };
         if let Some(folder) = &folder {
             crate::log::close_to_others(folder);
         }
-        let (history, head) = (log.history().clone(), log.head());
+        let hold = Hold::of(log);
+        let head = hold.head(log);
         let feed = Arc::new(Feed::new(Histories::of(log), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
         let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
-        let (whole, budget) = ((log.reader()?, history, head), MemoryBudget::new(setup.memory));
+        let (whole, budget) =
+            ((log.reader()?, log.history().clone(), head), MemoryBudget::new(setup.memory));
         let mut archive = Archive::new(whole, folder.as_deref(), keys.as_ref(), budget);
         archive.ahead = Some(log.reader()?);
         if region.is_some() {
@@ -131,7 +135,7 @@ impl Node {
         })?;
         let metrics = Metrics::default();
         let recent = Arc::default();
-        let publish = publisher(Arc::clone(&feed), views.clone(), Arc::clone(&recent));
+        let publisher = publisher(hold, Arc::clone(&feed), views.clone(), Arc::clone(&recent));
         let writing = WriterSetup {
             recent,
             metrics: metrics.clone(),
@@ -139,8 +143,9 @@ impl Node {
             views: views.clone(),
             definitions: definitions.text().into(),
             module: setup.module,
+            hold: publisher.holds(),
         };
-        let (writer, writing) = Writer::start(node_log, writing, register_commands, publish)?;
+        let (writer, writing) = Writer::start(node_log, writing, register_commands, publisher)?;
         let node = Self {
             cluster,
             region,
@@ -154,6 +159,7 @@ impl Node {
             readers,
             metrics,
             reactions: Reactions::new(setup.reactions, definitions.text(), head),
+            source: SourceWatch::new(setup.source, definitions.text()),
             status: Status::default(),
             max_ahead: setup.max_ahead,
             folder,
@@ -192,6 +198,7 @@ impl Node {
         let mut notes = PulseNotes::default();
         // While they are replaced, a later heartbeat tells.
         notes.definitions = self.definitions.try_lock().ok().map(|it| it.told(is_limited).1);
+        notes.is_source_current = self.is_source_current();
         notes.followers = Some(self.metrics.followers.get().unsigned_abs());
         notes
     }
@@ -270,10 +277,11 @@ impl Node {
     }
 }
 
-/// Returns the function that passes each change of the log to the views and the followers.
-fn publisher(feed: Arc<Feed>, views: Views, recent: Arc<RecentCommands>) -> Publish {
-    Box::new(move |change| match change {
+/// Returns the publisher that passes each change of the log to the views and the followers.
+fn publisher(hold: Hold, feed: Arc<Feed>, views: Views, recent: Arc<RecentCommands>) -> Publisher {
+    Publisher::new(hold, move |change| match change {
         LogChange::Appended(commit) => feed.publish(&commit, || views.fold(&commit)),
+        LogChange::Released(last) => feed.skip_to(last, || views.fold_log(last)),
         LogChange::Term(histories) => {
             views.begin_term(histories.of_log.clone());
             feed.begin(histories);

@@ -1,6 +1,7 @@
 //! Starting and stopping a node from a Rust program.
 
 mod app_file;
+#[cfg(not(feature = "demo"))]
 mod check;
 mod engine;
 mod error;
@@ -27,10 +28,12 @@ use crate::logging;
 use crate::node::{DefinitionsText, NodeSetup};
 use crate::reactions::ReactionSettings;
 use crate::region::{self, Exchange, Region};
+use crate::sources::Source;
 use crate::tls::{Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{example, machine};
 use app_file::AppFile;
+#[cfg(not(feature = "demo"))]
 pub(crate) use check::Checked;
 pub(crate) use engine::new_engine;
 use engine::{RegisterViews, checking_reactions};
@@ -72,6 +75,7 @@ pub struct Server {
     log_keys: Option<PathBuf>,
     log_subjects: Option<PathBuf>,
     shared_log: Option<SharedLog>,
+    source: Option<Source>,
     region: Option<Region>,
     reactions: ReactionSettings,
 }
@@ -111,6 +115,7 @@ impl Server {
             log_keys: None,
             log_subjects: None,
             shared_log: None,
+            source: None,
             region: None,
             reactions: ReactionSettings::default(),
         }
@@ -231,6 +236,12 @@ impl Server {
         self
     }
 
+    /// Reads the tables that the definitions name from a database. Every node of a cluster needs it.
+    pub fn source(mut self, source: Source) -> Self {
+        self.source = Some(source);
+        self
+    }
+
     /// Exchanges events with another region. Every node of this region needs the same number.
     pub fn region(mut self, region: Region) -> Self {
         self.reactions.regions = Some((region.number, region.reactions_in));
@@ -326,6 +337,7 @@ impl Server {
         self = self.with_budget_applied();
         let mut entrance = self.entrance()?;
         let app = self.open_app()?;
+        let source = self.checked_source()?;
         let keys = self.open_keys()?;
         let reactions = self.reactions.checked()?;
         let mut first = self.first_definitions;
@@ -368,6 +380,7 @@ impl Server {
             region: self.region.as_ref().map(|region| region.number),
             max_ahead: self.max_ahead,
             reactions,
+            source,
             memory: self.memory,
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
@@ -385,9 +398,7 @@ impl Server {
             runtime.spawn(app.watch(Arc::clone(&node), self.folder));
         }
         if let Some(exchange) = exchange {
-            let (thread, node) =
-                (std::thread::Builder::new().name("exchange".into()), Arc::downgrade(&node));
-            thread.spawn(move || exchange.run(&node)).map_err(ServeError::System)?;
+            exchange.start(&node).map_err(ServeError::System)?;
         }
         if let Some(rate) = self.example {
             runtime.spawn(example::run(Arc::clone(&node), rate, self.example_days));
@@ -413,6 +424,18 @@ impl Server {
             logging::warn!("{warning}");
         }
         Ok(keys)
+    }
+
+    fn checked_source(&self) -> Result<Option<Source>, ServeError> {
+        let Some(mut source) = self.source.clone() else { return Ok(None) };
+        if self.region.is_some() {
+            return Err(ServeError::Source("expected a source or a region, found both".into()));
+        }
+        source.is_unguarded = self.is_unguarded;
+        #[cfg(not(feature = "demo"))]
+        crate::sources::postgres::check_settings(&source)
+            .map_err(|error| ServeError::Source(error.to_string()))?;
+        Ok(Some(source))
     }
 
     fn open_app(&self) -> Result<Option<AppFile>, ServeError> {

@@ -279,6 +279,12 @@ impl Views {
         let _ = self.messages.send(message);
     }
 
+    /// Queues the events of the log up to a position. No task runs between them.
+    pub(crate) fn fold_log(&self, last: Position) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::MoreInLog(last));
+    }
+
     /// Replaces all rows. Later tasks wait until the log is folded again, unless the only change is a
     /// prepared erasure of the streams that have these names now.
     pub(crate) fn rewrite(&self, history: History, head: Position, erased: BTreeSet<String>) {

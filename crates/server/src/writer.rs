@@ -7,6 +7,7 @@
 mod append;
 mod command;
 mod erasure;
+mod error;
 mod group;
 mod memo;
 mod own;
@@ -17,6 +18,7 @@ mod rights;
 mod rows;
 mod rules;
 mod shared;
+mod source;
 mod trial;
 mod user;
 
@@ -25,15 +27,16 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
+use everview_core::command::{CommandBus, Envelope, Need, Outcome};
 use everview_core::json::Json;
 use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason};
+use everview_protocol::definitions::sources::{self, SourceTable};
 use everview_protocol::wire::EventStamp;
 use opentelemetry::Context;
 use tokio::sync::{oneshot, watch};
 
 use crate::cluster::{Cluster, Replica};
-use crate::feed::Publish;
+use crate::feed::{Hold, Publisher};
 use crate::log::memo::module_of;
 use crate::log::{EventLog, LogError, LogReader, is_reserved};
 use crate::metrics::{AnswerTimes, Metrics};
@@ -41,6 +44,7 @@ use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn, development};
 use crate::slices::Slice;
 use crate::views::Views;
 use erasure::{Erase, Erased};
+pub use error::WriteError;
 use group::Group;
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
@@ -49,6 +53,7 @@ use region_clock::RegionClock;
 pub(crate) use rows::NeededRow;
 use rows::WriterViews;
 pub(crate) use shared::ClusterJob;
+pub(crate) use source::{SourceBatch, SourceEvent, SourceReceipt, table_of};
 pub use trial::BrokenView;
 use trial::CriticalViews;
 pub(crate) use user::with_user;
@@ -98,115 +103,6 @@ pub(crate) struct Appended {
     pub(crate) is_repeated: bool,
 }
 
-/// Why a command or events were refused.
-#[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
-pub enum WriteError {
-    /// Other events came first.
-    #[error("expected `{stream}` at version {expected}, found it at {found}")]
-    Version {
-        /// The stream.
-        stream: String,
-        /// The version in the request.
-        expected: u64,
-        /// The version of the stream.
-        found: u64,
-    },
-    /// The version of the stream is none of those that the request allows.
-    #[error("expected `{stream}` at a version that the request allows, found it at {found}")]
-    Precondition {
-        /// The stream.
-        stream: String,
-        /// The version of the stream.
-        found: u64,
-    },
-    /// The source and id of an event are taken.
-    #[error(
-        "event {position} of the log also has the source `{source_name}` and the id `{id}`, but other \
-         content: give every event an id of its own"
-    )]
-    OtherEvent {
-        /// The source.
-        source_name: String,
-        /// The id.
-        id: String,
-        /// The position of the other event.
-        position: Position,
-    },
-    /// The name of a stream or source is the node's own.
-    #[error("only the node itself writes events of `{0}`: choose another name")]
-    Reserved(String),
-    /// The stream is not among those of an end user.
-    #[error("the stream `{0}` is not in this user's slice")]
-    OutsideSlice(String),
-    /// An end user is only among the readers of the stream.
-    #[error(
-        "the stream `{0}` is read-only for this user: only members of its own group send commands"
-    )]
-    ReadOnlyStream(String),
-    /// An end user lacked a right when they first sent this idempotency key.
-    #[error(
-        "this command was not allowed when it was first sent: use a new idempotency key to try again"
-    )]
-    RefusedBefore,
-    /// A command would put a stream into a group that its sender lacks.
-    #[error(
-        "the command would put the stream `{stream}` into the group `{group}`, which this user lacks"
-    )]
-    #[non_exhaustive]
-    ForeignGroup {
-        /// The stream.
-        stream: String,
-        /// The group.
-        group: String,
-    },
-    /// A view that rights, rules or reactions read could not fold the events of a command.
-    #[error("nothing was written, since {0}")]
-    BreaksView(Box<BrokenView>),
-    /// A command does this, which needs one order of all events.
-    #[error("with two regions, a command cannot {0}: the other region may write meanwhile")]
-    TwoRegions(&'static str),
-    /// The views have not folded the latest events, which may change the rights of an end user or
-    /// the rows that a decider reads.
-    #[error("the views do not have the latest events yet: send the same again")]
-    ViewsLate,
-    /// The decider has read a row that a quarantined event makes stale. No answer is stored.
-    #[error("the rules read a stale row, since {0}: send the same again once the view is repaired")]
-    RowStale(everview_core::Stale),
-    /// An end user's right to the stream is closed. No answer is stored.
-    #[error(
-        "the stream `{0}` is closed until an operator repairs the views: send the same again then"
-    )]
-    SliceClosed(String),
-    /// The rules of the module are being loaded, or are busy with other commands.
-    #[error("the rules are not ready for this command yet: send the same again")]
-    RulesLate,
-    /// The node cannot run the rules of the module now, for this reason.
-    #[error("{0}")]
-    Rules(String),
-    /// Views and followers could not read an event, as when it is too long.
-    #[error("an event cannot be stored: {0}")]
-    Event(#[from] RefuseReason),
-    /// The command could not be decided.
-    #[error(transparent)]
-    Command(#[from] DispatchError),
-    /// This node of a cluster takes no writes. The node at this address does.
-    #[error("this node takes no writes: send them to {0}")]
-    Elsewhere(String),
-    /// The log failed.
-    #[error("{0}")]
-    Log(Arc<LogError>),
-    /// The node is stopping, or a function of the program has panicked on its thread.
-    #[error("the node is stopping")]
-    Stopped,
-}
-
-impl From<LogError> for WriteError {
-    fn from(error: LogError) -> Self {
-        Self::Log(Arc::new(error))
-    }
-}
-
 type Answer<T> = oneshot::Sender<Result<T, WriteError>>;
 
 /// A task that writes nothing, and so needs no group.
@@ -223,6 +119,7 @@ enum Job {
     Append(Append, Answer<Appended>),
     Command(CommandJob, Answer<Outcome>),
     Memos(Vec<(String, String)>, Answer<bool>),
+    Source(SourceBatch, Answer<SourceReceipt>),
     Aside(Aside),
     Erase(Erase, Answer<Erased>),
     Cluster(ClusterJob, Answer<()>),
@@ -284,6 +181,9 @@ struct WriterThread<L> {
     clock: Option<RegionClock>,
     metrics: Metrics,
     trouble: watch::Sender<Option<String>>,
+    hold: watch::Receiver<Hold>,
+    /// The tables of the source.
+    tables: Vec<SourceTable>,
 }
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
@@ -293,6 +193,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             self.rules.forget();
         }
         self.critical.define(text);
+        // The node has refused a text that cannot be read.
+        self.tables = sources::parse(text).unwrap_or_default();
         self.rules.switch(module_of(text), &mut self.bus);
         self.advance_rules();
     }
@@ -312,6 +214,7 @@ pub(crate) struct WriterSetup {
     pub(crate) definitions: String,
     /// The module that they come from, if they come from its file.
     pub(crate) module: Option<Arc<AppModule>>,
+    pub(crate) hold: watch::Receiver<Hold>,
     pub(crate) recent: Arc<RecentCommands>,
 }
 
@@ -325,6 +228,7 @@ pub(crate) struct Writer {
     answers: Arc<AnswerTimes>,
     pub(crate) recent: Arc<RecentCommands>,
     pub(crate) rules: watch::Receiver<RulesStatus>,
+    pub(crate) hold: watch::Receiver<Hold>,
 }
 
 impl Writer {
@@ -333,15 +237,15 @@ impl Writer {
         log: NodeLog,
         setup: WriterSetup,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
-        publish: Publish,
+        publisher: Publisher,
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         match log {
             NodeLog::Own(log) => {
                 let run = WriterThread::<OwnLog>::run;
-                Self::spawn(OwnLog { log, publish }, setup, None, register, run)
+                Self::spawn(OwnLog { log, publisher }, setup, None, register, run)
             }
             NodeLog::Shared(mut replica) => {
-                replica.publish = publish;
+                replica.publisher = publisher;
                 let cluster = Some(Arc::clone(&replica.cluster));
                 Self::spawn(*replica, setup, cluster, register, WriterThread::<Replica>::run)
             }
@@ -350,7 +254,7 @@ impl Writer {
 
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
         mut log: L,
-        WriterSetup { metrics, region, views, definitions, module, recent }: WriterSetup,
+        WriterSetup { metrics, region, views, definitions, module, hold, recent }: WriterSetup,
         cluster: Option<Arc<Cluster>>,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         run: fn(WriterThread<L>, &Receiver<Request>),
@@ -362,7 +266,16 @@ impl Writer {
         let ((status, rules), is_shared) =
             (watch::channel(RulesStatus::default()), cluster.is_some());
         let answers = Arc::clone(&metrics.answers);
-        let writer = Self { jobs, trouble, cluster, views: views.clone(), answers, recent, rules };
+        let writer = Self {
+            jobs,
+            trouble,
+            cluster,
+            views: views.clone(),
+            answers,
+            recent,
+            rules,
+            hold: hold.clone(),
+        };
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
@@ -370,8 +283,19 @@ impl Writer {
             let rules = Rules::new(status, module, is_shared, clock.is_some());
             let trouble = trouble_sender;
             let critical = CriticalViews::default();
-            let mut thread =
-                WriterThread { log, reader, bus, views, critical, rules, clock, metrics, trouble };
+            let mut thread = WriterThread {
+                log,
+                reader,
+                bus,
+                views,
+                critical,
+                rules,
+                clock,
+                metrics,
+                trouble,
+                hold,
+                tables: Vec::new(),
+            };
             thread.define(&definitions);
             run(thread, &received);
         };
@@ -389,6 +313,7 @@ impl Writer {
             check_unreserved(&event.subject)?;
             check_unreserved(&event.source)?;
         }
+        self.wait_for_release().await?;
         self.timed(self.append_own(append)).await
     }
 
@@ -438,6 +363,7 @@ impl Writer {
         let start = Instant::now();
         let mut turn = None;
         loop {
+            self.wait_for_release().await?;
             let job = CommandJob { dispatch: Arc::clone(dispatch), turn: turn.take() };
             let decided = self.timed(self.send(|answer| Job::Command(job, answer))).await;
             if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_PATIENCE {

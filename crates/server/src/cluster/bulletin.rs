@@ -1,6 +1,6 @@
 //! What nodes tell each other for their status.
 
-use everview_protocol::wire::FollowerStatus;
+use everview_protocol::wire::{FollowerStatus, SourceStatus};
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::{Counts, Uptime};
@@ -23,4 +23,6 @@ pub(crate) struct Bulletin {
     pub(crate) answers: Counts,
     /// The end of the uptime that it knows.
     pub(crate) uptime: Uptime,
+    /// The source, if it is the node that reads one.
+    pub(crate) source: Option<SourceStatus>,
 }

@@ -25,7 +25,7 @@ use super::members::{Members, Notice, timing};
 use super::store::{Placing, StoreAddress};
 use super::{Cluster, SharedLog, check_has_no_own_log};
 use crate::clock;
-use crate::feed::Publish;
+use crate::feed::{Hold, Publisher};
 use crate::log::{
     COPY, Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SECRETS, SqliteLog,
     new_term,
@@ -51,7 +51,7 @@ pub(crate) struct Replica {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) copy: SqliteLog,
     /// Called with each change of the copy.
-    pub(crate) publish: Publish,
+    pub(crate) publisher: Publisher,
     pub(crate) trouble: Trouble,
     /// The latest definitions in the copy. The writer marks those that it decides with as seen.
     pub(crate) definitions: watch::Receiver<Option<String>>,
@@ -144,7 +144,7 @@ impl Replica {
             definitions: cluster.definitions.subscribe(),
             cluster,
             copy,
-            publish: Box::new(drop),
+            publisher: Publisher::new(Hold::default(), drop),
             trouble: Trouble::default(),
             folder: folder.into(),
             store,

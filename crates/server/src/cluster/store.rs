@@ -3,7 +3,7 @@
 #[cfg(not(feature = "demo"))]
 mod jetstream;
 #[cfg(not(feature = "demo"))]
-mod postgres;
+pub(crate) mod postgres;
 
 use std::error::Error;
 use std::net::IpAddr;
@@ -29,6 +29,8 @@ const PAGE_BYTES: u32 = 4 << 20;
 
 /// How long a server may take to accept a connection, before the next one is tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+const TLS_OPTIONS: [&str; 2] = ["--log-trust", "--log-certificate"];
 
 /// How long a check waits for the store.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -176,6 +178,8 @@ pub(super) struct StoreAddress {
     is_unguarded: bool,
     /// True once it is known to be no pooler in transaction mode. A failover does not wait for that test.
     keeps_sessions: AtomicBool,
+    /// The settings that name the trusted certificates and the client's, for hints.
+    tls_options: [&'static str; 2],
 }
 
 /// The TLS that an address asks for. The options of the node go before its files.
@@ -200,6 +204,7 @@ impl StoreAddress {
             own,
             is_unguarded,
             keeps_sessions: AtomicBool::new(false),
+            tls_options: TLS_OPTIONS,
         }
     }
 
@@ -272,15 +277,16 @@ impl StoreAddress {
         if is_local || self.is_unguarded {
             return Ok(());
         }
+        let [trust, _] = self.tls_options;
         Err(LogError::Unsuitable(format!(
-            "events would go to {host} without TLS: add --log-trust, or --unguarded if the network \
+            "events would go to {host} without TLS: add {trust}, or --unguarded if the network \
              is safe. With a public certificate, tls:// or ?sslmode=verify-full is enough"
         )))
     }
 }
 
 /// Returns the text of an error of a client library, some of which tell the reason only in its source.
-fn reason(error: &impl Error) -> String {
+pub(crate) fn reason(error: &impl Error) -> String {
     let text = error.to_string();
     let source = error.source().map(ToString::to_string).filter(|source| !text.contains(source));
     source.map_or_else(|| text.clone(), |source| format!("{text}: {source}"))
@@ -291,7 +297,7 @@ fn unavailable(error: impl Error) -> LogError {
 }
 
 /// Returns the error for the failures of all ways to a server.
-fn not_connected(mut reasons: Vec<String>) -> LogError {
+fn not_connected(mut reasons: Vec<String>, tls_options: [&str; 2]) -> LogError {
     reasons.dedup();
-    LogError::Unavailable(tls::with_hint(reasons.join("; "), ["--log-trust", "--log-certificate"]))
+    LogError::Unavailable(tls::with_hint(reasons.join("; "), tls_options))
 }

@@ -21,6 +21,7 @@ use crate::logging::{eprint_line, printable};
 use crate::region::Region;
 use crate::rules::development;
 use crate::server::{Checked, ServeError, Server};
+use crate::sources::Source;
 use crate::traces::Export;
 use signals::Signals;
 
@@ -129,7 +130,7 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "LEVEL", value_enum, default_value_t = LineLevel::Info)]
     log_level: LineLevel,
 
-    /// Test the settings, keys, certificates and the store, change nothing, and exit
+    /// Test the settings, keys, certificates, the store and the source, change nothing, and exit
     #[arg(long)]
     check: bool,
 
@@ -142,6 +143,9 @@ pub(crate) struct ServeOptions {
 
     #[command(flatten)]
     region: Option<Region>,
+
+    #[command(flatten)]
+    source: Option<Source>,
 }
 
 fn rate(text: &str) -> Result<f64, String> {
@@ -249,6 +253,7 @@ fn check(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
         let (kind, text) = match finding {
             Checked::Passed(text) => ("ok", text),
             Checked::Note(text) => ("note", text),
+            Checked::Proposed(line) => ("", line),
             Checked::Failed(text) => {
                 code = ExitCode::FAILURE;
                 ("failed", text)
@@ -291,6 +296,7 @@ fn server(options: ServeOptions) -> Server {
     server = options.log_subjects.into_iter().fold(server, Server::log_subjects);
     server = options.shared.into_iter().fold(server, Server::shared_log);
     server = options.region.into_iter().fold(server, Server::region);
+    server = options.source.into_iter().fold(server, Server::source);
     if options.unguarded {
         server = server.unguarded();
     }

@@ -17,7 +17,7 @@ use crate::access::without_source;
 const PREFIX: &str = "EVERVIEW_";
 
 /// The other commands that work on a node's data, and the options that they take from its settings.
-const COMMANDS: [&str; 4] = ["backup", "restore", "import", "verify"];
+const COMMANDS: [&str; 5] = ["backup", "restore", "import", "verify", "source"];
 const SHARED: [&str; 7] =
     ["data", "log", "log-keys", "log-subjects", "log-trust", "log-certificate", "log-credentials"];
 
@@ -97,7 +97,10 @@ fn name_of<'a>(command: &str, option: &'a Arg) -> Option<&'a str> {
     option.get_long().filter(|name| match *name {
         "help" | "check" => false,
         "config" => true,
-        _ => !option.is_hide_set() && (command == "serve" || SHARED.contains(name)),
+        _ => {
+            !option.is_hide_set()
+                && (matches!(command, "serve" | "source") || SHARED.contains(name))
+        }
     })
 }
 

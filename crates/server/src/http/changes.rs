@@ -109,7 +109,16 @@ pub(super) async fn changes(
     let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
     let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
     let connected = node.connect(visitor, &reads, node.views.state().position);
-    let changes = ChangeStream { node, connected, follower, check, heartbeat, pause };
+    let mut changes = ChangeStream {
+        node,
+        connected,
+        follower,
+        check,
+        heartbeat,
+        pause,
+        is_source_current: true,
+    };
+    let source = changes.news_of_source().unwrap_or_default();
     let later = stream::unfold(Some(changes), move |changes| async move {
         let mut changes = changes?;
         changes.connected.wait();
@@ -121,7 +130,8 @@ pub(super) async fn changes(
         })
     });
     let events =
-        stream::iter([[event_stream::retry(1).as_bytes(), &rows].concat().into()]).chain(later);
+        stream::iter([[event_stream::retry(1).as_bytes(), &source, &rows].concat().into()])
+            .chain(later);
     Ok(event_stream::response(Body::from_stream(events.map(Ok::<_, Infallible>))))
 }
 
@@ -147,28 +157,38 @@ struct ChangeStream {
     check: Instant,
     heartbeat: Instant,
     pause: Duration,
+    /// The state of the source as the client was told it.
+    is_source_current: bool,
 }
 
 impl ChangeStream {
+    /// Returns an event if the source has fallen behind or has caught up.
+    fn news_of_source(&mut self) -> Option<Bytes> {
+        let is_current = self.node.is_source_current() != Some(false);
+        let is_news = std::mem::replace(&mut self.is_source_current, is_current) != is_current;
+        is_news.then(|| format!("event: source\ndata: {is_current}\n\n").into())
+    }
+
     /// Returns the next text to send, or none if the node is stopping.
     async fn next(&mut self) -> Result<Option<Bytes>, Problem> {
         loop {
             tokio::select! {
-                change = self.follower.wait() => {
-                    if let Some(event) = self.follower.event(change?).await? {
-                        return Ok(Some(event));
-                    }
-                }
-                () = sleep_until(self.check) => {
-                    self.check = Instant::now() + CHECK_PAUSE;
-                    check_current(&self.node)?;
-                }
-                () = sleep_until(self.heartbeat) => {
-                    self.heartbeat = Instant::now() + self.pause;
-                    return Ok(Some(": alive\n\n".into()));
-                }
-                () = self.node.stopping() => return Ok(None),
-            }
+                            change = self.follower.wait() => {
+                                if let Some(event) = self.follower.event(change?).await? {
+                                    return Ok(Some(event));
+                                }
+                            }
+                            () = sleep_until(self.check) => {
+                                self.check = Instant::now() + CHECK_PAUSE;
+                                check_current(&self.node)?;
+            if let Some(event) = self.news_of_source() { return Ok(Some(event)); }
+                            }
+                            () = sleep_until(self.heartbeat) => {
+                                self.heartbeat = Instant::now() + self.pause;
+                                return Ok(Some(": alive\n\n".into()));
+                            }
+                            () = self.node.stopping() => return Ok(None),
+                        }
         }
     }
 }

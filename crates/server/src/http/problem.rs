@@ -237,6 +237,7 @@ impl From<WriteError> for Problem {
                 ))
             }
             WriteError::BreaksView(broken) => Self::of_broken_view(*broken, detail),
+            WriteError::SourceTable(_) => Self::new(StatusCode::CONFLICT, "source-table", detail),
             WriteError::TwoRegions(_) => {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, "two-regions", detail)
             }

@@ -133,13 +133,28 @@ pub(super) struct BuildProgress {
     pub(super) total: u64,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ListQuery {
+    /// True waits until the views have all that the database of `--source` has committed so far.
+    source: Option<bool>,
+}
+
 /// Returns the names, columns and sizes of all views, the progress of new definitions, and notices
 /// about what may be wrong. A key or token with a slice gets the names and columns of its views.
-#[utoipa::path(get, path = "/views", responses((status = 200, description = "All views", body = ViewList)))]
+#[utoipa::path(get, path = "/views", params(ListQuery), responses((status = 200, description = "All views", body = ViewList)))]
 pub(super) async fn list(
     State(node): State<Arc<Node>>,
+    Query(query): Query<ListQuery>,
     Within(reach): Within,
 ) -> Result<Response, Problem> {
+    if query.source == Some(true) && !node.sync_with_source().await {
+        let detail = "the node lacks the latest changes of its database: /status says why";
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "source-behind", detail)
+            .for_limited(None));
+    }
+    let source = node.source_status().unwrap_or_default();
+    let of_source = source.problem.into_iter().chain(source.notices);
     let slices = Arc::clone(&node.views.slices);
     // Asking for a slice makes the node index all streams, which a key for views alone does not need.
     let with_streams = reach.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
@@ -171,12 +186,24 @@ pub(super) async fn list(
             digest: Some(engine.digest().to_string()),
             views: engine.views().map(describe).collect(),
             building: Some(engine.building().map(progress)),
-            notices: Some(of_reactions.chain(notices(engine, &slices)).collect()),
+            notices: Some(of_source.chain(of_reactions).chain(notices(engine, &slices)).collect()),
         }
     });
     let views = axum::Json(views.await?);
     let advice = slice.filter(Slice::gains_from_snapshot).map(|_| [("everview-start", "snapshot")]);
     Ok((advice, views).into_response())
+}
+
+/// Says beside rows whether they have the latest changes of the source.
+pub(super) async fn tell_source(
+    State(node): State<Arc<Node>>,
+    request: axum::extract::Request,
+    next: axum::middleware::Next,
+) -> Response {
+    let is_current =
+        request.uri().path().starts_with("/views").then(|| node.is_source_current()).flatten();
+    let header = is_current.map(|it| [("everview-source", if it { "current" } else { "behind" })]);
+    (header, next.run(request).await).into_response()
 }
 
 /// Rows of a view.

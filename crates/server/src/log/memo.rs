@@ -34,6 +34,15 @@ pub(crate) const JOURNAL: NumberedMemos = NumberedMemos("reactions");
 /// The steps of imports into a log with reactions.
 pub(crate) const IMPORTS: NumberedMemos = NumberedMemos("imports");
 
+/// The beginnings and the ends of transactions that are written in parts.
+pub(crate) const PARTS: NumberedMemos = NumberedMemos("parts");
+
+/// The cursors of the source.
+pub(crate) const SOURCE_CURSORS: NumberedMemos = NumberedMemos("sources");
+
+/// The states of the source's tables.
+pub(crate) const SOURCE_STATES: NumberedMemos = NumberedMemos("sources/state");
+
 /// The memo with the random bytes from which the salt of reactions and the secret of webhooks are derived.
 pub(crate) const SEED: &str = "reactions/seed";
 

@@ -9,7 +9,9 @@ use std::sync::Arc;
 
 use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_of};
 use everview_protocol::definitions::slices::is_about_rights;
-use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, reactions, to_toml};
+use everview_protocol::definitions::{
+    self, ANY_STREAM, DefinitionsError, reactions, sources, to_toml,
+};
 use everview_protocol::proposal::propose;
 use everview_protocol::release::{HiddenPart, Release, check_keeps_hidden, removed_parts};
 
@@ -72,7 +74,7 @@ impl DefinitionsText {
         let mut parsed = definitions::parse(&text).unwrap_or_default();
         // The first release refuses the fields for slices, but folds the views that they become.
         let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
-        let whole = if has_slices || is_for_operators(&text) {
+        let whole = if has_slices || sources::are_in(&text) || is_for_operators(&text) {
             rewritten(&text, &parsed)
         } else {
             text.clone()
@@ -111,6 +113,7 @@ impl DefinitionsText {
         };
         let definitions = definitions::parse(&text)
             .and_then(|views| reactions::parse(&text).map(|_| views))
+            .and_then(|views| sources::parse(&text).map(|_| views))
             .map_err(|error| DefinitionsFileError::Invalid { file: name.clone(), error })?;
         Ok((Self::new(text, are_proposed), definitions))
     }
@@ -159,11 +162,17 @@ pub(crate) fn for_viewers(text: String) -> String {
     rewritten(&text, &definitions::parse(&text).unwrap_or_default())
 }
 
-/// Returns the views and upcasters of a text as TOML, with a placeholder if it has reactions.
+/// Returns the views and upcasters of a text as TOML, with placeholders for its reactions and tables.
 fn rewritten(text: &str, parsed: &Definitions) -> String {
-    let toml =
-        to_toml(parsed) + if module_of(text).is_some() { definitions::OF_MODULE } else { "" };
-    if has_reactions(text) { [HiddenPart::Reactions.placeholder(), &toml].join("\n") } else { toml }
+    let mut toml = String::new();
+    for (part, is_hidden) in
+        [(HiddenPart::Reactions, has_reactions(text)), (HiddenPart::Tables, sources::are_in(text))]
+    {
+        if is_hidden {
+            toml.extend([part.placeholder(), "\n"]);
+        }
+    }
+    toml + &to_toml(parsed) + if module_of(text).is_some() { definitions::OF_MODULE } else { "" }
 }
 
 fn has_reactions(text: &str) -> bool {
@@ -233,6 +242,7 @@ impl Node {
         if self.region.is_some() {
             check_for_regions(&parsed)?;
         }
+        sources::parse(text)?;
         check_keeps_hidden(current, text)?;
         self.check_module(current, text).await?;
         Ok(self.check_reactions(text).await??)
@@ -322,6 +332,7 @@ impl Node {
         self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         stored?;
         self.declare_reactions(&text).await;
+        self.source.define(&text);
         *current = DefinitionsText::new(text, false);
         current.version = Some(version);
         Ok(Some(version))
@@ -399,6 +410,7 @@ impl Node {
                 self.declare_reactions(&text).await;
                 let digest = blake3::hash(text.as_bytes()).to_hex();
                 logging::info!(digest = &digest[..16], "the node takes the stored definitions");
+                self.source.define(&text);
                 *current = DefinitionsText::new(text, false);
             }
             Err(error) => logging::error!(

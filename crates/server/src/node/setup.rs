@@ -10,6 +10,7 @@ use super::DefinitionsText;
 use crate::log::LogKeys;
 use crate::reactions::ReactionSettings;
 use crate::rules::AppModule;
+use crate::sources::Source;
 
 /// The deciders of commands and the views in Rust that a program adds to a node.
 pub(crate) struct NodeSetup<E> {
@@ -25,5 +26,6 @@ pub(crate) struct NodeSetup<E> {
     pub(crate) region: Option<u8>,
     pub(crate) max_ahead: Option<Duration>,
     pub(crate) reactions: ReactionSettings,
+    pub(crate) source: Option<Source>,
     pub(crate) memory: Option<u64>,
 }

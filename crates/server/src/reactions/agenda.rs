@@ -48,6 +48,8 @@ type Slot = (i64, u64);
 
 #[derive(Debug, Default)]
 pub(super) struct Agenda {
+    /// The definition of the last look.
+    reaction: Option<Arc<Reaction>>,
     name: String,
     /// The columns at the last look, and a name for their view with its definitions.
     columns: Arc<Columns>,
@@ -190,6 +192,7 @@ impl Agenda {
     /// Takes in the answer of the views. Returns the work to do once the journal is saved.
     pub(super) fn take(&mut self, look: Look, turn: &mut Turn<'_>) -> Vec<DueWork> {
         let Look { reaction, cursor, open, sought, known, due, sight, problem, .. } = look;
+        self.reaction = Some(Arc::clone(&reaction));
         // The ledger would have to copy the set to change it.
         drop(known);
         if problem.is_some() {

@@ -159,8 +159,11 @@ impl Node {
             if !has_reactions && journal.imports.running(time).next().is_none() {
                 return Ok(false);
             }
-            let record =
-                ImportRecord { position: self.feed.head().get(), time, step: step.clone() };
+            let record = ImportRecord {
+                position: self.writer.head().await?.get(),
+                time,
+                step: step.clone(),
+            };
             let text = serde_json::to_string(&record).map_err(|it| LogError::Other(it.into()))?;
             if self.writer.add_memos(vec![(IMPORTS.name(journal.imports.last + 1), text)]).await? {
                 self.reactions.changed.notify_one();

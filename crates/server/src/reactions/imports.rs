@@ -13,6 +13,9 @@ use super::id::{Id, ShortId, ShortIds};
 /// How long the reactions rest after an import has announced a batch.
 const REST_MILLIS: i64 = 120_000;
 
+/// The number that stands for the first copy of a source. Imports choose theirs at random.
+const COPY: u32 = u32::MAX;
+
 /// The next step of an import.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub(crate) struct ImportStep {
@@ -62,6 +65,11 @@ pub(crate) struct ImportRecord {
 impl ImportStep {
     pub(crate) fn new(import: u32, stage: ImportStage, overdue: bool) -> Self {
         Self { import, stage, overdue, events: ShortIds::default() }
+    }
+
+    /// Creates a step of the first copy of a source.
+    pub(crate) fn of_copy(stage: ImportStage) -> Self {
+        Self::new(COPY, stage, false)
     }
 
     pub(crate) fn add_event(&mut self, source: &str, id: &str) {
@@ -139,10 +147,12 @@ impl Imports {
         self.batches.iter().filter(move |batch| now < batch.rests_until).map(|batch| batch.import)
     }
 
-    /// Returns the time at which an event was imported as history, if it was.
-    pub(super) fn time_of(&self, position: u64, event: Id) -> Option<i64> {
+    /// Returns the time at which an event was imported as history, if it was. A first copy is no history
+    /// for a reaction that `takes_old` rows.
+    pub(super) fn time_of(&self, position: u64, event: Id, takes_old: bool) -> Option<i64> {
         let has_it = |batch: &&Batch| {
             batch.end.is_none_or(|end| position <= end)
+                && !(takes_old && batch.import == COPY)
                 && batch.events.binary_search(&event.short()).is_ok()
         };
         self.batches
@@ -170,7 +180,7 @@ mod tests {
         assert_eq!(imports.running(REST_MILLIS - 1).collect::<Vec<_>>(), [1, 2]);
         assert_eq!(imports.running(REST_MILLIS).collect::<Vec<_>>(), [2]);
         let times = [(5, "1"), (101, "1"), (101, "2")]
-            .map(|(at, id)| imports.time_of(at, event_id("/old", id)));
+            .map(|(at, id)| imports.time_of(at, event_id("/old", id), false));
         assert_eq!(times, [None, Some(0), None]);
     }
 }

@@ -5,7 +5,7 @@
 use std::error::Error;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::PathBuf;
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
 
@@ -53,6 +53,12 @@ pub(crate) struct Exchange {
 }
 
 impl Exchange {
+    /// Starts its thread, which ends with the node.
+    pub(crate) fn start(self, node: &Arc<Node>) -> std::io::Result<()> {
+        let node = Arc::downgrade(node);
+        thread::Builder::new().name("exchange".into()).spawn(move || self.run(&node)).map(drop)
+    }
+
     /// `own` are the files of the node's certificate and key.
     pub(crate) fn new(settings: Region, own: Option<&[PathBuf]>) -> Result<Self, CertificateError> {
         let own = settings.peer_certificate.as_deref().or(own);
@@ -61,7 +67,7 @@ impl Exchange {
     }
 
     /// Runs until the node is dropped, which it does not hold while it waits for a peer.
-    pub(crate) fn run(mut self, node: &Weak<Node>) {
+    fn run(mut self, node: &Weak<Node>) {
         loop {
             let fetched = self.fetch(node);
             let problem = fetched

@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 
 use everview_core::Timestamp;
+use everview_protocol::definitions::sources;
 use tokio::runtime::Runtime;
 
 use super::running::Entrance;
@@ -13,6 +14,7 @@ use crate::cluster::{SharedLog, check_has_no_own_log, check_not_in_cluster, stor
 use crate::log::{LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, check_for_regions};
 use crate::region::Exchange;
+use crate::sources::{Source, postgres};
 use crate::tls::Certificate;
 use crate::{clock, machine};
 
@@ -27,6 +29,8 @@ pub(crate) enum Checked {
     Note(String),
     /// The node would not start, or could not do its work.
     Failed(String),
+    /// A line of definitions, to be copied.
+    Proposed(String),
 }
 
 #[derive(Default)]
@@ -78,8 +82,13 @@ impl Server {
             report.unless_failed(Exchange::new(region, own));
             report.note("the nodes of the other region were not asked");
         }
-        if let Some(Some(file)) = report.unless_failed(self.check_definitions()) {
+        let source = report.unless_failed(self.checked_source());
+        let definitions = report.unless_failed(self.check_definitions());
+        if let Some(Some((file, _))) = &definitions {
             report.pass(format!("{file} defines views; they were not folded"));
+        }
+        if let Some((source, definitions)) = source.zip(definitions) {
+            check_source(source.as_ref(), &definitions.unwrap_or_default().1, &mut report);
         }
         report.0
     }
@@ -169,8 +178,8 @@ impl Server {
         }
     }
 
-    /// Returns the name of the file with definitions, if there is one.
-    fn check_definitions(self) -> Result<Option<String>, ServeError> {
+    /// Returns the name and the text of the file with definitions, if there is one.
+    fn check_definitions(self) -> Result<Option<(String, String)>, ServeError> {
         let reactions = self.reactions.clone().checked()?;
         let (path, text) = match (self.open_app()?, self.definitions) {
             (Some(app), _) => (app.path, app.description.definitions),
@@ -184,8 +193,21 @@ impl Server {
             check_for_regions(&parsed).map_err(refused)?;
         }
         let make_engine = new_engine(self.register_views, parsed, false, Some(path.clone()));
-        checking_reactions(make_engine, Some(path), &text, &reactions)().map(|_| Some(file))
+        checking_reactions(make_engine, Some(path), &text, &reactions)()
+            .map(|_| Some((file, text.text().into())))
     }
+}
+
+fn check_source(source: Option<&Source>, definitions: &str, report: &mut CheckReport) {
+    let Some(tables) = report.unless_failed(sources::parse(definitions)) else { return };
+    let found = postgres::check(source, &tables);
+    report.0.extend(found.passed.into_iter().map(Checked::Passed));
+    report.0.extend(found.notes.into_iter().map(Checked::Note));
+    report.0.extend(found.failures.iter().map(|error| Checked::Failed(error.to_string())));
+    if !found.proposal.is_empty() {
+        report.note("no file names a table. Add what followers may see of these lines:");
+    }
+    report.0.extend(found.proposal.into_iter().map(Checked::Proposed));
 }
 
 fn check_certificate(certificate: &Certificate, report: &mut CheckReport) {

@@ -23,6 +23,9 @@ pub enum ServeError {
     /// A type of command has two deciders.
     #[error(transparent)]
     Register(#[from] everview_core::command::RegisterError),
+    /// The settings of the source cannot be used.
+    #[error("{0}")]
+    Source(String),
     /// The address is in use, or the process may not listen on it.
     #[error("cannot listen at {address}: {error}. Choose another address with --listen")]
     Listen {

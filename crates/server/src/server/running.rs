@@ -126,6 +126,8 @@ impl Entrance {
             }
         });
         runtime.spawn(Arc::clone(node).observe());
+        #[cfg(not(feature = "demo"))]
+        runtime.spawn(crate::sources::postgres::run(Arc::clone(node)));
         let views = node.views.clone();
         runtime.spawn(async move { views.print_notices().await });
         runtime.spawn(crate::slices::sample_slices(node.views.clone(), node.readers.clone()));

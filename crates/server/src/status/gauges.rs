@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use everview_protocol::wire::SourcePhase;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
@@ -68,6 +69,7 @@ pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
     }
     node.metrics.requests.register(&mut registry);
     register_cluster(node, &mut registry);
+    register_source(node, &mut registry);
     register_machine(node, &mut registry);
     node.reactions.summary().register(&mut registry);
     let mut text = String::new();
@@ -98,6 +100,25 @@ fn register_cluster(node: &Node, registry: &mut Registry) {
     registry.register("lost_events", "Events of this node that the shared log has lost", lost);
     let help = "Other nodes whose views have another digest at the same position";
     registry.register("differing_digests", help, node.metrics.differing.clone());
+}
+
+fn register_source(node: &Node, registry: &mut Registry) {
+    let Some(source) = node.source_status() else { return };
+    let lag = Gauge::<f64, AtomicU64>::default();
+    lag.set(Duration::from_millis(source.lag_ms).as_secs_f64());
+    let help = "Time for which the log has lacked a change of the database";
+    registry.register_with_unit("source_lag", help, Unit::Seconds, lag);
+    let help = "1 if the views have the latest changes of the database";
+    registry.register("source_current", help, gauge(source.is_current().into()));
+    let help = "1 while the source waits for an operator";
+    registry.register("source_stopped", help, gauge((source.phase == SourcePhase::Stopped).into()));
+    let help = "Reasons why views differ from their tables";
+    registry.register("source_notices", help, gauge(source.notices.len() as u64));
+    let retained = Gauge::<f64, AtomicU64>::default();
+    #[expect(clippy::cast_precision_loss, reason = "Prometheus keeps every value as a float")]
+    retained.set(source.retained_bytes.map_or(f64::NAN, |bytes| bytes as f64));
+    let help = "WAL that the database keeps for the slot, or NaN while it does not answer";
+    registry.register_with_unit("source_retained_wal", help, Unit::Bytes, retained);
 }
 
 /// Registers the figures that are known. A 0 for the others would raise alarms.

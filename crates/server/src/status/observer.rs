@@ -206,6 +206,12 @@ impl Observer {
             arrived: down.map(arrived).take(8).collect(),
             answers: std::mem::take(&mut self.untold),
             uptime: lock(&status.uptime).since(0, BULLETIN_PERIODS),
+            source: self.node.source.own_status().map(|mut source| {
+                source.problem = source.problem.map(|problem| shortened(&problem, 600));
+                source.notices =
+                    source.notices.iter().take(4).map(|it| shortened(it, 200)).collect();
+                source
+            }),
         };
         let mut bytes = serde_json::to_vec(&bulletin).ok()?.len();
         bulletin.followers = status.followers.list(&self.node.feed, BULLETIN_FOLLOWERS, now);

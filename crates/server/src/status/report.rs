@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use everview_core::Position;
 use everview_protocol::wire::{
     FollowerStatus, FollowersReport, HistoryReport, IncidentReport, Liveness, NodeStatus,
-    StatusReport, StoreStatus,
+    SourceStatus, StatusReport, StoreStatus,
 };
 
 use super::followers::trace;
@@ -82,6 +82,16 @@ impl Node {
                 (latest - all[0].status.position, None);
         }
         all
+    }
+
+    /// Returns the source as the node that reads it has told it.
+    pub(crate) fn source_of_others(&self) -> Option<SourceStatus> {
+        let heard = self.cluster.as_ref()?.members().heard_nodes(Instant::now());
+        let running = heard.into_iter().filter(|node| node.state == Liveness::Running);
+        let bulletins = running.filter_map(|node| node.bulletin);
+        bulletins
+            .filter(|(_, told)| told.elapsed() < BULLETIN_LIFE)
+            .find_map(|(it, _)| it.source.clone())
     }
 
     fn peer(&self, Heard { report, at, state, bulletin }: Heard, now: Instant) -> Peer {
@@ -210,6 +220,7 @@ impl Node {
         }
         report.now_ms = now_ms;
         (report.written, report.counted_ms) = lock(&self.status.hour).last_minute();
+        report.source = self.source_status();
         report.failed_views = self.views.state().failed;
         report.reactions = self.reactions.summary().statuses();
         (report.region, report.is_apart) = (self.region, self.exchange_problem.borrow().is_some());

@@ -20,7 +20,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         if result.is_err() {
             group.roll_back(start);
         }
-        group.close_transaction(start)?;
+        self.close_transaction(group, start)?;
         result
     }
 

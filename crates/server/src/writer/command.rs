@@ -90,7 +90,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let (bus, mut store) = self.bus_and_store(group, right);
         let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), &envelope);
         let failure = store.failure.take();
-        group.close_transaction(start)?;
+        self.close_transaction(group, start)?;
         match failure {
             // The command was decided without some events, rows or receipts, so neither its events nor its
             // receipt may be written.

@@ -57,7 +57,7 @@ impl Writer {
         &self,
         plan: &Arc<ErasurePlan>,
     ) -> Result<Preparation, WriteError> {
-        let log = self.aside(|_, log| log.reader()).await??;
+        let log = self.reader().await?;
         Ok(self.views.prepare_erasure(plan, log))
     }
 
@@ -67,6 +67,7 @@ impl Writer {
         plan: &Arc<ErasurePlan>,
         timeout: Duration,
     ) -> Result<Erased, WriteError> {
+        self.wait_for_release().await?;
         self.send(|answer| Job::Erase(Erase { plan: Arc::clone(plan), timeout }, answer)).await
     }
 }
@@ -74,6 +75,9 @@ impl Writer {
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Returns an objection unless an erasure may be the next change of the log.
     pub(super) fn check_erasure(&mut self, erase: &Erase) -> Result<(), Objection> {
+        if self.hold.borrow().is_on() {
+            return Err(Objection::Late);
+        }
         let log = self.log.as_mut();
         // An error of the log comes again when the plan is made anew.
         if !erase

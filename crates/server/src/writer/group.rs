@@ -171,6 +171,13 @@ impl Group {
         Ok(marked.inspect_err(|_| self.roll_back(start))?)
     }
 
+    /// Marks the events after a savepoint as a part of a transaction that goes on.
+    pub(super) fn continue_transaction(&mut self, start: Savepoint) {
+        for draft in &mut self.drafts[start.drafts..] {
+            transaction::mark(&mut draft.json);
+        }
+    }
+
     /// Removes the events and answers that were added after a savepoint.
     pub(super) fn roll_back(&mut self, savepoint: Savepoint) {
         self.answers.truncate(savepoint.answers);

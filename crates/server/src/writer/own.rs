@@ -1,7 +1,6 @@
 //! Writes to a log that the node has to itself.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
@@ -10,7 +9,7 @@ use everview_core::Position;
 use super::group::{Group, GroupParts};
 use super::trial::OWN_TRIAL_TIME;
 use super::{ClusterJob, Erase, Erased, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread};
-use crate::feed::{Commit, LogChange, Publish};
+use crate::feed::Publisher;
 use crate::log::EventLog;
 
 /// How often a log that refused events is tried again while no request comes.
@@ -18,7 +17,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 pub(super) struct OwnLog {
     pub(super) log: Box<dyn EventLog>,
-    pub(super) publish: Publish,
+    pub(super) publisher: Publisher,
 }
 
 impl AsMut<dyn EventLog> for OwnLog {
@@ -91,6 +90,12 @@ impl WriterThread<OwnLog> {
                 let result = self.add_memos(group, &memos);
                 group.answer_later(result, answer);
             }
+            Job::Source(batch, answer) => {
+                self.begin_anew(group);
+                let result = self.add_batch(group, batch);
+                group.answer_later(result, answer);
+                self.begin_anew(group);
+            }
             Job::Erase(erase, answer) => {
                 // The group may have events of the stream, which need its key to be written.
                 self.begin_anew(group);
@@ -111,17 +116,14 @@ impl WriterThread<OwnLog> {
         if let Err(objection) = self.check_erasure(erase) {
             return Ok(Err(objection));
         }
-        let OwnLog { log, publish } = &mut self.log;
+        let OwnLog { log, publisher } = &mut self.log;
         let lineage = log.history().lineage();
         let streams: Vec<_> = erase.plan.slots.keys().cloned().collect();
         let erased =
             log.erase_all(&streams).map(|all| all.into_iter().flatten().collect::<Vec<_>>());
         // An erasure may count although its last step has failed.
         if erased.is_ok() || lineage != log.history().lineage() {
-            publish(LogChange::rewritten(
-                &**log,
-                erased.iter().flatten().map(|it| it.stream.clone()),
-            ));
+            publisher.rewritten(&mut **log, erased.iter().flatten().map(|it| it.stream.clone()));
             self.rules.forget();
         }
         Ok(Ok(erased?))
@@ -145,8 +147,7 @@ impl WriterThread<OwnLog> {
             return group.into_parts().replies.answer(&Err(error.into()));
         }
         let (events, answers) = group.content();
-        let (has_events, after) = (!events.is_empty(), self.log.as_mut().head());
-        if !has_events && answers.is_empty() {
+        if events.is_empty() && answers.is_empty() {
             group.spans.end();
             return group.into_parts().replies.answer(&Ok(()));
         }
@@ -161,11 +162,7 @@ impl WriterThread<OwnLog> {
         self.rules.note_written();
         self.metrics.committed(events.len(), took);
         self.trouble.send_if_modified(|trouble| trouble.take().is_some());
-        if let (true, Some(term)) = (has_events, self.log.as_mut().history().last()) {
-            (self.log.publish)(LogChange::Appended(Arc::new(Commit::new(
-                after, term, events, spans,
-            ))));
-        }
+        self.log.publisher.appended(&mut *self.log.log, events, spans);
         replies.answer(&Ok(()));
     }
 }

@@ -14,7 +14,9 @@ use opentelemetry::Context;
 
 use super::group::Group;
 use super::trial::SHARED_TRIAL_TIME;
-use super::{Appended, Erased, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread, memo};
+use super::{
+    Appended, Erased, Job, MAX_GROUP_EVENTS, Request, SourceReceipt, WriteError, WriterThread, memo,
+};
 use crate::cluster::{Change, Replica};
 use crate::log::{Erasure, EventLog as _, LogError, OWN_SOURCE, erased_name};
 use crate::traces::Spans;
@@ -55,6 +57,7 @@ enum Done {
     Append(Appended),
     Command(Outcome),
     Memos(bool),
+    Source(SourceReceipt),
     Erase(Erased),
     Cluster,
 }
@@ -183,6 +186,7 @@ impl WriterThread<Replica> {
                 (Change::Incident(json.clone()), Done::Cluster)
             }
             Job::Cluster(job, _) => return self.change_leader(job),
+            Job::Source(..) => return self.write_group(&jobs[..1]),
             Job::Append(..) | Job::Command(..) | Job::Memos(..) | Job::Aside(_) => {
                 return self.write_group(jobs);
             }
@@ -227,6 +231,9 @@ impl WriterThread<Replica> {
                     }
                 }
                 Job::Memos(memos, _) => self.add_memos(&mut group, memos).map(Done::Memos),
+                Job::Source(batch, _) if jobs.len() == 1 => {
+                    self.add_batch(&mut group, batch.clone()).map(Done::Source)
+                }
                 _ => break,
             });
             group.spans.begin("append", trace);
@@ -288,7 +295,7 @@ impl Job {
             Self::Append(append, _) => {
                 append.events.iter().any(|(event, _)| event.source != OWN_SOURCE)
             }
-            Self::Command(..) => true,
+            Self::Command(..) | Self::Source(..) => true,
             Self::Memos(..) | Self::Aside(_) | Self::Erase(..) | Self::Cluster(..) => false,
         }
     }
@@ -299,10 +306,12 @@ impl Job {
             (Self::Append(_, to), Ok(Done::Append(done))) => drop(to.send(Ok(done))),
             (Self::Command(_, to), Ok(Done::Command(done))) => drop(to.send(Ok(done))),
             (Self::Memos(_, to), Ok(Done::Memos(done))) => drop(to.send(Ok(done))),
+            (Self::Source(_, to), Ok(Done::Source(done))) => drop(to.send(Ok(done))),
             (Self::Erase(_, to), Ok(Done::Erase(done))) => drop(to.send(Ok(done))),
             (Self::Append(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Command(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Memos(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Source(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Erase(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Cluster(_, to), result) => drop(to.send(result.map(drop))),
             _ => unreachable!("each job gets the result of its own kind"),

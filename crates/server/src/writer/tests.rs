@@ -100,6 +100,12 @@ fn start(folder: &Path) -> TestWriter {
     let whole = (log.reader().unwrap(), log.history().clone(), log.head());
     let archive = Archive::new(whole, None, None, MemoryBudget::new(None));
     let (views, _) = Views::start::<LogError>(archive, || Ok(Engine::default())).unwrap();
+    let (publish, published) = channel();
+    let feed = Publisher::new(Hold::default(), move |change| {
+        if let LogChange::Appended(commit) = change {
+            publish.send(commit.last()).unwrap();
+        }
+    });
     let setup = WriterSetup {
         recent: Arc::default(),
         metrics: Metrics::default(),
@@ -107,16 +113,11 @@ fn start(folder: &Path) -> TestWriter {
         views,
         definitions: String::new(),
         module: None,
+        hold: feed.holds(),
     };
     let log = Box::new(FaultyLog { log, disk: Arc::clone(&disk) });
-    let (publish, published) = channel();
-    let publish = Box::new(move |change| {
-        if let LogChange::Appended(commit) = change {
-            publish.send(commit.last()).unwrap();
-        }
-    });
     let register = |bus: &mut CommandBus| bus.register(Orders).unwrap();
-    let (writer, thread) = Writer::start(NodeLog::Own(log), setup, register, publish).unwrap();
+    let (writer, thread) = Writer::start(NodeLog::Own(log), setup, register, feed).unwrap();
     TestWriter { writer, disk, published, thread }
 }
 

@@ -19,7 +19,7 @@ const FLOORS: [&[&str]; 8] = [
     &["lib", "main", "command_line", "demo"],
     &["server", "everview"],
     &["http"],
-    &["node", "reads", "reactions", "status", "region", "example"],
+    &["node", "reads", "reactions", "sources", "status", "region", "example"],
     &["writer"],
     &["views", "slices", "rules", "access", "cluster"],
     &["log", "feed", "transaction", "output"],

@@ -1,6 +1,5 @@
 //! Copies the entries of the shared log, and notices when that has become another history.
 
-use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,8 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::{Patience, Replica, of_other_log};
 use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
-use crate::feed::{Commit, LogChange};
-use crate::log::{EventLog as _, GroupRows, Histories, LogError};
+use crate::log::{EventLog as _, GroupRows, LogError};
 use crate::logging;
 use crate::traces::Spans;
 
@@ -136,7 +134,7 @@ impl Replica {
         self.copy.clear()?;
         self.sent.is_copied = false;
         (self.mark, self.needs_term, self.waiting_since) = (Mark::default(), true, None);
-        (self.publish)(LogChange::rewritten(&self.copy, []));
+        self.publisher.rewritten(&mut self.copy, []);
         self.read_erasures()?;
         self.load_secrets()
     }
@@ -202,7 +200,7 @@ impl Replica {
                 let (lineage, epoch) = (Lineage::new(lineage), Epoch::new(epoch));
                 self.copy.begin(Term { lineage, epoch, first: self.copy.head().next() })?;
                 self.highest = self.highest.max(epoch);
-                (self.publish)(LogChange::Term(Histories::of(&self.copy)));
+                self.publisher.begin_term(&self.copy);
                 if leader != mark.leader {
                     let mut members = self.cluster.members();
                     (members.leader, members.listening) = (leader.clone(), Instant::now());
@@ -276,7 +274,6 @@ impl Replica {
         // At the start nobody needs the events. But a secret that does not fit has to be noticed.
         let is_read = self.starting.is_none() || self.store.wrapping.0.is_some();
         let events = if is_read { self.copy.drafts(&rows)? } else { Vec::new() };
-        let after = self.copy.head();
         mark.head += rows.count();
         self.copy.insert(rows, (MARK, &encode(&mark)?))?;
         let is_own = self.sent.hash == mark.last;
@@ -284,10 +281,8 @@ impl Replica {
         let spans = if is_own { std::mem::take(&mut self.sent.spans) } else { Spans::default() };
         spans.end();
         self.mark = mark;
-        if let Some(term) = self.copy.history().last().filter(|_| !events.is_empty())
-            && self.starting.is_none()
-        {
-            (self.publish)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
+        if self.starting.is_none() {
+            self.publisher.appended(&mut self.copy, events, spans);
         }
         Ok(())
     }

@@ -5,7 +5,6 @@
 
 use super::Replica;
 use crate::cluster::entry::Change;
-use crate::feed::LogChange;
 use crate::log::{GroupRows, LogError, erased_name};
 use crate::logging;
 
@@ -82,10 +81,7 @@ impl Replica {
     /// Tells the node if more is erased now. `slots` are those of an entry, if that is the reason.
     fn publish_erasures(&mut self, slots: &[u32]) {
         if self.copy.notice_erasures() {
-            (self.publish)(LogChange::rewritten(
-                &self.copy,
-                slots.iter().map(|slot| erased_name(*slot)),
-            ));
+            self.publisher.rewritten(&mut self.copy, slots.iter().map(|slot| erased_name(*slot)));
         }
     }
 }

@@ -21,6 +21,7 @@ use tokio_postgres::{Client, Error, Row};
 use super::{Examination, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
 use crate::log::LogError;
 pub(super) use hosts::connect;
+pub(crate) use login::HostLogin;
 use tables::Schema;
 
 const SETTINGS: &str = "
@@ -33,7 +34,9 @@ const SETTINGS: &str = "
 /// Only a role with `pg_monitor` is told the state of a replica. One that is down is not listed.
 const REPLICAS: &str = "
     SELECT coalesce(nullif(application_name, 'walreceiver'), 'replica'), state = 'streaming'
-    FROM pg_stat_replication ORDER BY 1 LIMIT 16";
+    FROM pg_stat_replication
+    WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')
+    ORDER BY 1 LIMIT 16";
 
 const READ: &str = "
     SELECT number, entry FROM (

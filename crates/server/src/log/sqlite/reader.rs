@@ -111,6 +111,25 @@ impl SqliteReader {
         Ok(Self { connection, shared: Arc::new(shared) })
     }
 
+    /// Returns the last event of a stream before a position.
+    fn last_before(
+        &self,
+        stream: Fingerprint,
+        before: Position,
+    ) -> Result<Option<StoredEvent>, LogError> {
+        let Self { connection, shared } = self;
+        let mut before = before.get().cast_signed();
+        while let Some(position) = shared.recent.last_entry(connection, stream.half(), before)? {
+            before = position;
+            let previous = Position::new(position.cast_unsigned()).previous();
+            let event = shared.read(connection, previous, 1)?.pop();
+            if event.as_ref().is_some_and(|event| event.stream == stream) {
+                return Ok(event);
+            }
+        }
+        Ok(None)
+    }
+
     /// Checks the whole log, and calls `checked` with the position so far.
     pub(super) fn verify_with(
         &self,
@@ -189,14 +208,11 @@ impl LogReader for SqliteReader {
         if version == 0 {
             return whole_stream(self, stream);
         }
-        let Self { connection, shared } = self;
-        let (name, mut records) = (shared.hide(stream_of(stream)), Vec::new());
-        let mut before = shared.head().next().get().cast_signed();
-        while let Some(position) = shared.recent.last_entry(connection, name.half(), before)? {
-            before = position;
-            let previous = Position::new(position.cast_unsigned()).previous();
-            let event = shared.read(connection, previous, 1)?.pop();
-            let Some(event) = event.filter(|event| event.stream == name) else { continue };
+        let name = self.shared.hide(stream_of(stream));
+        let mut records = Vec::new();
+        let mut before = self.shared.head().next();
+        while let Some(event) = self.last_before(name, before)? {
+            before = event.record.position;
             let found = event.record.version;
             if version < found {
                 records.push(event.into_record()?);
@@ -207,6 +223,12 @@ impl LogReader for SqliteReader {
         }
         records.reverse();
         Ok(records)
+    }
+
+    fn last_of_stream(&mut self, stream: &str) -> Result<Option<Record>, LogError> {
+        let last =
+            self.last_before(self.shared.hide(stream_of(stream)), self.shared.head().next())?;
+        last.map(StoredEvent::into_record).transpose()
     }
 
     fn positions(

@@ -74,7 +74,7 @@ impl Agenda {
         if let Some(former) = &former {
             self.move_key(turn, key_id(&turn.salt, former), key);
         }
-        let imported = turn.journal.imports.time_of(cause.position, cause.event);
+        let imported = self.imported_at(turn, cause);
         let is_history = imported.is_some_and(|time| self.columns.is_overdue(row, time));
         match self.open_work(turn, key) {
             Some(id) if is_history && is_change && !self.flights.contains_key(&id) => {
@@ -87,6 +87,12 @@ impl Agenda {
                 && self.columns.is_overdue(row, imported.unwrap_or(turn.now)) => {}
             None => self.note(turn, cause, delta.key, row),
         }
+    }
+
+    /// Returns the time at which an event came as history, if it did.
+    fn imported_at(&self, turn: &Turn<'_>, cause: Cause) -> Option<i64> {
+        let takes_old = self.reaction.as_ref().is_some_and(|reaction| reaction.old);
+        turn.journal.imports.time_of(cause.position, cause.event, takes_old)
     }
 
     pub(super) fn open_work(&self, turn: &mut Turn<'_>, key: Id) -> Option<Id> {
@@ -174,7 +180,7 @@ impl Agenda {
     pub(super) fn note_missing(&mut self, turn: &mut Turn<'_>, rows: Vec<(Cause, MissingRow)>) {
         for (cause, row) in rows {
             let key = key_id(&turn.salt, &row.key);
-            let is_history = turn.journal.imports.time_of(cause.position, cause.event).is_some();
+            let is_history = self.imported_at(turn, cause).is_some();
             if !is_history && self.open_work(turn, key).is_none() {
                 let id = self.id_of(turn, key, &cause.name());
                 let work = Work {

@@ -27,6 +27,8 @@ interface App {
   conversions?: Conversions;
   slices?: object;
   reactions?: object;
+  tables?: object;
+  eventTables?: object;
   commands?: Record<string, { "~standard"?: { validate?: unknown } }>;
   deciders?: Functions[];
   writes?: Record<string, string>;
@@ -64,13 +66,13 @@ function check(app: App) {
 
 /** Returns the parts that become definitions. */
 function definitionsOf(app: App) {
-  const { views = {}, slices, reactions } = app;
+  const { views = {}, slices, reactions, tables, eventTables: events } = app;
   const declared = Object.entries(views).filter(([name, view]) => {
     const isCode = [view?.project, ...Object.values(view?.on ?? {})].some((part) => typeof part === "function");
     if (isCode) console.log(`the view \`${name}\` is a function, so only pages have it`);
     return !isCode;
   });
-  const parts = { views: Object.fromEntries(declared), upcasters: upcastersOf(app), slices, reactions };
+  const parts = { views: Object.fromEntries(declared), upcasters: upcastersOf(app), slices, reactions, tables, events };
   return JSON.stringify(parts, (name, value) => {
     if (typeof value === "function") throw new TypeError(`expected data for \`${name}\`, found a function`);
     return value;

@@ -27,7 +27,7 @@ fn every_metric_that_the_alerts_the_board_and_the_docs_name_exists() {
     let machine = Machine::new();
     machine.run("certificate");
     let reaction = "[reactions.mail]\nview = 'cards'\npost = 'http://localhost:9/unused'";
-    machine.write("views.toml", &format!("{VIEWS}{reaction}"));
+    machine.write("views.toml", &format!("{VIEWS}{reaction}\n[events.e]\nlayout = 'outbox'"));
     let node = machine.serve(
         "serve --tls everview.crt everview.key --views views.toml --allow-webhook localhost:9",
     );

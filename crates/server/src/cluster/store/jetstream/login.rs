@@ -11,7 +11,9 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::rustls::ClientConfig;
 
 use super::address::Address;
-use crate::cluster::store::{CONNECT_TIMEOUT, Encryption, StoreAddress, not_connected, reason};
+use crate::cluster::store::{
+    CONNECT_TIMEOUT, Encryption, StoreAddress, TLS_OPTIONS, not_connected, reason,
+};
 use crate::log::LogError;
 
 /// A server that is silent for this long may be waiting for the client to begin with TLS.
@@ -69,7 +71,7 @@ pub(super) async fn connect(
             }
         }
     }
-    Err(not_connected(reasons))
+    Err(not_connected(reasons, TLS_OPTIONS))
 }
 
 /// Returns true if a denial is not about one request: the node misses notices or answers from then on.

@@ -9,8 +9,10 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::MakeTlsConnect;
 use tokio_postgres::{Client, Config, Connection, Error, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
+use tokio_rustls::rustls::ClientConfig;
 
 use super::address::{Host, Parameters, unsuitable};
+use crate::cluster::SharedLog;
 use crate::cluster::store::{CONNECT_TIMEOUT, Encryption, StoreAddress, not_connected, reason};
 use crate::log::LogError;
 use crate::tls::Check;
@@ -35,12 +37,21 @@ type TlsStream = <MakeRustlsConnect as MakeTlsConnect<Socket>>::Stream;
 
 /// The ways to one host, in the order in which they are tried.
 #[derive(Clone)]
-pub(super) struct HostLogin {
-    config: Config,
-    ways: Vec<(SslMode, MakeRustlsConnect)>,
+pub(crate) struct HostLogin {
+    pub(crate) config: Config,
+    pub(crate) ways: Vec<(SslMode, ClientConfig)>,
+    tls_options: [&'static str; 2],
 }
 
 impl HostLogin {
+    /// Returns the hosts of a database that is no store, so that only its URL names certificates.
+    pub(crate) fn of_source(url: &str, is_unguarded: bool) -> Result<Vec<Self>, LogError> {
+        let mut address = StoreAddress::new(&SharedLog::new(url), None, is_unguarded);
+        address.tls_options = ["?sslrootcert=FILE", "?sslcert=FILE&sslkey=FILE"];
+        let parameters = Parameters::read(url, |name| std::env::var(name).ok())?;
+        parameters.hosts()?.iter().map(|host| Self::new(&address, &parameters, host)).collect()
+    }
+
     pub(super) fn new(
         address: &StoreAddress,
         parameters: &Parameters,
@@ -52,17 +63,23 @@ impl HostLogin {
         let mut ways = Vec::new();
         for mut tls in address.tls(&encryption)? {
             (tls.alpn_protocols, tls.enable_sni) = (vec![b"postgresql".into()], has_sni);
-            ways.extend(modes.iter().map(|mode| (*mode, MakeRustlsConnect::new(tls.clone()))));
+            ways.extend(modes.iter().map(|mode| (*mode, tls.clone())));
         }
-        Ok(Self { config: config(parameters, host)?, ways })
+        Ok(Self { config: config(parameters, host)?, ways, tls_options: address.tls_options })
     }
 
-    pub(super) async fn connect(
+    pub(crate) async fn connect(
         &self,
     ) -> Result<(Client, Connection<Socket, TlsStream>), LogError> {
         let mut reasons = Vec::new();
         for (mode, tls) in &self.ways {
-            match self.config.clone().ssl_mode(*mode).connect(tls.clone()).await {
+            match self
+                .config
+                .clone()
+                .ssl_mode(*mode)
+                .connect(MakeRustlsConnect::new(tls.clone()))
+                .await
+            {
                 Ok(connected) => return Ok(connected),
                 Err(error) => {
                     reasons.push(reason(&error));
@@ -72,7 +89,7 @@ impl HostLogin {
                 }
             }
         }
-        Err(not_connected(reasons))
+        Err(not_connected(reasons, self.tls_options))
     }
 }
 
@@ -145,7 +162,6 @@ fn encryption(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::SharedLog;
 
     fn first_host(address: &str) -> (Parameters, Host) {
         let parameters = Parameters::read(address, |_| None).unwrap();

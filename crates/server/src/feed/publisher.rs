@@ -1,0 +1,130 @@
+//! Passes the changes of the log to views and followers.
+//!
+//! A transaction that is written in parts is held back until its last part, so the head that a node
+//! tells always ends a transaction. Memos record the hold, for other nodes and for the next start.
+
+use std::collections::BTreeSet;
+use std::iter::successors;
+use std::sync::Arc;
+
+use everview_core::Position;
+use tokio::sync::watch;
+
+use super::Commit;
+use crate::log::memo::{PARTS, memo_key};
+use crate::log::{Draft, EventLog, Histories, LogError};
+use crate::logging;
+use crate::traces::Spans;
+
+/// A change of the log.
+pub(crate) enum LogChange {
+    Appended(Arc<Commit>),
+    /// The events that were held back count now, up to this position.
+    Released(Position),
+    /// A term has begun, and the log has these histories now.
+    Term(Histories),
+    /// Events of the past have changed, and the log has these histories and this head now.
+    Rewritten {
+        histories: Histories,
+        head: Position,
+        /// The new names of the streams, if their erasure is all that has changed.
+        erased: BTreeSet<String>,
+    },
+}
+
+/// The last of the memos [`PARTS`].
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Hold {
+    number: u64,
+    /// The position after which events are held back, if any are.
+    after: Option<Position>,
+}
+
+impl Hold {
+    pub(crate) fn of(log: &mut dyn EventLog) -> Self {
+        Self::from_memo(PARTS.last(&mut |name| log.answer(&memo_key(name)))).unwrap_or_default()
+    }
+
+    fn next(self, log: &mut dyn EventLog) -> Option<Self> {
+        let number = self.number + 1;
+        let memo = log.answer(&memo_key(&PARTS.name(number)));
+        Self::from_memo(memo.map(|text| Some((number, text?))))
+    }
+
+    /// An error is only logged, since a damaged log still serves the events that it can read.
+    fn from_memo(memo: Result<Option<(u64, String)>, LogError>) -> Option<Self> {
+        let (number, text) = memo.unwrap_or_else(|error| {
+            logging::error!("a large transaction may show in parts: {error}");
+            None
+        })?;
+        Some(Self { number, after: text.parse().ok().map(Position::new) })
+    }
+
+    pub(crate) const fn is_on(self) -> bool {
+        self.after.is_some()
+    }
+
+    /// Returns the last event of a log that is not held back.
+    pub(crate) fn head(self, log: &dyn EventLog) -> Position {
+        self.after.map_or(log.head(), |after| after.min(log.head()))
+    }
+
+    /// Returns the memo that begins a hold after this head, or ends the one that is on.
+    pub(crate) fn toggle(self, head: Position) -> (String, String) {
+        let text = if self.is_on() { "end".into() } else { head.get().to_string() };
+        (PARTS.name(self.number + 1), text)
+    }
+}
+
+/// Gets each change of the log, before the requests are answered.
+pub(crate) struct Publisher {
+    send: Box<dyn FnMut(LogChange) + Send>,
+    hold: watch::Sender<Hold>,
+}
+
+impl Publisher {
+    pub(crate) fn new(hold: Hold, send: impl FnMut(LogChange) + Send + 'static) -> Self {
+        Self { send: Box::new(send), hold: watch::Sender::new(hold) }
+    }
+
+    pub(crate) fn holds(&self) -> watch::Receiver<Hold> {
+        self.hold.subscribe()
+    }
+
+    /// Takes the group that the log ends with.
+    pub(crate) fn appended(&mut self, log: &mut dyn EventLog, events: Vec<Draft>, spans: Spans) {
+        let before = *self.hold.borrow();
+        // An import of a log brings several of these memos at once.
+        if let Some(hold) = successors(before.next(log), |hold| hold.next(log)).last() {
+            if !hold.is_on() {
+                (self.send)(LogChange::Released(log.head()));
+            }
+            self.hold.send_replace(hold);
+        } else if !before.is_on()
+            && !events.is_empty()
+            && let Some(term) = log.history().last()
+        {
+            let after = Position::new(log.head().get() - events.len() as u64);
+            (self.send)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
+        }
+    }
+
+    pub(crate) fn begin_term(&mut self, log: &dyn EventLog) {
+        (self.send)(LogChange::Term(Histories::of(log)));
+    }
+
+    /// Takes a log whose past has changed, with the new names of erased streams.
+    pub(crate) fn rewritten(
+        &mut self,
+        log: &mut dyn EventLog,
+        erased: impl IntoIterator<Item = String>,
+    ) {
+        let hold = Hold::of(log);
+        (self.send)(LogChange::Rewritten {
+            histories: Histories::of(log),
+            head: hold.head(log),
+            erased: erased.into_iter().collect(),
+        });
+        self.hold.send_replace(hold);
+    }
+}

@@ -1,0 +1,192 @@
+//! Finds the tables of the definitions in the catalogue, and refuses those that cannot be followed.
+
+use std::collections::BTreeSet;
+
+use everview_core::{EventParser, quote_name};
+use everview_protocol::definitions::sources::SourceTable;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::database::Database;
+use super::error::SourceError;
+use super::table::Table;
+use super::values::Column;
+
+/// A table as `catalog.sql` describes it.
+#[derive(Debug, Deserialize)]
+pub(super) struct CatalogEntry {
+    pub(super) oid: u32,
+    /// Its name with the schema, as SQL writes it.
+    name: String,
+    is_own: bool,
+    /// Its schema, if the role may not use that.
+    closed_schema: Option<String>,
+    has_row_security: bool,
+    /// The kind of relation, if it cannot be followed.
+    unfit: Option<String>,
+    /// For the table and for its partitions, the keys by which changes name their rows.
+    keys: Vec<Vec<BTreeSet<String>>>,
+    /// A generated column of the replica identity.
+    generated_identity: Option<String>,
+    /// Its partitions and files.
+    storage: String,
+    /// Its entry in the publication.
+    membership: Option<String>,
+    columns: Vec<Column>,
+}
+
+pub(super) fn unfit(definition: &SourceTable, problem: impl Into<String>) -> SourceError {
+    SourceError::Table { place: definition.place(), problem: problem.into() }
+}
+
+fn parser_of(definition: &SourceTable) -> Result<Option<EventParser>, SourceError> {
+    let parser = definition.layout.as_ref().map(|layout| EventParser::mapped(&layout.mapping));
+    parser.transpose().map_err(|error| unfit(definition, error.to_string()))
+}
+
+/// Returns the columns that are read, those of the key first.
+pub(super) fn chosen_columns(definition: &SourceTable) -> Result<Vec<String>, SourceError> {
+    let mut all = [&definition.key[..], &definition.columns].concat();
+    all.extend(parser_of(definition)?.iter().flat_map(EventParser::fields).cloned());
+    if let Some(layout) = &definition.layout {
+        all.extend(layout.order.iter().chain(&layout.tenant).cloned());
+        all.extend(layout.only.map(|(column, _)| column.into()));
+    }
+    let mut seen = BTreeSet::new();
+    all.retain(|column| seen.insert(column.clone()));
+    Ok(all)
+}
+
+impl Database {
+    pub(super) async fn entry(
+        &self,
+        definition: &SourceTable,
+    ) -> Result<Option<CatalogEntry>, SourceError> {
+        let (schema, name) = definition.table.split_once('.').unwrap_or(("", &definition.table));
+        let columns = json!(chosen_columns(definition)?).to_string();
+        let publication = self.publication_of(definition);
+        self.ask(include_str!("catalog.sql"), &[schema, name, &columns, &publication]).await
+    }
+
+    /// Returns a table as it is now, if it can be followed.
+    pub(super) async fn table(&self, definition: &SourceTable) -> Result<Table, SourceError> {
+        let Some(entry) = self.entry(definition).await? else {
+            return Err(unfit(
+                definition,
+                format!(
+                    "the database has no table `{}`. Capitals count, and one of another schema is \
+                 named as table = \"SCHEMA.NAME\"",
+                    definition.table
+                ),
+            ));
+        };
+        if let Some(problem) =
+            entry.harm(definition, self.server.version).or_else(|| entry.wrong_key(definition))
+        {
+            return Err(unfit(definition, problem));
+        }
+        let names = chosen_columns(definition)?;
+        let columns: Vec<_> =
+            names.iter().map(|name| entry.column(definition, name)).collect::<Result<_, _>>()?;
+        let shapes: Vec<_> = columns.iter().map(Column::shape).collect();
+        let shape =
+            json!([self.server.timeline, entry.storage, entry.membership, shapes]).to_string();
+        Ok(Table {
+            definition: definition.clone(),
+            parser: parser_of(definition)?,
+            shape: blake3::hash(shape.as_bytes()).to_hex()[..16].into(),
+            missing_grants: entry.missing_grants(&self.server.role),
+            oid: entry.oid,
+            is_own: entry.is_own,
+            is_published: entry.membership.is_some(),
+            sql_name: entry.name,
+            columns,
+        })
+    }
+
+    /// Returns all tables as they are now, if they can be followed and read.
+    pub(super) async fn tables(
+        &self,
+        definitions: &[SourceTable],
+    ) -> Result<Vec<Table>, SourceError> {
+        let mut tables = Vec::new();
+        for definition in definitions {
+            let table = self.table(definition).await?;
+            table.check_grants()?;
+            tables.push(table);
+        }
+        Ok(tables)
+    }
+
+    /// Returns [`SourceError::Changed`] if the rows of a table may have changed without a message.
+    pub(super) async fn check_unchanged(&self, table: &Table) -> Result<(), SourceError> {
+        match self.table(&table.definition).await {
+            Ok(now) if now.shape == table.shape => Ok(()),
+            // The next session takes such a table out of the publication.
+            Ok(_) | Err(SourceError::Table { .. }) => Err(SourceError::Changed),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl CatalogEntry {
+    /// Returns the reason why the table must not be published.
+    pub(super) fn harm(&self, definition: &SourceTable, version: u32) -> Option<String> {
+        if let Some(kind) = &self.unfit {
+            Some(format!("expected an ordinary or partitioned table, found {kind}"))
+        } else if definition.layout.is_some() {
+            None
+        } else if self.keys.iter().any(Vec::is_empty) {
+            Some(format!(
+                "expected a primary key of {} that is not deferrable and is its replica identity. \
+                 Without one, publishing the table would make its updates fail",
+                self.name
+            ))
+        } else {
+            let column = self.generated_identity.as_ref().filter(|_| 18 <= version)?;
+            Some(format!(
+                "publishing {} would make its updates fail, since its replica identity has the \
+                 generated column `{column}`",
+                self.name
+            ))
+        }
+    }
+
+    fn wrong_key(&self, definition: &SourceTable) -> Option<String> {
+        let key = definition.key.iter().cloned().collect();
+        let others =
+            self.keys.iter().find(|keys| definition.layout.is_none() && !keys.contains(&key))?;
+        Some(format!(
+            "expected the key of {}, {}, found {}",
+            self.name,
+            json!(others.first()?),
+            json!(key)
+        ))
+    }
+
+    fn column(&self, definition: &SourceTable, name: &String) -> Result<Column, SourceError> {
+        let problem = match self.columns.iter().find(|column| column.name == *name) {
+            None => format!("{} has no column `{name}`", self.name),
+            Some(column) if column.is_generated => format!(
+                "PostgreSQL does not send the generated column `{name}`: compute it in a view"
+            ),
+            Some(column) if column.is_nested() && definition.key.contains(name) => {
+                format!("expected single values in the key, found arrays or JSON in `{name}`")
+            }
+            Some(column) => return Ok(column.clone()),
+        };
+        Err(unfit(definition, problem))
+    }
+
+    fn missing_grants(&self, role: &str) -> Vec<String> {
+        let closed = self.columns.iter().filter(|column| !column.is_readable);
+        let closed = closed.map(|column| quote_name(&column.name)).collect::<Vec<_>>().join(", ");
+        let grants = [
+            self.closed_schema.as_ref().map(|it| format!("GRANT USAGE ON SCHEMA {it} TO {role};")),
+            (!closed.is_empty())
+                .then(|| format!("GRANT SELECT ({closed}) ON {} TO {role};", self.name)),
+            self.has_row_security.then(|| format!("ALTER ROLE {role} BYPASSRLS;")),
+        ];
+        grants.into_iter().flatten().collect()
+    }
+}

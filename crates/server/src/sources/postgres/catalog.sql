@@ -1,0 +1,78 @@
+-- Describes one table, without taking a lock on it.
+-- $1 is its schema or '', $2 its name, $3 the JSON list of the chosen columns, and $4 its publication.
+WITH RECURSIVE root AS (
+    SELECT c.oid, relname, relkind, relispartition, relowner, relnamespace, nspname
+    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE relname = $2::name AND (nspname = $1::name OR $1 = '' AND pg_table_is_visible(c.oid))
+), tree (oid, attached) AS (
+    SELECT oid, '' FROM root
+    UNION ALL
+    SELECT inhrelid, i.xmin::text FROM tree JOIN pg_inherits i ON inhparent = tree.oid
+), parts AS (
+    SELECT c.oid, attached, relkind, relfilenode, relpersistence, relreplident,
+        -- The sets of columns that are unique, and that an update sends with their old values.
+        (SELECT coalesce(jsonb_agg(key.columns), '[]')
+         FROM pg_index, LATERAL (
+             SELECT jsonb_agg(attname ORDER BY attnum) AS columns, bool_and(attnotnull) AS is_filled
+             FROM pg_attribute
+             WHERE attrelid = c.oid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+         ) key
+         WHERE indrelid = c.oid AND indisunique AND indimmediate AND indisvalid AND key.is_filled
+             AND indpred IS NULL AND indexprs IS NULL
+             AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident
+                 ELSE relreplident = 'f' END) AS keys
+    FROM tree JOIN pg_class c USING (oid)
+), chosen AS (
+    SELECT a.* FROM root JOIN pg_attribute a ON attrelid = root.oid
+    WHERE attnum > 0 AND NOT attisdropped AND $3::jsonb ? attname::text
+), types (attnum, oid, arrays, step) AS (
+    -- Leads through domains and arrays to the type of the single values.
+    SELECT attnum, atttypid, 0, 0 FROM chosen
+    UNION ALL
+    SELECT attnum, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,
+        arrays + (typtype <> 'd')::int, step + 1
+    FROM types JOIN pg_type USING (oid)
+    WHERE typtype = 'd' OR typoutput = 'array_out'::regproc
+)
+SELECT json_build_object(
+    'oid', root.oid::int8,
+    'name', format('%I.%I', nspname, relname),
+    'is_own', pg_has_role(relowner, 'USAGE'),
+    'closed_schema', CASE WHEN NOT has_schema_privilege(relnamespace, 'USAGE')
+        THEN quote_ident(nspname) END,
+    'has_row_security', row_security_active(root.oid),
+    'unfit', CASE
+        WHEN relkind NOT IN ('r', 'p') THEN 'a view or another kind of relation'
+        WHEN relispartition THEN 'a partition: name its parent'
+        WHEN relname IN ('everview_log', 'everview_secrets') THEN 'a part of a shared log'
+        WHEN relkind = 'r' AND (SELECT count(*) FROM parts) > 1 THEN 'one from which others inherit'
+        WHEN EXISTS (SELECT FROM parts WHERE relpersistence <> 'p' OR relkind = 'f')
+            THEN 'one whose rows are unlogged or foreign'
+    END,
+    'keys', (SELECT json_agg(DISTINCT keys) FROM parts),
+    'generated_identity', (
+        SELECT min(attname::text) FROM parts JOIN pg_attribute ON attrelid = parts.oid
+        WHERE attgenerated <> '' AND NOT attisdropped
+            AND (relreplident = 'f' OR keys -> 0 ? attname::text)),
+    'storage', (
+        SELECT string_agg(concat_ws(' ', oid, attached, relfilenode), ',' ORDER BY oid) FROM parts),
+    'membership', (
+        SELECT concat(r.oid, ' ', p.xmin)
+        FROM pg_publication p JOIN pg_publication_rel r ON prpubid = p.oid
+        WHERE pubname = $4::name AND prrelid = root.oid),
+    'columns', (
+        SELECT coalesce(json_agg(json_build_object(
+            'name', attname,
+            'number', chosen.attnum,
+            'type_oid', atttypid::int8,
+            'value_oid', base.oid::int8,
+            'arrays', arrays,
+            'delimiter', (SELECT typdelim FROM pg_type WHERE oid = base.oid),
+            'labels', (SELECT json_agg(enumlabel ORDER BY oid) FROM pg_enum WHERE enumtypid = base.oid),
+            'is_generated', attgenerated <> '',
+            'is_readable', has_column_privilege(root.oid, chosen.attnum, 'SELECT') IS NOT FALSE
+        ) ORDER BY chosen.attnum), '[]')
+        FROM chosen, LATERAL (
+            SELECT * FROM types WHERE attnum = chosen.attnum ORDER BY step DESC LIMIT 1
+        ) base)
+)::text FROM root

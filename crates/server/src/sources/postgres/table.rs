@@ -1,0 +1,233 @@
+//! A table that is followed, and the events that its rows become.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use everview_core::json::{Json, quote};
+use everview_core::{EventParser, NewEvent, Value, quote_name};
+use everview_protocol::definitions::sources::SourceTable;
+
+use super::error::SourceError;
+use super::values::{Column, Loss, json_in};
+
+/// The most bytes of the id, the type or the stream of an event.
+const MAX_NAME_BYTES: usize = 8 << 10;
+
+#[derive(Debug)]
+pub(super) struct Table {
+    pub(super) definition: SourceTable,
+    pub(super) oid: u32,
+    /// Its name with the schema, as SQL writes it.
+    pub(super) sql_name: String,
+    /// The columns that are read, those of the key first.
+    pub(super) columns: Vec<Column>,
+    /// A digest of everything that can change its rows without a message in the stream.
+    pub(super) shape: String,
+    pub(super) is_own: bool,
+    pub(super) is_published: bool,
+    /// The statements after which the role may read it.
+    pub(super) missing_grants: Vec<String>,
+    /// The reader of its rows, if they are events.
+    pub(super) parser: Option<EventParser>,
+}
+
+/// The value of a column in a row.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Cell<'a> {
+    Null,
+    /// The text that `PostgreSQL` has sent.
+    Text(&'a str),
+    /// The value in the row's last event.
+    Kept(Json<'a>),
+}
+
+/// The reasons why the events of a table differ from its rows.
+pub(super) type Notices = BTreeSet<String>;
+
+impl Table {
+    pub(super) fn name(&self) -> &str {
+        &self.definition.name
+    }
+
+    pub(super) const fn has_events(&self) -> bool {
+        self.definition.layout.is_some()
+    }
+
+    pub(super) fn is_outbox(&self) -> bool {
+        self.definition.layout.as_ref().is_some_and(|layout| layout.is_outbox)
+    }
+
+    pub(super) fn check_grants(&self) -> Result<(), SourceError> {
+        if self.missing_grants.is_empty() {
+            return Ok(());
+        }
+        let problem = format!("the role may not read all that it needs of {}", self.sql_name);
+        Err(SourceError::MissingSql { problem, sql: self.missing_grants.join(" ") })
+    }
+
+    /// Returns the query for all its rows.
+    pub(super) fn select(&self) -> String {
+        let columns: Vec<_> = self.columns.iter().map(|column| quote_name(&column.name)).collect();
+        let order = self.definition.layout.iter().flat_map(|layout| &layout.order);
+        let order: Vec<_> = order.map(|column| quote_name(column)).collect();
+        let sorted = if order.is_empty() { "" } else { "ORDER BY" };
+        format!(
+            "SELECT {} FROM {} {sorted} {}",
+            columns.join(", "),
+            self.sql_name,
+            order.join(", ")
+        )
+    }
+
+    /// Returns a row as JSON. The largest values give way until it has at most `max_bytes`.
+    pub(super) fn row(
+        &self,
+        cells: &[Cell<'_>],
+        max_bytes: usize,
+        notices: &mut Notices,
+    ) -> String {
+        let mut note = |column: &Column, loss: Loss| {
+            notices.insert(format!("`{}` has had {loss}", column.name));
+        };
+        let mut json = String::with_capacity(32 * cells.len());
+        let mut largest = None;
+        for (index, (column, cell)) in self.columns.iter().zip(cells).enumerate() {
+            json.push(if index == 0 { '{' } else { ',' });
+            quote(&column.name, &mut json);
+            json.push(':');
+            let start = json.len();
+            match cell {
+                Cell::Null => json.push_str("null"),
+                Cell::Kept(value) => json.push_str(value.text()),
+                Cell::Text(text) => {
+                    if let Some(loss) = column.write(text, &mut json) {
+                        note(column, loss);
+                    }
+                }
+            }
+            if self.definition.key.len() <= index && !matches!(cell, Cell::Null) {
+                largest = largest.max(Some((json.len() - start, index)));
+            }
+        }
+        json.push('}');
+        let Some((_, index)) = largest.filter(|_| max_bytes < json.len()) else { return json };
+        note(&self.columns[index], Loss::TooLarge);
+        let mut fewer = cells.to_vec();
+        fewer[index] = Cell::Null;
+        self.row(&fewer, max_bytes, notices)
+    }
+
+    /// Returns the key of a row as its view has it, unless that would be another value.
+    pub(super) fn key(&self, cells: &[Cell<'_>], notices: &mut Notices) -> Option<Vec<Value>> {
+        let part = |(column, cell): (&Column, &Cell<'_>)| {
+            let Cell::Text(text) = cell else { return None };
+            let mut json = String::new();
+            let is_exact = text.len() <= MAX_NAME_BYTES && column.write(text, &mut json).is_none();
+            Value::from_json(Json::parse(&json).ok().filter(|_| is_exact)?)
+        };
+        let parts = self.columns.iter().zip(cells).take(self.definition.key.len());
+        let key: Option<Vec<_>> = parts.map(part).collect();
+        if key.is_none() {
+            notices.insert("rows were left out, since a view cannot hold their keys".into());
+        }
+        key
+    }
+
+    /// Returns the stream of the row with a key.
+    pub(super) fn stream(&self, key: &[Value]) -> String {
+        let mut stream = self.name().to_owned();
+        for part in key {
+            let text = part.to_string();
+            stream.push('/');
+            match part {
+                // `1.50` and `1.5` are one key.
+                Value::Decimal(_) if text.contains('.') && !text.contains('e') => {
+                    stream.push_str(text.trim_end_matches('0').trim_end_matches('.'));
+                }
+                _ if key.len() == 1 => stream.push_str(&text),
+                _ => stream.push_str(&text.replace('%', "%25").replace('/', "%2F")),
+            }
+        }
+        stream
+    }
+
+    /// Returns the event `inserted` or `updated` of a row, without an id and a time.
+    pub(super) fn change(&self, action: &str, stream: String, data: String) -> NewEvent {
+        NewEvent {
+            id: String::new(),
+            source: source_of(self.name()),
+            event_type: [self.name(), action].join("."),
+            subject: stream,
+            time: None,
+            data,
+        }
+    }
+
+    /// Returns the event `deleted` of a row, which has only the key.
+    pub(super) fn deletion(&self, key: &[Value]) -> NewEvent {
+        let mut data = String::new();
+        for (name, part) in self.definition.key.iter().zip(key) {
+            data.push(if data.is_empty() { '{' } else { ',' });
+            quote(name, &mut data);
+            data.push(':');
+            match part {
+                Value::Text(text) => quote(text, &mut data),
+                // Writing to a `String` cannot fail.
+                other => _ = write!(data, "{other}"),
+            }
+        }
+        self.change("deleted", self.stream(key), data + "}")
+    }
+
+    /// Returns the event that a row of an event table is, if it is one.
+    pub(super) fn event(
+        &mut self,
+        cells: &[Cell<'_>],
+        max_bytes: usize,
+        notices: &mut Notices,
+    ) -> Option<NewEvent> {
+        let layout = self.definition.layout.as_ref()?;
+        let text = |name: &str| match cells.get(self.columns.iter().position(|it| it.name == name)?)
+        {
+            Some(Cell::Text(text)) => Some(*text),
+            _ => None,
+        };
+        if layout.only.is_some_and(|(column, value)| text(column) != Some(value)) {
+            return None;
+        }
+        let tenant = layout.tenant.as_deref().and_then(text);
+        let tenant = tenant.filter(|tenant| !layout.default_tenants.contains(tenant));
+        let row = self.row(cells, max_bytes, notices);
+        let has_names = |event: &NewEvent| {
+            let names = [&event.id, &event.event_type, &event.subject];
+            names.iter().all(|name| (1..=MAX_NAME_BYTES).contains(&name.len()))
+                && tenant.is_none_or(|tenant| tenant.len() <= MAX_NAME_BYTES)
+        };
+        // The reason would quote the row.
+        let Some(mut event) = self.parser.as_mut()?.parse(&row).ok().filter(has_names) else {
+            notices.insert(
+                "rows were left out, since their id, type, stream or time cannot be read".into(),
+            );
+            return None;
+        };
+        if let Some(tenant) = tenant {
+            event.subject = format!("{tenant}/{}", event.subject);
+        }
+        event.source = source_of(self.name());
+        event.data = object_in(&event.data).unwrap_or(event.data);
+        Some(event)
+    }
+}
+
+/// Returns the attribute `source` of a table's events.
+pub(super) fn source_of(name: &str) -> String {
+    ["postgres/", name].concat()
+}
+
+/// Returns the object whose JSON is in a string, as in a column of the type `text`.
+fn object_in(data: &str) -> Option<String> {
+    let text = Json::parse(Some(data).filter(|data| data.starts_with('"'))?).ok()?.as_str()?;
+    let mut object = String::new();
+    json_in(&text)?.write_compact(&mut object);
+    object.starts_with('{').then_some(object)
+}

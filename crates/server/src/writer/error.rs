@@ -1,0 +1,121 @@
+//! The errors of writes.
+
+use std::sync::Arc;
+
+use everview_core::command::DispatchError;
+use everview_core::{Position, RefuseReason};
+
+use super::BrokenView;
+use crate::log::LogError;
+
+/// Why a command or events were refused.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+pub enum WriteError {
+    /// Other events came first.
+    #[error("expected `{stream}` at version {expected}, found it at {found}")]
+    Version {
+        /// The stream.
+        stream: String,
+        /// The version in the request.
+        expected: u64,
+        /// The version of the stream.
+        found: u64,
+    },
+    /// The version of the stream is none of those that the request allows.
+    #[error("expected `{stream}` at a version that the request allows, found it at {found}")]
+    Precondition {
+        /// The stream.
+        stream: String,
+        /// The version of the stream.
+        found: u64,
+    },
+    /// The source and id of an event are taken.
+    #[error(
+        "event {position} of the log also has the source `{source_name}` and the id `{id}`, but other \
+         content: give every event an id of its own"
+    )]
+    OtherEvent {
+        /// The source.
+        source_name: String,
+        /// The id.
+        id: String,
+        /// The position of the other event.
+        position: Position,
+    },
+    /// The name of a stream or source is the node's own.
+    #[error("only the node itself writes events of `{0}`: choose another name")]
+    Reserved(String),
+    /// The stream or the type of an event belongs to this table of the source.
+    #[error("the events of the table `{0}` come from the database: change the row there")]
+    SourceTable(String),
+    /// The stream is not among those of an end user.
+    #[error("the stream `{0}` is not in this user's slice")]
+    OutsideSlice(String),
+    /// An end user is only among the readers of the stream.
+    #[error(
+        "the stream `{0}` is read-only for this user: only members of its own group send commands"
+    )]
+    ReadOnlyStream(String),
+    /// An end user lacked a right when they first sent this idempotency key.
+    #[error(
+        "this command was not allowed when it was first sent: use a new idempotency key to try again"
+    )]
+    RefusedBefore,
+    /// A command would put a stream into a group that its sender lacks.
+    #[error(
+        "the command would put the stream `{stream}` into the group `{group}`, which this user lacks"
+    )]
+    #[non_exhaustive]
+    ForeignGroup {
+        /// The stream.
+        stream: String,
+        /// The group.
+        group: String,
+    },
+    /// A view that rights, rules or reactions read could not fold the events of a command.
+    #[error("nothing was written, since {0}")]
+    BreaksView(Box<BrokenView>),
+    /// A command does this, which needs one order of all events.
+    #[error("with two regions, a command cannot {0}: the other region may write meanwhile")]
+    TwoRegions(&'static str),
+    /// The views have not folded the latest events, which may change the rights of an end user or
+    /// the rows that a decider reads.
+    #[error("the views do not have the latest events yet: send the same again")]
+    ViewsLate,
+    /// The decider has read a row that a quarantined event makes stale. No answer is stored.
+    #[error("the rules read a stale row, since {0}: send the same again once the view is repaired")]
+    RowStale(everview_core::Stale),
+    /// An end user's right to the stream is closed. No answer is stored.
+    #[error(
+        "the stream `{0}` is closed until an operator repairs the views: send the same again then"
+    )]
+    SliceClosed(String),
+    /// The rules of the module are being loaded, or are busy with other commands.
+    #[error("the rules are not ready for this command yet: send the same again")]
+    RulesLate,
+    /// The node cannot run the rules of the module now, for this reason.
+    #[error("{0}")]
+    Rules(String),
+    /// Views and followers could not read an event, as when it is too long.
+    #[error("an event cannot be stored: {0}")]
+    Event(#[from] RefuseReason),
+    /// The command could not be decided.
+    #[error(transparent)]
+    Command(#[from] DispatchError),
+    /// This node of a cluster takes no writes. The node at this address does.
+    #[error("this node takes no writes: send them to {0}")]
+    Elsewhere(String),
+    /// The log failed.
+    #[error("{0}")]
+    Log(Arc<LogError>),
+    /// The node is stopping, or a function of the program has panicked on its thread.
+    #[error("the node is stopping")]
+    Stopped,
+}
+
+impl From<LogError> for WriteError {
+    fn from(error: LogError) -> Self {
+        Self::Log(Arc::new(error))
+    }
+}
