@@ -120,7 +120,10 @@ impl Follower {
             "end" => ClientInput::End { request, error: text },
             "resume" => ClientInput::Resume { id: text, retry_ms: count },
             "sync" => {
-                self.keys.push((request, text.unwrap_or("").into(), CommandStage::Overdue));
+                // Such a node answers when it has all that its database had, so no event comes later.
+                let has_source = self.client.is_source_current().is_some();
+                let stage = if has_source { CommandStage::Done } else { CommandStage::Overdue };
+                self.keys.push((request, text.unwrap_or("").into(), stage));
                 ClientInput::Send { ticket: request, command: None }
             }
             "send" => {
@@ -303,6 +306,7 @@ impl Follower {
             (self.is_building || client.awaits_definitions()).into(),
             client.outdated_views().join("\0").into(),
             client.lacks_snapshot().into(),
+            (client.is_source_current() == Some(false)).into(),
         ])
     }
 }

@@ -185,6 +185,11 @@ class Connection {
     return this.#parts[12];
   }
 
+  /** True while the node lacks the latest changes of its database. */
+  get hasOldSource() {
+    return this.#parts[13];
+  }
+
   kept() {
     return this.#follower?.kept();
   }

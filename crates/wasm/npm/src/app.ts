@@ -6,6 +6,7 @@ import { decidersOf } from "./deciders.js";
 import { checkDeclarations, PARTS } from "./declarations.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
+import type { EventTable, SourceTable, WithTables } from "./tables.js";
 import type { AnyRow, DataOf, RowsOf, Schema, Unknown } from "./typing.js";
 import type { Conversions } from "./versions.js";
 
@@ -77,6 +78,10 @@ export interface App {
   views?: Views | undefined;
   upcasters?: Upcasters | undefined;
   slices?: Slices | undefined;
+  /** The tables of the node's database that become views. */
+  tables?: Readonly<Record<string, SourceTable>> | undefined;
+  /** The tables of that database whose rows are events. */
+  eventTables?: Readonly<Record<string, EventTable>> | undefined;
   /** A schema for the data of each command. Data is checked before it is sent, and deciders get the output. */
   commands?: Readonly<Record<string, Schema>> | undefined;
   /** Functions that convert the commands of earlier pages. `"Spend.v1"` turns the first data of `Spend` into the second. */
@@ -260,17 +265,29 @@ export function defineApp<
   Firsts extends readonly unknown[] = Unknown[],
   Events extends App["events"] = undefined,
   Whole = unknown,
+  const Tables extends App["tables"] = undefined,
 >(
-  app: Pick<App, "upcasters" | "slices" | "writes" | "critical" | "conversions"> & {
+  app: Pick<App, "upcasters" | "slices" | "writes" | "critical" | "conversions" | "eventTables"> & {
     events?: Events;
     views?: Given;
+    tables?: Tables;
     commands?: Commands;
-    deciders?: { readonly [At in keyof Firsts]: DeciderOf<Firsts[At], Fixed<Given>, Fixed<Commands>, Fixed<Events>> };
-    reactions?: Readonly<Record<string, Fixed<ReactionOf<Given, Commands>>>>;
+    deciders?: {
+      readonly [At in keyof Firsts]: DeciderOf<
+        Firsts[At],
+        Fixed<WithTables<Given, Tables>>,
+        Fixed<Commands>,
+        Fixed<Events>
+      >;
+    };
+    reactions?: Readonly<Record<string, Fixed<ReactionOf<WithTables<Given, Tables>, Commands>>>>;
   } & WithKnownFields<Whole>,
-): Omit<App, "views" | "commands" | "events"> & { views: Given; commands: Commands } & ([Events] extends [object]
-    ? { events: Events }
-    : unknown) {
+): Omit<App, "views" | "commands" | "events" | "tables"> & { views: Given; commands: Commands } & ([Tables] extends [
+    object,
+  ]
+    ? { tables: Tables }
+    : unknown) &
+  ([Events] extends [object] ? { events: Events } : unknown) {
   const refuse = (expected: string, found: unknown) => {
     throw coded("argument-invalid", `expected ${expected} for \`defineApp\`, found \`${found}\``);
   };

@@ -13,7 +13,7 @@ import { readOrigin } from "./origin.js";
 import { runProgram } from "./program.js";
 
 const USAGE = `usage: npx everview init [--no-install]
-       npx everview dev [APP] [--port PORT] [--allow-webhook HOST]
+       npx everview dev [APP] [--port PORT] [--allow-webhook HOST] [--source URL]
        npx everview build APP [--out FILE] [--watch]
        npx everview types SOURCE [--out FILE]
 
@@ -24,6 +24,7 @@ dev runs a node with its dashboard and trial users, on this machine only. The no
   APP                   a module whose default export is from defineApp; app.ts by default
   --port PORT           the port of the node; 4300 by default, and 0 for any free one
   --allow-webhook HOST  a host that reactions may call, such as localhost:9000; may be repeated
+  --source URL          the PostgreSQL database that has the tables of the application
 
 build makes one file of an application and its imports, for everview serve --app.
 
@@ -40,12 +41,16 @@ The variable EVERVIEW_TOKEN has the key or token for a node that needs one.
 Other commands, such as serve, are passed to the program everview. npx everview help lists them.`;
 
 async function dev(args: string[]): Promise<void> {
-  const options = { port: { type: "string" }, "allow-webhook": { type: "string", multiple: true } } as const;
+  const options = {
+    port: { type: "string" },
+    source: { type: "string" },
+    "allow-webhook": { type: "string", multiple: true },
+  } as const;
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
-  const { port = "4300", "allow-webhook": allowWebhooks } = values;
+  const { port = "4300", "allow-webhook": allowWebhooks, source } = values;
   if (positionals.length > 1) throw new Error(`expected one application, found ${positionals.join(", ")}`);
   if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected a port up to 65535, found ${port}`);
-  const session = await Session.start(".", { app: positionals[0], port: Number(port), allowWebhooks });
+  const session = await Session.start(".", { app: positionals[0], port: Number(port), allowWebhooks, source });
   await new Promise((end) => process.on("SIGINT", end).on("SIGTERM", end));
   await session.close();
 }

@@ -13,6 +13,8 @@ export const PARTS = [
   "critical",
   "events",
   "conversions",
+  "tables",
+  "eventTables",
 ];
 
 interface Declarations {

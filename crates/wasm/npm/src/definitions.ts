@@ -79,7 +79,8 @@ export interface Definitions {
 }
 
 /** Separates views that are functions from those that can be written down. */
-export function definitionsOf(views: string | Views | undefined, upcasters?: Upcasters): Definitions {
+export function definitionsOf(given: string | Views | undefined, upcasters?: Upcasters, tables?: object): Definitions {
+  const views = given === undefined && tables ? {} : given;
   if (upcasters !== undefined && typeof views !== "object") {
     throw coded("argument-invalid", "expected `views` as an object beside `upcasters`: a text or a server has its own upcasters");
   }
@@ -90,7 +91,7 @@ export function definitionsOf(views: string | Views | undefined, upcasters?: Upc
   const all = Object.entries(views);
   const projectors = all.filter((entry): entry is [string, Projector] => isProjector(entry[1]));
   const written = all.filter(([, view]) => !isProjector(view));
-  return { text: JSON.stringify({ views: Object.fromEntries(written), upcasters }), projectors };
+  return { text: JSON.stringify({ views: Object.fromEntries(written), upcasters, tables }), projectors };
 }
 
 function isProjector(view: Views[string]): view is Projector {

@@ -8,6 +8,7 @@ export interface Following extends HostedEngine, Pick<Live, "close" | "serverPos
   __connection: KeptConnection & {
     isPartial: boolean | undefined;
     hasOldViews: boolean | undefined;
+    hasOldSource: boolean | undefined;
     lacksSnapshot: boolean | undefined;
     outdatedViews: string[];
     hold(): void;

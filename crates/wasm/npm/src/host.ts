@@ -59,6 +59,8 @@ export interface News {
   connection: Connection | undefined;
   /** True while the views are still those of definitions that the followed node has replaced. */
   hasOldViews?: boolean | undefined;
+  /** True while the followed node lacks the latest changes of its database. */
+  hasOldSource?: boolean | undefined;
   /** The views of the application whose rows differ from the node's. */
   outdatedViews?: readonly string[] | undefined;
   /** Changes by the numbers of queries. */
@@ -155,8 +157,8 @@ export class Host {
     const keeping = this.#keeper.news(predictedRejections(engine));
     const tokens = this.#untoldTokens.splice(0);
     const reloads = this.#following?.state?.reloads ?? 0;
-    const { hasOldViews, outdatedViews } = ofNode?.__connection ?? {};
-    return { position, head, confirmed, serverPosition, reloads, hasOldViews, outdatedViews, connection: this.#connection(), queries, tokens, keeping, wantsZones: this.#zones.news() };
+    const { hasOldViews, hasOldSource, outdatedViews } = ofNode?.__connection ?? {};
+    return { position, head, confirmed, serverPosition, reloads, hasOldViews, hasOldSource, outdatedViews, connection: this.#connection(), queries, tokens, keeping, wantsZones: this.#zones.news() };
   }
 
   #connection(): Connection | undefined {

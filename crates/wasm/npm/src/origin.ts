@@ -35,12 +35,12 @@ export async function readOrigin(source: string, out: string): Promise<Origin> {
   if (path === resolve(out)) throw new Error(`expected another file for --out than the source, found ${out}`);
   if (!/\.[cm]?[jt]sx?$/.test(path)) return { definitions: definitionsOf(readFileSync(path, "utf8")) };
   const app = (await imported(path)).default;
-  if (!app?.views) throw new Error(`expected \`export default defineApp({ views })\` in ${source}`);
+  if (!app?.views && !app?.tables) throw new Error(`expected \`export default defineApp({ views })\` in ${source}`);
   const from = relative(dirname(resolve(out)), path)
     .replaceAll("\\", "/")
     .replace(/\.([cm]?)[jt]sx?$/, ".$1js");
   return {
-    definitions: definitionsOf(app.views, app.upcasters),
+    definitions: definitionsOf(app.views, app.upcasters, app.tables),
     commands: app.commands && (from.startsWith("../") ? from : `./${from}`),
   };
 }

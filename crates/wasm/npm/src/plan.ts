@@ -24,8 +24,10 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): Plan {
     );
   }
   const deciders = app ? decidersOf(app) : (given.deciders ?? []);
-  const definitions = app ? definitionsOf(app.views, upcastersOf(app)) : definitionsOf(given.views, given.upcasters);
-  if (typeof app?.views === "object") {
+  const definitions = app
+    ? definitionsOf(app.views, upcastersOf(app), app.tables)
+    : definitionsOf(given.views, given.upcasters);
+  if (typeof app?.views === "object" || app?.tables) {
     definitions.ofNode = JSON.stringify({ ...JSON.parse(`${definitions.text}`), slices: app.slices });
   }
   if (definitions.projectors.length + deciders.length === 0) return { definitions, deciders, worker };

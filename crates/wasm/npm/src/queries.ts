@@ -10,7 +10,7 @@ import type { Watch } from "./watched.js";
 
 type State = Pick<
   News,
-  "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "outdatedViews"
+  "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "hasOldSource" | "outdatedViews"
 >;
 
 interface Query {
@@ -174,7 +174,8 @@ export class Queries {
   }
 
   #standing({ asked, first }: Query, isLive: boolean): Standing {
-    const { hasOldViews, outdatedViews } = this.#state;
+    const { hasOldViews, hasOldSource, outdatedViews } = this.#state;
+    if (isLive && hasOldSource) return "stale";
     if (isLive) return hasOldViews || outdatedViews?.some((view) => reads(asked, view)) ? "stale" : "current";
     if (this.#hasFailed) return "stale";
     if (!this.#isLoaded) return this.#holds ? "held" : "partial";

@@ -5,6 +5,7 @@ import type { TypedRows } from "./columns.js";
 import type { Condition } from "./condition.js";
 import type { Cell } from "./exports.js";
 import type { RowQuery } from "./query.js";
+import type { WithTables } from "./tables.js";
 
 /** The rows of an application's views and the data of its commands, by their names. `any` allows every name. */
 export interface AppTypes {
@@ -107,11 +108,13 @@ export type DataOf<Commands> = [Commands] extends [object]
   ? { -readonly [Name in keyof Commands]: Commands[Name] extends Schema<infer Input, unknown> ? Input : unknown }
   : Unknown;
 
+type TablesOf<App> = App extends { tables: infer Tables } ? Tables : undefined;
+
 /** The types that can be inferred from the result of `defineApp`. */
 export type TypesOf<App> = {
   views: App extends { views: infer Views extends object; events: infer Events extends object }
-    ? TypedRows<Views, DataOf<Events>>
-    : RowsOf<App extends { views: infer Views } ? Views : undefined>;
+    ? TypedRows<WithTables<Views, TablesOf<App>>, DataOf<Events>>
+    : RowsOf<WithTables<App extends { views: infer Views } ? Views : undefined, TablesOf<App>>>;
   commands: DataOf<App extends { commands: infer Commands } ? Commands : undefined>;
 };
 

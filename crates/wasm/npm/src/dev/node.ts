@@ -21,7 +21,8 @@ export class DevNode {
   url: string | undefined;
   readonly #program = findProgram();
   readonly #folder: NodeFolder;
-  readonly #webhooks: readonly string[];
+  /** Further options of `everview serve`. */
+  readonly #options: readonly string[];
   readonly #setup: () => Promise<void>;
   #isSetUp = false;
   #process: ChildProcess | undefined;
@@ -32,10 +33,10 @@ export class DevNode {
   #queue: Promise<unknown> = Promise.resolve();
 
   /** `setup` is called when the node has taken the first module, and again for each new log. */
-  constructor(root: string, webhooks: readonly string[], setup: () => Promise<void>) {
+  constructor(root: string, options: readonly string[], setup: () => Promise<void>) {
     this.#folder = new NodeFolder(root);
     this.issuer = this.#folder.issuer;
-    this.#webhooks = webhooks;
+    this.#options = options;
     this.#setup = setup;
   }
 
@@ -123,8 +124,11 @@ export class DevNode {
 
   /** Starts the process, and resolves to its URL. */
   async #spawn(): Promise<string> {
-    const webhooks = this.#webhooks.map((host) => `--allow-webhook=${host}`);
-    const { child, url } = spawnNode(this.#program, [...this.#folder.prepare(this.#program), ...webhooks], printLine);
+    const { child, url } = spawnNode(
+      this.#program,
+      [...this.#folder.prepare(this.#program), ...this.#options],
+      printLine,
+    );
     this.#process = child;
     child.on("close", (status, signal) => {
       if (this.url) print(`The node has ended (${signal ?? `status ${status}`})`);

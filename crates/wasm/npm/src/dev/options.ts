@@ -13,6 +13,8 @@ export interface DevOptions {
   port?: number | undefined;
   /** The hosts that reactions may call, such as `localhost:9000`. */
   allowWebhooks?: readonly string[] | undefined;
+  /** The URL of the PostgreSQL database that has the `tables` and `eventTables`. */
+  source?: string | undefined;
   /** Runs at the start and for each new log, when the node has the module: the place for sample data. */
   setup?: ((node: SetupNode) => unknown) | undefined;
 }

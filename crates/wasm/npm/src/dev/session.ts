@@ -45,13 +45,16 @@ export class Session {
     return session;
   }
 
-  private constructor(root: string, { allowWebhooks = [], setup }: DevOptions) {
+  private constructor(root: string, { allowWebhooks = [], source, setup }: DevOptions) {
     const runSetup = async () => {
       this.#setupEnding?.abort();
       this.#setupEnding = new AbortController();
       await setup?.({ url: this.url, signal: this.#setupEnding.signal });
     };
-    this.node = new DevNode(root, allowWebhooks, () => runSetup().catch(printError));
+    const options = allowWebhooks.flatMap((host) => ["--allow-webhook", host]);
+    // With the usual name, it would take the slot of a real node.
+    if (source) options.push("--source", source, "--source-name", "everview_dev");
+    this.node = new DevNode(root, options, () => runSetup().catch(printError));
     this.#server = createServer((request, response) => {
       const { origin, host } = request.headers;
       // The dashboard and curl need no login. A page of the application does, as it will in production.

@@ -144,11 +144,16 @@ export class Feed {
       const onExpiry = (left: number) => {
         expiry = sent + left - HEARTBEAT_MS;
       };
+      let problem: string | undefined;
+      const onSource = (isCurrent: boolean) => {
+        problem = isCurrent ? undefined : "the node lacks the latest changes of its database";
+      };
       for await (const list of listsOf(node, this.#query, {
         token,
         after: this.#position,
         signal: request.signal,
         onExpiry,
+        onSource,
       })) {
         const change = list && this.#changeOf(list, length);
         if (change)
@@ -158,7 +163,7 @@ export class Feed {
           // A node that fails after each first list must not be asked ever faster.
           if (performance.now() - since > HEARTBEAT_MS / 2) this.#failures = 0;
           this.#refusals = 0;
-          this.#tell({ status: "live", problem: undefined, node }, change);
+          this.#tell({ status: "live", problem, node }, change);
           if (!request.signal.aborted && this.#crowd.mustPoll(node)) return POLL_MS;
         }
         expect(`${node} is silent`);

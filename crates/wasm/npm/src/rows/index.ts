@@ -82,7 +82,7 @@ export class Rows<Types extends AppTypes = any> {
     const changed = (watch?: Watch) => {
       if (watch) live.take(watch);
       if (watch && rendered) this.#answered.add(key);
-      const tell = live.show(feed.connection?.status === "live" ? "current" : "stale");
+      const tell = live.show(feed.connection?.status === "live" && !feed.connection.problem ? "current" : "stale");
       this.#update();
       tell?.();
     };

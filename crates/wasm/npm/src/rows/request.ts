@@ -77,13 +77,15 @@ interface ListRequest {
   signal: AbortSignal;
   /** Gets the milliseconds until the token expires. */
   onExpiry?(left: number): void;
+  /** Learns whether the node has the latest changes of its database. */
+  onSource?: (isCurrent: boolean) => void;
 }
 
 /** Yields the lists of a node, and undefined for other signs of life. Throws a `Failure`. */
 export async function* listsOf(
   node: string,
   { view, where, orderBy, offset, limit, count }: Asked,
-  { token, after, signal, onExpiry }: ListRequest,
+  { token, after, signal, onExpiry, onSource }: ListRequest,
 ): AsyncGenerator<List | undefined> {
   // Nodes of earlier releases refuse these two.
   const paging = { offset: offset || undefined, count: count || undefined };
@@ -116,6 +118,7 @@ export async function* listsOf(
         if (line.startsWith("event: ")) name = line.slice(7).trim();
         if (!line.startsWith("data: ")) continue;
         if (name === "problem") throw refusal(JSON.parse(line.slice(6)), `${node} has ended its answer`);
+        if (name === "source") onSource?.(JSON.parse(line.slice(6)) === true);
         if (name === "rows") yield listOf(JSON.parse(line.slice(6)));
       }
       yield;

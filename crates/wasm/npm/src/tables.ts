@@ -1,0 +1,43 @@
+// The tables of a PostgreSQL database that an application reads.
+
+import type { Each } from "./typing.js";
+
+type Names = string | readonly string[];
+
+/** A table whose rows become a view of the same name. */
+export interface SourceTable {
+  /** The columns of its primary key. */
+  key: Names;
+  /** The other columns that are read. Followers get each of their values, also earlier ones. */
+  columns: readonly string[];
+  /** Its name in the database, such as `billing.invoices`, if that is another one. */
+  table?: string | undefined;
+  indexes?: readonly Names[] | undefined;
+  /** The column with the group that may read a row. */
+  group?: string | undefined;
+}
+
+/** A table whose rows are events. */
+export interface EventTable {
+  layout?: "emmett" | "marten" | "message-db" | "outbox" | undefined;
+  /** The column for each part of an event, or a path into one. */
+  map?: { [Part in "id" | "type" | "subject" | "time" | "data"]?: string } | undefined;
+  /** The columns that are the data, if `map` names none. */
+  columns?: readonly string[] | undefined;
+  /** The columns by which the existing events are sorted. */
+  order?: Names | undefined;
+  /** The column whose value goes before the name of each stream. */
+  tenant?: string | undefined;
+  /** Its name in the database, if that is another one. */
+  table?: string | undefined;
+}
+
+/** Views, and those that tables become, as far as the types of rows need them. */
+export type WithTables<Views, Tables> = [Tables] extends [Readonly<Record<string, SourceTable>>]
+  ? ([Views] extends [object] ? Views : unknown) & {
+      [Name in keyof Tables]: {
+        key: readonly Each<Tables[Name]["key"]>[];
+        columns: Tables[Name]["columns"];
+      };
+    }
+  : Views;
