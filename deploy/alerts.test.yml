@@ -220,3 +220,33 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: everview-ill, instance: a }
             exp_annotations: { summary: "The certificate of a ends within two weeks" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_source_current{job="everview-well",instance="a"}', values: 1x40 }
+      - { series: 'everview_source_current{job="everview-ill",instance="a"}', values: 0x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewSourceBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a }
+            exp_annotations: { summary: "a lacks the latest changes of its database" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_source_stopped{job="everview-well",instance="a"}', values: 0x40 }
+      - { series: 'everview_source_stopped{job="everview-ill",instance="a"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewSourceStopped
+        exp_alerts:
+          - exp_labels: { severity: critical, job: everview-ill, instance: a }
+            exp_annotations: { summary: "a has stopped reading its database" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_source_retained_wal_bytes{job="everview-well",instance="a"}', values: 1000x40 }
+      - { series: 'everview_source_retained_wal_bytes{job="everview-ill",instance="a"}', values: 900000000x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewSourceRetainsWal
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a }
+            exp_annotations: { summary: "The database keeps much WAL for a" }

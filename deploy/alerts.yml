@@ -98,6 +98,21 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "The reaction {{ $labels.reaction }} waits for an operator" }
+      - alert: EverviewSourceBehind
+        expr: everview_source_current == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} lacks the latest changes of its database" }
+      - alert: EverviewSourceStopped
+        expr: everview_source_stopped == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} has stopped reading its database" }
+      - alert: EverviewSourceRetainsWal
+        expr: everview_source_retained_wal_bytes > 512 * 2^20
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "The database keeps much WAL for {{ $labels.instance }}" }
       - alert: EverviewRegionApart
         expr: everview_region_apart == 1
         for: 5m

@@ -41,7 +41,10 @@ export function token(stream: StringStream, place: Place): string | null {
   if (stream.eatSpace()) return null;
   if (place.quotes) return inText(stream, place);
   if (stream.match(/^#.*/)) return "comment";
-  if (!stream.string.slice(0, stream.pos).trim() && stream.match(/^\[\[?(views\.|upcasters\.|reactions\.|(?=\w))/)) {
+  if (
+    !stream.string.slice(0, stream.pos).trim() &&
+    stream.match(/^\[\[?(views\.|upcasters\.|reactions\.|tables\.|events\.|(?=\w))/)
+  ) {
     place.isInHeader = true;
     return "punctuation";
   }

@@ -1,7 +1,8 @@
 //! The health of a server or a file, as one sentence and some facts beside it.
 
 use everview_protocol::wire::{
-    Lag, Liveness, MemberRole, NodeStatus, ReactionStatus, ServerState, StatusReport,
+    Lag, Liveness, MemberRole, NodeStatus, ReactionStatus, ServerState, SourcePhase, SourceStatus,
+    StatusReport,
 };
 
 use super::format::{counted, duration, grouped, rough};
@@ -161,6 +162,7 @@ impl Health {
                 .push(Clause::new(Level::Warning, "", &lost, "").about(Subject::Failovers));
         }
         health.problems.extend(report.nodes.iter().filter_map(|node| of_node(node, report)));
+        health.problems.extend(report.source.as_ref().and_then(of_database));
         health.problems.extend(of_work(report));
         health
     }
@@ -305,6 +307,27 @@ fn of_node(node: &NodeStatus, report: &StatusReport) -> Option<Clause> {
         return None;
     };
     Some(Clause::new(Level::Warning, &before, &key, "").about(Subject::Nodes))
+}
+
+/// Returns the trouble of the database whose tables the nodes read.
+fn of_database(source: &SourceStatus) -> Option<Clause> {
+    let clause = match source.phase {
+        SourcePhase::Stopped => {
+            Clause::new(Level::Outage, "Reading the database has ", "stopped", "")
+        }
+        SourcePhase::Connecting => {
+            Clause::new(Level::Warning, "The database is ", "not being read", "")
+        }
+        SourcePhase::Copying => {
+            Clause::new(Level::Warning, "Tables are ", "being copied", " from the database")
+        }
+        _ if !source.is_current() => {
+            Clause::new(Level::Warning, "The views are ", "behind", " the database")
+        }
+        _ if source.notices.is_empty() => return None,
+        _ => Clause::new(Level::Warning, "Some values ", "differ", " from the database"),
+    };
+    Some(clause.about(Subject::Nodes))
 }
 
 /// Returns the problems of regions, views and reactions.

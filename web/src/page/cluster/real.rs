@@ -1,5 +1,6 @@
 //! The real nodes of the followed server, for whoever is on call. Nothing here is simulated.
 
+mod database;
 mod followers;
 mod hour;
 mod map;
@@ -16,6 +17,7 @@ use crate::model::health::Contact;
 use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
+use database::Database;
 use followers::Followers;
 use hour::LastHour;
 use map::NodeMap;
@@ -147,6 +149,7 @@ fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
     view! {
         <HealthFacts />
         <Moment status />
+        <Database status />
         <div class="call-upper">
             <NodeMap status />
             <When is_true=is_open><LastHour status history /></When>
