@@ -122,6 +122,10 @@ export class JetStream {
 
 /** A primary, and an asynchronous replica once `addReplica` is called. */
 export class Postgres {
+  constructor(...settings) {
+    this.settings = settings.flatMap((setting) => ["-c", setting]);
+  }
+
   async start(folder) {
     this.folder = join(folder, "postgres");
     mkdirSync(this.folder);
@@ -132,7 +136,7 @@ export class Postgres {
     this.run("initdb", "--no-sync", "--auth=trust", "--username=everview", "primary");
     this.machines = ["primary", "replica"].map((data, index) => {
       const command = [join(process.env.POSTGRES, "postgres"), "-D", data, "-h", "127.0.0.1", "-p", this.ports[index], "-k", ""];
-      return new Machine(command, /ready to accept/, this.options);
+      return new Machine([...command, ...this.settings], /ready to accept/, this.options);
     });
     await this.mend();
   }

@@ -17,6 +17,7 @@ mod report;
 mod rules;
 mod simulator;
 mod size;
+mod source;
 mod timeline;
 pub(crate) mod visit;
 
@@ -93,6 +94,8 @@ enum Bench {
     Erasure,
     /// The time from an election of `JetStream` until commands are answered again.
     Failover,
+    /// A first copy of this many rows of `PostgreSQL`, and following `pgbench`.
+    Source,
     /// The download size of the npm package.
     Package,
     /// The download size of the dashboard.
@@ -188,6 +191,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Failover) && options.wants_who("everview-native") {
         failover::run(size, &mut report)?;
+    }
+    if options.wants(Bench::Source) && options.wants_who("everview-native") {
+        source::run(size, &mut report)?;
     }
     if options.wants(Bench::Package) {
         size::of_package(&mut report)?;

@@ -9,7 +9,8 @@ use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
 use super::{
-    Size, change, erasure, failover, follow, growth, lists, rules, simulator, timeline, visit,
+    Size, change, erasure, failover, follow, growth, lists, rules, simulator, source, timeline,
+    visit,
 };
 use crate::{project, shell};
 
@@ -28,7 +29,7 @@ const FAILOVER: &str = "Commands after an election of JetStream";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 16] = [
+const SECTIONS: [(&str, Body); 17] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
@@ -44,6 +45,7 @@ const SECTIONS: [(&str, Body); 16] = [
     ("A node as its log grows", growth),
     ("Erasures", erasure),
     (FAILOVER, |report| with_goals(report, &failover::FIGURES)),
+    ("Tables of PostgreSQL", |report| with_goals(report, &source::FIGURES)),
     ("Sizes", sizes),
 ];
 

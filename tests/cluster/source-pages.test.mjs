@@ -1,0 +1,145 @@
+// Pages, slices, reactions and erasures over the tables of a source.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+
+import { everview } from "./cluster.mjs";
+import { until } from "./machine.mjs";
+import { large, Team } from "./source.mjs";
+import { token, writeAccess } from "./users.mjs";
+
+const inPackage = (file) => import(pathToFileURL(join(process.env.PACKAGE, file)).href);
+const { Everview } = await inPackage("everview.js");
+const { Rows } = await inPackage("rows/index.js");
+
+const example = (file) => readFileSync(new URL(`../../examples/postgres/${file}`, import.meta.url), "utf8");
+const VIEWS = example("views.toml");
+const ANN = token("ann");
+
+async function tracker(context, views = VIEWS, more = []) {
+  const team = await new Team().open(context, example("schema.sql"));
+  const keys = join(team.folder, "log.keys");
+  everview("log-key", keys);
+  const options = ["--access", writeAccess(team.folder), "--log-keys", keys, ...more];
+  const node = await team.serve(views, {
+    options,
+    headers: { authorization: `Bearer ${token("root", { role: "admin" })}` },
+  });
+  await team.synced();
+  return { team, node };
+}
+
+/** Opens Ann's page. `seen` gets each list of her issues' points. */
+async function pageOf(context, node, options) {
+  const page = await Everview.open(options);
+  context.after(() => page.close());
+  await page.follow(node.url, { token: ANN });
+  const issues = page.live({ view: "issues", orderBy: "id" });
+  const seen = [];
+  issues.subscribe(() => {
+    const points = issues.rows.map((row) => row.points).join(" ");
+    if (!issues.isLoading && seen.at(-1) !== points) seen.push(points);
+  });
+  await until("the page is current", () => issues.isCurrent);
+  return {
+    page,
+    issues,
+    seen,
+    shows: (points) => until(`the page shows ${points}`, () => seen.at(-1) === points || Promise.reject(seen)),
+  };
+}
+
+test("a slice follows the table of members, and is not current without the database", async (context) => {
+  const { team, node } = await tracker(context);
+  const options = { keep: { user: "ann", folder: join(team.folder, "kept") } };
+  const first = await pageOf(context, node, options);
+  await team.sql("INSERT INTO members VALUES ('ann', 'app'); UPDATE issues SET points = points + 10");
+  await first.shows("13 15 18");
+  assert.deepEqual(first.seen, ["3 5", "13 15 18"]);
+  await first.page.close();
+  await team.sql("TRUNCATE members; INSERT INTO members VALUES ('ann', 'app')");
+  const { page, issues, shows } = await pageOf(context, node, options);
+  await shows("18");
+  assert.deepEqual(await page.query({ view: "projects" }), [{ project: "app", issues: 1, points: 18 }]);
+
+  const nodes = new Rows(node.url, { token: ANN });
+  context.after(() => nodes.close());
+  const list = nodes.live({ view: "issues" });
+  await until("the list is current", () => list.isCurrent);
+  await team.database.machines[0].kill("SIGQUIT");
+  await until("the rows are marked as old", () => !issues.isCurrent && !list.isCurrent);
+  assert.match(page.connection.problem, /latest changes of its database/);
+  assert.deepEqual([issues.rows.length, list.rows.length], [1, 1]);
+  await team.database.mend();
+  await until("the rows are current", () => issues.isCurrent && list.isCurrent);
+});
+
+test("a prediction is replaced once, whatever the API makes of it", async (context) => {
+  const { team, node } = await tracker(context);
+  const { page, seen, shows } = await pageOf(context, node);
+  const send = (id, points, sql, beforeResponse) =>
+    page.send(
+      "Estimate",
+      `issues/${id}`,
+      {},
+      {
+        expect: [{ type: "issues.updated", data: { id, project: "site", title: "", points } }],
+        async post({ key }) {
+          await team.sql(`SELECT pg_logical_emit_message(true, 'everview', '${key}'); ${sql}`);
+          await beforeResponse?.();
+        },
+      },
+    );
+
+  await send(1, 20, "UPDATE issues SET points = 21 WHERE id = 1", () => shows("21 5"));
+  await send(1, 30, "UPDATE issues SET points = 0 WHERE false");
+  await shows("21 5");
+  await send(99, 40, "INSERT INTO issues (project, title, points) VALUES ('site', '', 41)", () => shows("21 5 41"));
+  await send(1, 50, "UPDATE issues SET project = 'app' WHERE id = 1");
+  await shows("5 41");
+
+  assert.deepEqual(seen, ["3 5", "20 5", "21 5", "30 5", "21 5", "21 5 40", "21 5 41", "50 5 41", "5 41"]);
+});
+
+test("a first copy is work only for reactions with `old`", async (context) => {
+  const posts = [];
+  const receiver = createServer(async (request, response) => {
+    posts.push(`${request.url} ${JSON.parse(Buffer.concat(await request.toArray())).data.id}`);
+    response.end();
+  });
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  context.after(() => receiver.close());
+  const host = `127.0.0.1:${receiver.address().port}`;
+  const reaction = (name) => `[reactions.${name}]\nview = "issues"\npost = "http://${host}/${name}"\n`;
+  const { team } = await tracker(context, `${VIEWS}${reaction("new")}${reaction("all")}old = true`, [
+    "--allow-webhook",
+    host,
+  ]);
+  await team.sql("INSERT INTO issues VALUES (8, 'site', ''); DELETE FROM issues WHERE id = 8");
+  await team.dropSlot();
+  await team.sql("INSERT INTO issues VALUES (9, 'site', '')");
+
+  await until("the new row is posted", () => posts.includes("/new 9") && posts.length >= 5);
+  assert.deepEqual(posts.sort(), ["/all 1", "/all 2", "/all 3", "/all 9", "/new 9"]);
+});
+
+test("an erased row stays away, and the others keep their past", async (context) => {
+  const { team, node } = await tracker(context);
+  await team.sql(`UPDATE issues SET title = ${large(20)}`);
+  await team.synced();
+  const { position } = await node.ask("/views");
+  assert.equal((await node.ask("/streams/issues%2F1", { method: "DELETE" })).status, 200);
+  for (const statement of ["UPDATE issues SET points = 1", "VACUUM FULL issues"]) {
+    await team.sql(statement);
+    await team.equals("issues", "SELECT id, project, title, points FROM issues WHERE id <> 1");
+  }
+  assert.deepEqual((await node.ask(`/views/projects?at=${position}`)).rows, [
+    { project: "app", issues: 1, points: 8 },
+    { project: "site", issues: 1, points: 5 },
+  ]);
+});
