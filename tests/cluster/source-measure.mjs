@@ -32,7 +32,7 @@ async function seconds(work) {
 }
 
 async function withTables(scale, measure) {
-  const team = await new Team().open({ after() {} }, "SELECT");
+  const team = await new Team().startDatabase("SELECT");
   try {
     await pgbench(team, `--initialize --quiet --scale=${scale}`);
     await team.sql("CHECKPOINT");

@@ -22,14 +22,18 @@ export class Team extends Cluster {
   file = join(this.folder, "views.toml");
 
   /** Starts a database with a schema. It ends with the test. */
-  async open(context, schema) {
+  open(context, schema) {
     context.after(() => this.end());
+    return this.startDatabase(schema);
+  }
+
+  async startDatabase(schema) {
     const folder = join(this.folder, "team");
     chmodSync(this.folder, 0o711);
     mkdirSync(folder);
     await this.database.start(folder);
     this.url = this.database.url([this.database.ports[0]]);
-    this.pool = new pg.Pool({ connectionString: this.url });
+    this.pool = new pg.Pool({ connectionString: this.url, allowExitOnIdle: true });
     // Tests kill the server, and each query tells of that itself.
     this.pool.on("error", () => {}).on("connect", (client) => client.on("error", () => {}));
     await this.sql(schema);

@@ -15,6 +15,7 @@ export function application({ version, receiver }) {
     { type: "Received", stream: to, data: { cents, transfer, version } },
   ];
   return {
+    tables: { branches: { key: "id", columns: ["cents"] } },
     views: {
       shares: { key: ["subject", "data.team"], on: { Shared: {}, Unshared: { delete: true } } },
       listed: { key: "subject", on: { Listed: {}, Unlisted: { delete: true } } },
@@ -43,7 +44,10 @@ export function application({ version, receiver }) {
         key: "data.transfer",
         on: { Sent: { add: { cents: "-data.cents" } }, Received: { add: { cents: "data.cents" } } },
       },
-      halves: { sql: "SELECT transfer, cents FROM transfers WHERE cents <> 0" },
+      halves: {
+        sql: `SELECT transfer, cents FROM transfers WHERE cents <> 0
+          UNION ALL SELECT 'branches' AS transfer, SUM(cents) AS cents FROM branches HAVING SUM(cents) <> 0`,
+      },
       payouts: { key: "data.mark", on: { Withdrawn: { set: { account: "subject", cents: "data.cents" } } } },
       // A payout gets another key here whenever its account is listed or unlisted.
       wires: { sql: "SELECT p.mark, p.account, p.cents FROM payouts p LEFT JOIN listed l ON l.subject = p.account" },

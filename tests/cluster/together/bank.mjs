@@ -6,12 +6,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-import { Cluster } from "../cluster.mjs";
+import { Team } from "../source.mjs";
 import { token, writeAccess } from "../users.mjs";
 import { eventually, PATIENCE } from "./patience.mjs";
 import { SECRET } from "./receiver.mjs";
 
-export class Bank extends Cluster {
+export class Bank extends Team {
   /** The options that name the keys of the log. */
   keys = [];
   #token = token("root", { role: "admin", seconds: 86_400 });
@@ -27,7 +27,10 @@ export class Bank extends Cluster {
     const options = ["--memory", 64, "--access", writeAccess(this.folder), "--allow-webhook", new URL(receiver).host];
     const secrets = this.newPath("secrets");
     writeFileSync(secrets, `WIRES = { hosts = ["${new URL(receiver).host}"], value = "${SECRET}" }`);
-    options.push("--reaction-secrets", secrets);
+    await this.startDatabase(
+      "CREATE TABLE branches (id int PRIMARY KEY, cents int); INSERT INTO branches VALUES (-1, 0), (1, 0)",
+    );
+    options.push("--reaction-secrets", secrets, "--source", this.url);
     await this.start(createStore(), {
       count: isCluster ? 2 : 1,
       rate: 0,
@@ -94,6 +97,7 @@ export class Bank extends Cluster {
     for (const node of this.nodes) {
       assert.ok(node.pid, `${node.name} has ended by itself`);
       await this.demand("/readyz", { node });
+      await this.synced(node);
     }
     await this.agree([], PATIENCE);
   }

@@ -1,4 +1,4 @@
-// What goes on beside a step: users send commands, the office changes rights, and networks are bad.
+// What goes on beside a step: users send commands, the office changes rights and rows, and networks are bad.
 
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -49,7 +49,8 @@ export function trafficDuring(work, world, dice) {
   // All users want the same name in a turn.
   const names = world.newName("name");
   const user = (device) => repeat((dice, turn) => sendCommand(world, device, { dice, name: `${names}-${turn}` }));
-  return Promise.all([repeat((dice) => changeRights(world, dice)), ...world.devices.map(user)]);
+  const moveCash = (dice) => world.bank.sql("UPDATE branches SET cents = cents + id * $1", [1 + dice.below(50)]);
+  return Promise.all([repeat((dice) => changeRights(world, dice)), repeat(moveCash), ...world.devices.map(user)]);
 }
 
 /** Gives each device another of the lines until a promise has settled, and lets it go away or cut answers. */

@@ -23,6 +23,10 @@ export async function rowsEqualTheModelNowAndInThePast({ bank, ledger }, { log, 
   }
 }
 
+export async function branchesEqualTheirTable({ bank }) {
+  for (const node of bank.nodes) await bank.equals("branches", "SELECT * FROM branches", node);
+}
+
 export async function noEventStaysQuarantined({ bank }) {
   for (const node of bank.nodes) {
     const { text } = await bank.demand("/metrics", { node });
