@@ -411,6 +411,13 @@ export class Everview<Types extends AppTypes = any> {
     data: CommandData<Types, Name>,
     options: SendOptions & { post: (command: SentCommand) => Promise<Answer> },
   ): Promise<Answer>;
+  /** A command that only your own API knows needs no declaration, if it has `expect`. */
+  async send<Answer, Name extends string>(
+    type: Exclude<Name, keyof Types["commands"]>,
+    stream: string,
+    data: unknown,
+    options: SendOptions & { expect: object; post: (command: SentCommand) => Promise<Answer> },
+  ): Promise<Answer>;
   async send<Name extends string>(type: CommandName<Types, Name>, stream: string, ...rest: Sent<CommandData<Types, Name>, SendOptions>): Promise<Outcome>;
   async send(
     type: string,

@@ -41,3 +41,14 @@ export type WithTables<Views, Tables> = [Tables] extends [Readonly<Record<string
       };
     }
   : Views;
+
+/** An event of a row, as a test gives it. */
+export type RowEvent<Module> = Module extends { tables: infer Tables }
+  ? { type: `${keyof Tables & string}.${"inserted" | "updated" | "deleted"}`; stream: string; data: object }
+  : never;
+
+/** Returns true for the types of the events that the rows of these tables become. They need no schema. */
+export function isRowEvent(type: string, tables: object = {}): boolean {
+  const table = type.match(/^(.+)\.(?:inserted|updated|deleted)$/)?.[1];
+  return table !== undefined && Object.hasOwn(tables, table);
+}

@@ -10,6 +10,7 @@ import { load } from "./check/load.js";
 import { newId } from "./events.js";
 import { Everview } from "./everview.node.js";
 import { eventChecker } from "./schema.js";
+import { isRowEvent, type RowEvent } from "./tables.js";
 import { type Responder, TestNode, TIMEOUT_MS } from "./testing/node.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./typing.js";
 import { latestVersion, versionedType } from "./versions.js";
@@ -128,10 +129,10 @@ export class TestApp<Module = Unknown> {
   }
 
   /** Appends events without asking the rules. Throws for one that does not fit the application's `events`. */
-  async given(...events: TestEvent<Module>[]): Promise<void> {
-    const { events: schemas, deciders } = this.#app;
+  async given(...events: (TestEvent<Module> | RowEvent<Module>)[]): Promise<void> {
+    const { events: schemas, deciders, tables } = this.#app;
     const all = (events as TestEvent<Unknown>[]).map(({ type, stream, data = {} }) => {
-      if (schemas) eventChecker(schemas)(type, JSON.parse(JSON.stringify(data)));
+      if (schemas && !isRowEvent(type, tables)) eventChecker(schemas)(type, JSON.parse(JSON.stringify(data)));
       const source = deciders?.[0]?.source ?? "/test";
       return { specversion: "1.0", id: newId(), source, type, subject: stream, time: this.#time, data };
     });

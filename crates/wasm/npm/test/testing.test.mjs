@@ -93,3 +93,29 @@ test("a test has users, claims and the exceptions of rules, and no misspelt even
   const [{ cents, settled_at }] = await app.rows("debts");
   assert.deepEqual([cents, settled_at], [3, "2026-01-02T12:00:00.000Z"]);
 });
+
+test("tables have typed rows, and a test fills them without a database", async (context) => {
+  const project = new Project(context);
+  const text = `import { defineApp } from "everview/app";
+    export default defineApp({
+      tables: { issues: { key: "id", columns: ["owner"] } },
+      events: {},
+      views: { edits: { key: "subject", on: { "issues.updated": { set: { last: "data.owner" } } } } },
+      slices: { streams: "SELECT 'issues/' || id AS stream, owner FROM issues", members: "SELECT owner AS person, owner FROM issues" },
+      reactions: { tell: { view: "issues", stream: "owner", post: "https://hooks.example/" } },
+    });
+    export const estimate = (db: import("everview").Everview<{ views: object; commands: { Like: object } }>) =>
+      db.send("Estimate", "issues/1", {}, { expect: [{ type: "issues.updated" }], post: async () => {} });`;
+  project.write("app.ts", text.replace('stream: "owner"', 'stream: "onwer"'));
+  project.run(TSC, 1);
+  project.write("app.ts", text);
+  assert.equal(project.run(TSC), "");
+  const { TestApp } = await import(pathToFileURL(join(project.folder, "node_modules/everview/testing.js")));
+  const app = await TestApp.open(join(project.folder, "app.ts"));
+  context.after(() => app.close());
+
+  await app.given(
+    ...["ann", "bob"].map((owner, id) => ({ type: "issues.inserted", stream: `issues/${id}`, data: { id, owner } })),
+  );
+  assert.deepEqual(await app.as("bob").rows("issues"), [{ id: 1, owner: "bob" }]);
+});

@@ -3,6 +3,7 @@
 import "../zones.js";
 import { definitionsOf, type TableView } from "../definitions.js";
 import { Engine, init } from "../index.js";
+import { isRowEvent } from "../tables.js";
 import { madeFields, plainType, takenFields, upcastersOf } from "../versions.js";
 import { type JsonSchema, type LoadedApp, load } from "./load.js";
 
@@ -54,6 +55,7 @@ function* inViews(loaded: LoadedApp): Generator<string> {
     for (const [list, clauses] of Object.entries(on)) {
       const place = `views.${name}.on.${list}`;
       const types = listed(list).flatMap((type) => (type === "*" ? names : type));
+      if (types.every((type) => isRowEvent(type, loaded.app.tables))) continue;
       for (const type of types.filter((type) => !schemas.has(type) && !type.startsWith("everview."))) {
         yield `${place}: expected one of the events ${names.join(", ")}, found \`${type}\``;
       }
