@@ -67,7 +67,7 @@ test("Marten, message-db and a mapping are read", async (context) => {
     events.own = { map = { id = "number", type = "meta.kind", subject = "account", data = "body" }, order = "number" }`);
   await team.synced();
   await team.sql(`${key("k")} ${insert(2, "acme")} INSERT INTO own VALUES (3); UPDATE own SET account = account`);
-  await team.says(/events.own: rows were left out, since their id/);
+  await team.says(/events.own: rows were left out, since their `meta.kind`/);
   await team.dropSlot();
 
   const events = await team.events();
@@ -108,4 +108,15 @@ test("an outbox may delete its rows, and then a gap needs an operator", async (c
   );
   await team.dropSlot();
   await team.says(/the slot lacks changes/);
+});
+
+test("an outbox cannot write the rows of a table, and loses nothing to it", async (context) => {
+  const team = await new Team().open(
+    context,
+    `CREATE TABLE orders (n int PRIMARY KEY);
+    CREATE TABLE outbox AS SELECT 1 AS id, 'orders' AS aggregatetype, 1 AS aggregateid, 'orders.updated' AS type, '{"n":1}' AS payload`,
+  );
+  await team.serve('events.outbox.layout = "outbox"\ntables.orders = { key = "n", columns = [] }');
+
+  assert.deepEqual(brief(await team.events()), ["outbox/orders/1 outbox.orders.updated 1"]);
 });

@@ -51,6 +51,8 @@ const FAULTS = {
   truncate: (bank, dice) => bank.insist(release(dice, "TRUNCATE")),
   deleteAll: (bank, dice) => bank.insist(release(dice, "DELETE FROM")),
   rewrite: (bank, dice) => bank.insist(`ALTER TABLE accounts ALTER cents TYPE int USING cents + 1; ${pay(dice, -20)}`),
+  silentRewrite: (bank) =>
+    bank.insist("ALTER TABLE accounts ALTER cents TYPE int USING cents + 1; INSERT INTO holds (cents) VALUES (-20)"),
   newColumn: (bank) => bank.insist("ALTER TABLE accounts DROP note, ADD note text DEFAULT 'new'"),
   droppedSlot: (bank) => bank.dropSlot(),
   async killedNode(bank, dice) {

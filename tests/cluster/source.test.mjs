@@ -48,6 +48,15 @@ test("each change of a named column is one event, with the whole row", async (co
   assert.equal((await node.append("other", "c", {})).status, 201);
   const told = (await node.ask("/definitions")).text;
   assert.match((await node.ask("/definitions", { method: "PUT", body: told })).text, /tables.issues: would be lost/);
+  const draft = (column) => node.ask("/definitions/dry-run", { body: VIEWS.replace("points", column) });
+  assert.match((await draft("ponts")).text, /has no column `ponts`/);
+  const { copied, warnings } = await draft("secret");
+  assert.deepEqual([copied, warnings], [["issues.secret"], []]);
+
+  await node.kill();
+  const file = join(team.folder, "events.ndjson");
+  writeFileSync(file, JSON.stringify(body));
+  assert.throws(() => everview("import", file, "--data", join(team.folder, "A")), /come from the database/);
 });
 
 test("copy and stream write values alike, and name those that a view cannot hold", async (context) => {
@@ -131,6 +140,58 @@ test("DDL that sends no message is noticed", async (context) => {
   await team.sql("ALTER TABLE issues ADD points int DEFAULT 7, ADD more int DEFAULT 8");
   await team.define(VIEWS.replace('"points"', '"points", "more"'));
   await team.equals("issues", "SELECT * FROM issues");
+});
+
+test("a migration shows whole, also if only some of its tables send messages", async (context) => {
+  const team = await new Team().open(
+    context,
+    `${SCHEMA} CREATE TYPE mood AS ENUM ('sad'); CREATE TYPE face AS (mood mood);
+    CREATE TABLE faces (id int PRIMARY KEY, face face); INSERT INTO faces VALUES (1, '(sad)')`,
+  );
+  await team.serve(`${VIEWS}[tables.faces]\nkey = "id"\ncolumns = ["face"]`);
+  for (const migration of [
+    "ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'",
+    "ALTER TYPE face ADD ATTRIBUTE age int",
+    "ALTER TABLE faces ALTER face TYPE text USING 'none'",
+  ]) {
+    const { length } = await team.events();
+    await team.sql(`${migration}; UPDATE issues SET points = points + 1 WHERE id = 1`);
+    const events = (await team.events()).slice(length).map(({ subject, everviewmore }) => [subject, everviewmore]);
+    assert.deepEqual(
+      events,
+      [
+        ["issues/1", true],
+        ["faces/1", undefined],
+      ],
+      migration,
+    );
+  }
+});
+
+test("a commit that waits for a standby is not shown, and the node stands in for none", async (context) => {
+  const team = await new Team().open(context, SCHEMA);
+  const standbys = async (names) => {
+    await team.sql(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`);
+    await team.sql("SELECT pg_reload_conf()");
+    // The process that makes checkpoints tells all others of this setting.
+    await until(
+      "the setting counts",
+      async () => (await team.sql("SHOW synchronous_standby_names"))[0].synchronous_standby_names === names,
+    );
+    await team.sql("CHECKPOINT");
+  };
+  await team.serve(VIEWS);
+  await same(team);
+  await standbys("away");
+  const deleting = team.sql("DELETE FROM issues");
+  await until("the source is behind", async () => (await team.source()).lag_ms > 1_000);
+  assert.equal((await team.rows("issues")).length, 2);
+  await standbys("");
+  await deleting;
+  await same(team);
+
+  await standbys("*");
+  assert.match(team.check(VIEWS).stdout, /failed.*take the node for a standby/);
 });
 
 test("a table is not published, or no longer, if its updates would fail", async (context) => {

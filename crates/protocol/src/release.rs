@@ -44,6 +44,9 @@ pub struct DryRun {
     /// The reactions whose work would change. Only a node knows them.
     #[serde(default)]
     pub reactions: Vec<ReactionChange>,
+    /// The tables and columns of the source that would be copied. The rows above lack their values.
+    #[serde(default)]
+    pub copied: Vec<String>,
 }
 
 /// The rows that a draft brings to a reaction.

@@ -136,6 +136,7 @@ impl Node {
         let metrics = Metrics::default();
         let recent = Arc::default();
         let publisher = publisher(hold, Arc::clone(&feed), views.clone(), Arc::clone(&recent));
+        let source = SourceWatch::new(setup.source, definitions.text());
         let writing = WriterSetup {
             recent,
             metrics: metrics.clone(),
@@ -144,6 +145,7 @@ impl Node {
             definitions: definitions.text().into(),
             module: setup.module,
             hold: publisher.holds(),
+            guards_tables: source.owns_tables(),
         };
         let (writer, writing) = Writer::start(node_log, writing, register_commands, publisher)?;
         let node = Self {
@@ -159,7 +161,7 @@ impl Node {
             readers,
             metrics,
             reactions: Reactions::new(setup.reactions, definitions.text(), head),
-            source: SourceWatch::new(setup.source, definitions.text()),
+            source,
             status: Status::default(),
             max_ahead: setup.max_ahead,
             folder,

@@ -16,6 +16,7 @@ use tokio::sync::{Mutex, Notify, watch};
 use tokio::time::timeout;
 
 use crate::node::Node;
+use crate::rules::development;
 use crate::writer::ClusterJob;
 pub use settings::Source;
 
@@ -71,11 +72,16 @@ impl SourceWatch {
     /// Takes the tables of definitions that the node has accepted.
     pub(crate) fn define(&self, text: &str) {
         let tables: Arc<[_]> = sources::parse(text).unwrap_or_default().into();
-        if *self.tables.borrow() != tables {
+        if self.owns_tables() && *self.tables.borrow() != tables {
             // The views of the new tables are not current, also before the worker notices them.
             self.report(|status| status.phase = SourcePhase::Connecting);
             self.tables.send_replace(tables);
         }
+    }
+
+    /// Returns false for a node of a developer or a test without a database. There, appends fill the views.
+    pub(crate) fn owns_tables(&self) -> bool {
+        self.settings.is_some() || !development::is_on()
     }
 
     fn is_wanted(&self) -> bool {

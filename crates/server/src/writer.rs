@@ -182,8 +182,8 @@ struct WriterThread<L> {
     metrics: Metrics,
     trouble: watch::Sender<Option<String>>,
     hold: watch::Receiver<Hold>,
-    /// The tables of the source.
-    tables: Vec<SourceTable>,
+    /// The tables of the source, if it guards them.
+    tables: Option<Vec<SourceTable>>,
 }
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
@@ -193,8 +193,10 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             self.rules.forget();
         }
         self.critical.define(text);
-        // The node has refused a text that cannot be read.
-        self.tables = sources::parse(text).unwrap_or_default();
+        if let Some(tables) = &mut self.tables {
+            // The node has refused a text that cannot be read.
+            *tables = sources::parse(text).unwrap_or_default();
+        }
         self.rules.switch(module_of(text), &mut self.bus);
         self.advance_rules();
     }
@@ -214,6 +216,8 @@ pub(crate) struct WriterSetup {
     pub(crate) definitions: String,
     /// The module that they come from, if they come from its file.
     pub(crate) module: Option<Arc<AppModule>>,
+    /// True if only the source writes the events of tables.
+    pub(crate) guards_tables: bool,
     pub(crate) hold: watch::Receiver<Hold>,
     pub(crate) recent: Arc<RecentCommands>,
 }
@@ -254,11 +258,12 @@ impl Writer {
 
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
         mut log: L,
-        WriterSetup { metrics, region, views, definitions, module, hold, recent }: WriterSetup,
+        setup: WriterSetup,
         cluster: Option<Arc<Cluster>>,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         run: fn(WriterThread<L>, &Receiver<Request>),
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
+        let WriterSetup { metrics, region, views, definitions, module, hold, recent, .. } = setup;
         let (jobs, received) = channel();
         let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
         let (trouble_sender, trouble) = watch::channel(is_damaged);
@@ -294,7 +299,7 @@ impl Writer {
                 metrics,
                 trouble,
                 hold,
-                tables: Vec::new(),
+                tables: setup.guards_tables.then(Vec::new),
             };
             thread.define(&definitions);
             run(thread, &received);

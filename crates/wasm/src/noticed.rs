@@ -1,5 +1,6 @@
 //! Notices about inputs, and sorting events by time.
 
+use everview_protocol::definitions::sources;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -15,7 +16,7 @@ impl Engine {
         self.ask(|engine| {
             let noticed = engine.notices().iter().map(ToString::to_string);
             let order = engine.log().out_of_order().map(|found| found.to_string());
-            let unmatched = engine.unmatched();
+            let unmatched = sources::unmatched(engine);
             let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
             noticed
                 .chain(order)

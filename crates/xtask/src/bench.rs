@@ -183,17 +183,8 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     if options.wants(Bench::FirstRows) && options.wants_who("everview-chromium") {
         visit::first_rows(size, &mut report)?;
     }
-    if options.wants(Bench::Node) && options.wants_who("everview-native") {
-        growth::run(size, options.release.as_deref(), &mut report)?;
-    }
-    if options.wants(Bench::Erasure) && options.wants_who("everview-native") {
-        erasure::run(size, &mut report)?;
-    }
-    if options.wants(Bench::Failover) && options.wants_who("everview-native") {
-        failover::run(size, &mut report)?;
-    }
-    if options.wants(Bench::Source) && options.wants_who("everview-native") {
-        source::run(size, &mut report)?;
+    if options.wants_who("everview-native") {
+        run_on_nodes(options, size, &mut report)?;
     }
     if options.wants(Bench::Package) {
         size::of_package(&mut report)?;
@@ -230,4 +221,20 @@ fn median(figures: impl Iterator<Item = f64>) -> f64 {
     let mut figures: Vec<f64> = figures.collect();
     figures.sort_by(f64::total_cmp);
     figures.get(figures.len() / 2).copied().unwrap_or(f64::NAN)
+}
+
+fn run_on_nodes(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {
+    if options.wants(Bench::Node) {
+        growth::run(size, options.release.as_deref(), report)?;
+    }
+    if options.wants(Bench::Erasure) {
+        erasure::run(size, report)?;
+    }
+    if options.wants(Bench::Failover) {
+        failover::run(size, report)?;
+    }
+    if options.wants(Bench::Source) {
+        source::run(size, report)?;
+    }
+    Ok(())
 }

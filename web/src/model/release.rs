@@ -52,8 +52,10 @@ fn removed_beside_views(run: &DryRun) -> Vec<(String, u64)> {
         (0 < count).then(|| (format!("{} {}", verb(count, one, several), names.join(", ")), count))
     };
     let module = run.removed.iter().any(|it| it == "app").then(|| ("module of rules".into(), 1));
-    let kinds = [["reaction", "reactions"], ["upcaster", "upcasters"]];
-    kinds.into_iter().filter_map(of_kind).chain(module).collect()
+    let events = run.removed.iter().filter_map(|it| it.strip_prefix("events."));
+    let events = events.map(|name| (format!("event table {name}"), 1));
+    let kinds = [["reaction", "reactions"], ["upcaster", "upcasters"], ["table", "tables"]];
+    kinds.into_iter().filter_map(of_kind).chain(events).chain(module).collect()
 }
 
 /// Returns the answer of a dry run.
@@ -74,9 +76,15 @@ pub(crate) fn headline(run: &DryRun) -> Vec<Statement> {
         all.push((format!("The {parts}"), format!(" {} removed.", verb(count, "is", "are"))));
     }
     match staying(run).map(differing).sum::<u64>() {
+        0 if !run.copied.is_empty() => {}
         0 if 0 < views(ViewFate::Added) + views(ViewFate::Removed) => {}
         0 => all.push(("No row".into(), " differs.".into())),
         rows => all.push((counted(rows, "row"), verb(rows, " differs.", " differ.").into())),
+    }
+    if !run.copied.is_empty() {
+        let fate =
+            " will be copied from the database into the log, for good and for its followers.";
+        all.push((run.copied.join(", "), fate.into()));
     }
     for change in &run.reactions {
         for (rows, fate) in [(change.scheduled, "scheduled"), (change.skipped, "skipped")] {

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::plan::{definition, rollup};
 use super::proposal::propose;
 use super::{Board, Unit};
+use crate::definitions::slices::is_about_rights;
 
 /// The rows of a view by which its columns are judged.
 const SAMPLE: usize = 400;
@@ -75,7 +76,9 @@ impl Outline {
     pub(super) fn of(engine: &mut Engine, is_live: bool, clock_ms: Option<i64>) -> Self {
         let playhead = engine.position();
         engine.seek(engine.head());
-        let is_own = |view: &View<'_>| view.name().starts_with(char::is_alphanumeric);
+        let is_own = |view: &View<'_>| {
+            view.name().starts_with(char::is_alphanumeric) && !is_about_rights(view.name())
+        };
         let views: Vec<_> = engine.views().filter(is_own).map(|it| facts(engine, it)).collect();
         let proposed = propose(engine, &views, is_live, clock_ms);
         engine.seek(playhead);

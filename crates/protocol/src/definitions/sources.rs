@@ -7,7 +7,9 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Clause, Mapping, TableDefinition, ViewDefinition, quote_name};
+use everview_core::{
+    Clause, Engine, Mapping, TableDefinition, Unmatched, ViewDefinition, quote_name,
+};
 
 use super::DefinitionsError;
 use super::tree::{self, Fields, Node, Wrong};
@@ -120,6 +122,24 @@ pub fn are_in(text: &str) -> bool {
     file.is_ok_and(|file| file.member("tables").or(file.member("events")).is_some())
 }
 
+/// Returns the tables and columns that only the next definitions read, as `NAME` and `NAME.COLUMN`.
+pub fn newly_read(current: &str, next: &str) -> Vec<String> {
+    let current = parse(current).unwrap_or_default();
+    let mut all = Vec::new();
+    for SourceTable { name, columns, .. } in parse(next).unwrap_or_default() {
+        match current.iter().find(|known| known.name == name) {
+            Some(known) => all.extend(
+                columns
+                    .iter()
+                    .filter(|it| !known.columns.contains(it))
+                    .map(|it| format!("{name}.{it}")),
+            ),
+            None => all.push(name),
+        }
+    }
+    all
+}
+
 fn read(file: &Node<'_>) -> Result<Vec<SourceTable>, Wrong> {
     let mut all: Vec<SourceTable> = Vec::new();
     for (part, known) in [("events", &EVENTS[..]), ("tables", &TABLE)] {
@@ -198,9 +218,25 @@ pub(super) fn view(name: &str, fields: Fields<'_, '_>) -> Result<ViewDefinition,
             written.set.push((column, value));
         }
     }
-    table.on.push(([name, ".inserted, ", name, ".updated"].concat(), written));
+    table.on.push((written_types(name), written));
     table.on.push((name.to_owned() + ".deleted", Clause { delete: true, ..Clause::default() }));
     Ok(ViewDefinition::Table(table))
+}
+
+/// Returns [`Engine::unmatched`] without the names in the views of tables. A node checks those against
+/// its database, and a table may be empty.
+pub fn unmatched(engine: &Engine) -> Vec<Unmatched> {
+    let is_of_table = |name: &str| {
+        matches!(engine.definitions().view(name), Some(ViewDefinition::Table(table))
+            if table.on.first().is_some_and(|(types, _)| *types == written_types(name)))
+    };
+    let mut all = engine.unmatched();
+    all.retain(|unmatched| !is_of_table(&unmatched.view));
+    all
+}
+
+fn written_types(name: &str) -> String {
+    [name, ".inserted, ", name, ".updated"].concat()
 }
 
 #[cfg(test)]

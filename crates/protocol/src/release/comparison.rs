@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use everview_core::{Engine, Row, Value, View, ViewDefinition};
 
 use super::{ChangedCell, ChangedRow, DryRun, Mistake, ViewChange, ViewFate, refusals};
+use crate::definitions::sources;
 use crate::inquiry::key::text_from_key;
 
 /// The most rows of a view that are listed, the most cells of a row, and the most warnings.
@@ -75,7 +76,8 @@ impl Comparison {
 
     fn report(self, (before, after): (&Engine, &Engine), text: &str, event: Option<u64>) -> DryRun {
         // A window lacks most events, so it would miss names that the log has.
-        let unmatched = if after.log().is_window() { Vec::new() } else { after.unmatched() };
+        let unmatched =
+            if after.log().is_window() { Vec::new() } else { sources::unmatched(after) };
         let warnings = unmatched.iter().take(LISTED).map(|it| Mistake::of_unmatched(text, it));
         let (position, warnings) = (after.position().get(), warnings.collect());
         let mut run = DryRun { position, views: self.views, warnings, ..DryRun::default() };

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use everview_protocol::definitions::sources::newly_read;
 use everview_protocol::release::{DryRun, Releases, removed_parts};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -74,6 +75,7 @@ async fn replay(
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, code, error.to_string())
     };
     let removed = removed_parts(in_use, &draft);
+    let copied = newly_read(in_use, &draft);
     let forecast = node.forecast_reactions(&draft).await?;
     let mut run =
         node.views.dry_run(draft, event, forecast).await?.map_err(|error| match error {
@@ -82,6 +84,7 @@ async fn replay(
             DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
         })?;
     run.removed = removed;
+    run.copied = copied;
     Ok(run)
 }
 

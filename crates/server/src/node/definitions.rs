@@ -242,7 +242,9 @@ impl Node {
         if self.region.is_some() {
             check_for_regions(&parsed)?;
         }
-        sources::parse(text)?;
+        let tables = sources::parse(text)?;
+        #[cfg(not(feature = "demo"))]
+        crate::sources::postgres::check_draft(self, tables).await?;
         check_keeps_hidden(current, text)?;
         self.check_module(current, text).await?;
         Ok(self.check_reactions(text).await??)

@@ -9,6 +9,7 @@ mod catalog;
 mod check;
 mod database;
 mod error;
+mod guard;
 mod login;
 mod monitor;
 mod progress;
@@ -23,7 +24,7 @@ mod table;
 mod values;
 mod worker;
 
-pub(crate) use check::{check, remove};
+pub(crate) use check::{check, check_draft, remove};
 pub(crate) use database::check_settings;
 pub(crate) use error::SourceError;
 pub(crate) use worker::run;

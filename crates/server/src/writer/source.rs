@@ -103,7 +103,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         start: Savepoint,
     ) -> Result<(), WriteError> {
         let events = || group.between(start, None).iter().map(|draft| &draft.event);
-        let refusal = if let Some(table) = events().find_map(|event| table_of(event, &self.tables))
+        let refusal = if let Some(table) =
+            events().find_map(|event| table_of(event, self.tables.as_ref()?))
         {
             WriteError::SourceTable(table.into())
         } else if !self.hold.borrow().is_on() {

@@ -114,6 +114,7 @@ fn start(folder: &Path) -> TestWriter {
         definitions: String::new(),
         module: None,
         hold: feed.holds(),
+        guards_tables: true,
     };
     let log = Box::new(FaultyLog { log, disk: Arc::clone(&disk) });
     let register = |bus: &mut CommandBus| bus.register(Orders).unwrap();

@@ -157,3 +157,17 @@ fn a_file_has_a_sentence_only_if_a_view_has_refused_events() {
     assert_eq!(of(&[0, 3]), "3 events were refused by a view");
     assert_eq!(of(&[1, 1]), "2 views have refused events");
 }
+
+#[test]
+fn a_database_is_a_problem_unless_the_views_have_its_changes() {
+    let problems = |phase, lag_ms| {
+        let mut source = SourceStatus::default();
+        source.phase = phase;
+        source.lag_ms = lag_ms;
+        texts(&cluster(|it| it.source = Some(source)).problems)
+    };
+
+    assert_eq!(problems(SourcePhase::Following, 20), "");
+    assert_eq!(problems(SourcePhase::Following, 5_000), "The views are behind the database");
+    assert_eq!(problems(SourcePhase::Stopped, 0), "Reading the database has stopped");
+}

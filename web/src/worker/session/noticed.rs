@@ -1,6 +1,7 @@
 //! Notices about the open events, and putting them into the order of their times.
 
 use everview_core::Engine;
+use everview_protocol::definitions::sources;
 use everview_protocol::session::{Keeping, Noticed, Reply};
 
 use super::{Mode, REFUSED, Session, Unkept};
@@ -52,5 +53,5 @@ pub(super) fn noticed(engine: &Engine, mode: &Mode) -> Noticed {
 
 /// Returns a sentence for each name in the views that no event has.
 pub(super) fn misspelt(engine: &Engine) -> Vec<String> {
-    engine.unmatched().iter().take(REFUSED).map(ToString::to_string).collect()
+    sources::unmatched(engine).iter().take(REFUSED).map(ToString::to_string).collect()
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use everview_cluster::Term;
 use everview_core::{Epoch, Position};
+use everview_protocol::definitions::sources;
 
 use super::{EventTarget, ImportError};
 use crate::clock;
@@ -17,6 +18,7 @@ use crate::log::{
 };
 use crate::reactions::{ImportReceipt, ImportRecord, ImportStep};
 use crate::transaction::halves;
+use crate::writer::{WriteError, table_of};
 
 pub(super) enum LogTarget {
     Folder {
@@ -203,6 +205,10 @@ impl LogTarget {
 
 impl EventTarget for LogTarget {
     fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError> {
+        let tables = sources::parse(&self.definitions()?.unwrap_or_default()).unwrap_or_default();
+        if let Some(table) = events.iter().find_map(|moved| table_of(&moved.event, &tables)) {
+            return Err(ImportError::Arguments(WriteError::SourceTable(table.into()).to_string()));
+        }
         self.write(events, false)
     }
 

@@ -8,6 +8,7 @@ use everview_core::{NewEvent, Timestamp};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
+use super::guard::CatalogGuard;
 use super::progress::{Cursor, SourceState, Stored, TableState};
 use super::table::{Cell, Table, source_of};
 use crate::log::memo::{SOURCE_CURSORS, SOURCE_STATES};
@@ -27,6 +28,8 @@ pub(super) struct Batch {
     pub(super) node: Arc<Node>,
     pub(super) definitions: Arc<[SourceTable]>,
     pub(super) reader: Box<dyn LogReader>,
+    /// None while the tables are brought to a snapshot, which has its own catalogue.
+    pub(super) guard: Option<CatalogGuard>,
     /// The most bytes of a row.
     pub(super) max_row_bytes: usize,
     /// The progress after the collected events.
@@ -70,6 +73,7 @@ impl Batch {
             rows: HashMap::new(),
             numbered: 0,
             history: None,
+            guard: None,
         };
         batch.report_notices();
         Ok(batch)
@@ -104,16 +108,18 @@ impl Batch {
         Ok(last.filter(|it| it.subject == stream && !is_deletion(it)).map(|event| event.data))
     }
 
-    /// Returns the event that a row of an event table is, unless it would pass for another's.
+    /// Returns the event that a row of an event table is. It is renamed if it would pass for another's.
     pub(super) fn event_in(&mut self, table: &mut Table, cells: &[Cell<'_>]) -> Option<NewEvent> {
         let notices = &mut self.state.tables.get_mut(table.name())?.notices;
-        let event = table.event(cells, self.max_row_bytes, notices)?;
+        let mut event = table.event(cells, self.max_row_bytes, notices)?;
         if is_reserved(&event.subject) || table_of(&event, &self.definitions).is_some() {
+            event.subject = format!("{}/{}", table.name(), event.subject);
             notices.insert(
-                "rows were left out, since their stream or type belongs to a table or to the node"
-                    .into(),
+                "streams and types that a table has too were given this name as a prefix".into(),
             );
-            return None;
+        }
+        if table_of(&event, &self.definitions).is_some() {
+            event.event_type = format!("{}.{}", table.name(), event.event_type);
         }
         Some(event)
     }
@@ -195,6 +201,7 @@ impl Batch {
     }
 
     async fn write_first(&mut self, count: usize, cursor: Cursor) -> Result<(), SourceError> {
+        self.check_catalog().await?;
         let rest = self.events.split_off(count);
         let events = std::mem::take(&mut self.events);
         self.bytes = 0;
@@ -227,6 +234,11 @@ impl Batch {
         }
         self.stored_at = Instant::now();
         Ok(())
+    }
+
+    pub(super) async fn check_catalog(&mut self) -> Result<(), SourceError> {
+        let Some(guard) = &mut self.guard else { return Ok(()) };
+        guard.check().await
     }
 
     /// Returns true if the views get all that has committed before the cursor.

@@ -30,6 +30,12 @@ pub(super) struct CatalogEntry {
     generated_identity: Option<String>,
     /// Its partitions and files.
     storage: String,
+    /// The labels and fields of its columns' types.
+    types: Vec<String>,
+    parts: Vec<u32>,
+    objects: Vec<u32>,
+    /// The table or a partition, if it has no replica identity.
+    keyless: Option<String>,
     /// Its entry in the publication.
     membership: Option<String>,
     columns: Vec<Column>,
@@ -90,13 +96,16 @@ impl Database {
             names.iter().map(|name| entry.column(definition, name)).collect::<Result<_, _>>()?;
         let shapes: Vec<_> = columns.iter().map(Column::shape).collect();
         let shape =
-            json!([self.server.timeline, entry.storage, entry.membership, shapes]).to_string();
+            json!([self.server.timeline, entry.storage, entry.membership, entry.types, shapes])
+                .to_string();
         Ok(Table {
             definition: definition.clone(),
             parser: parser_of(definition)?,
             shape: blake3::hash(shape.as_bytes()).to_hex()[..16].into(),
             missing_grants: entry.missing_grants(&self.server.role),
             oid: entry.oid,
+            parts: entry.parts,
+            objects: entry.objects,
             is_own: entry.is_own,
             is_published: entry.membership.is_some(),
             sql_name: entry.name,
@@ -136,11 +145,11 @@ impl CatalogEntry {
             Some(format!("expected an ordinary or partitioned table, found {kind}"))
         } else if definition.layout.is_some() {
             None
-        } else if self.keys.iter().any(Vec::is_empty) {
+        } else if let Some(table) = &self.keyless {
             Some(format!(
-                "expected a primary key of {} that is not deferrable and is its replica identity. \
-                 Without one, publishing the table would make its updates fail",
-                self.name
+                "expected a primary key of {table} that is not deferrable, with REPLICA IDENTITY \
+                 DEFAULT, or a unique index after ALTER TABLE {table} REPLICA IDENTITY USING INDEX. \
+                 Without one, publishing the table would make its updates fail"
             ))
         } else {
             let column = self.generated_identity.as_ref().filter(|_| 18 <= version)?;
@@ -157,7 +166,7 @@ impl CatalogEntry {
         let others =
             self.keys.iter().find(|keys| definition.layout.is_none() && !keys.contains(&key))?;
         Some(format!(
-            "expected the key of {}, {}, found {}",
+            "expected the key of {}, {}, found {}. A table with a new key needs a new name",
             self.name,
             json!(others.first()?),
             json!(key)

@@ -33,6 +33,20 @@ WITH RECURSIVE root AS (
         arrays + (typtype <> 'd')::int, step + 1
     FROM types JOIN pg_type USING (oid)
     WHERE typtype = 'd' OR typoutput = 'array_out'::regproc
+), inner_types (oid) AS (
+    SELECT atttypid FROM chosen
+    UNION
+    SELECT unnest(ARRAY[typbasetype, typelem]
+        || ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0)
+        || ARRAY(SELECT rngsubtype FROM pg_range WHERE t.oid IN (rngtypid, rngmultitypid)))
+    FROM inner_types JOIN pg_type t USING (oid)
+), type_parts (owner, part) AS (
+    -- These can change the texts of values without a change of any row.
+    SELECT enumtypid, concat(e.oid, ' ', enumlabel)
+    FROM inner_types t JOIN pg_enum e ON enumtypid = t.oid
+    UNION ALL
+    SELECT attrelid, concat(attnum, ' ', atttypid)
+    FROM inner_types JOIN pg_type USING (oid) JOIN pg_attribute ON attrelid = typrelid AND attnum > 0
 )
 SELECT json_build_object(
     'oid', root.oid::int8,
@@ -56,6 +70,10 @@ SELECT json_build_object(
             AND (relreplident = 'f' OR keys -> 0 ? attname::text)),
     'storage', (
         SELECT string_agg(concat_ws(' ', oid, attached, relfilenode), ',' ORDER BY oid) FROM parts),
+    'types', ARRAY(SELECT part FROM type_parts ORDER BY owner, part),
+    'parts', ARRAY(SELECT oid::int8 FROM parts),
+    'objects', (ARRAY[root.oid, relnamespace] || ARRAY(SELECT DISTINCT owner FROM type_parts))::int8[],
+    'keyless', (SELECT min(oid::regclass::text) FROM parts WHERE keys = '[]'),
     'membership', (
         SELECT concat(r.oid, ' ', p.xmin)
         FROM pg_publication p JOIN pg_publication_rel r ON prpubid = p.oid
@@ -68,7 +86,6 @@ SELECT json_build_object(
             'value_oid', base.oid::int8,
             'arrays', arrays,
             'delimiter', (SELECT typdelim FROM pg_type WHERE oid = base.oid),
-            'labels', (SELECT json_agg(enumlabel ORDER BY oid) FROM pg_enum WHERE enumtypid = base.oid),
             'is_generated', attgenerated <> '',
             'is_readable', has_column_privilege(root.oid, chosen.attnum, 'SELECT') IS NOT FALSE
         ) ORDER BY chosen.attnum), '[]')

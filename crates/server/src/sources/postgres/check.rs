@@ -1,14 +1,16 @@
-//! The work on a source without a node: `serve --check` and `source drop`.
+//! The work on a source outside of a session: `serve --check`, new definitions and `source drop`.
 
+use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::database::Database;
 use super::error::SourceError;
+use super::progress::{SourceState, Stored};
 use super::replication::Replication;
+use crate::log::memo::SOURCE_STATES;
+use crate::logging;
+use crate::node::Node;
 use crate::sources::Source;
-
-pub(super) const NO_WAL_LIMIT: &str = "while no node runs, the database keeps its WAL without a \
-     limit: set max_slot_wal_keep_size, and run `everview source drop` when you stop for good";
 
 /// The result of checking a source.
 #[derive(Debug, Default)]
@@ -56,7 +58,11 @@ impl SourceCheck {
         ));
         self.failures.extend(database.check_server().err());
         self.failures.extend(Replication::connect(&database).await.err());
-        let needed = if database.slot().await?.is_some() { 1 } else { 2 };
+        let has_slot = database.slot().await?.is_some();
+        let needed = if has_slot { 1 } else { 2 };
+        if has_slot {
+            self.notes.push("the slot was not compared with the log".into());
+        }
         if server.free_slots < needed {
             self.failures.push(SourceError::Server(format!(
                 "expected {needed} free replication slots, found {}: raise max_replication_slots",
@@ -64,7 +70,7 @@ impl SourceCheck {
             )));
         }
         if !server.has_wal_limit {
-            self.notes.push(NO_WAL_LIMIT.into());
+            self.notes.push(database.wal_warning());
         }
         if definitions.is_empty() {
             self.proposal = database.proposal().await?;
@@ -86,6 +92,39 @@ impl SourceCheck {
             self.notes.push(format!("the node will run: {sql}"));
         }
         Ok(())
+    }
+}
+
+/// Refuses new definitions with a table that would stop the source. A database that does not answer
+/// refuses nothing.
+pub(crate) async fn check_draft(
+    node: &Node,
+    mut tables: Vec<SourceTable>,
+) -> Result<(), DefinitionsError> {
+    tables.retain(|table| !node.source.tables.borrow().contains(table));
+    let Some(source) = node.source.settings.as_ref().filter(|_| !tables.is_empty()) else {
+        return Ok(());
+    };
+    let checked = async {
+        let state: SourceState = Stored::read(&node.writer, SOURCE_STATES).await?.value;
+        for table in &tables {
+            state.tables.get(&table.name).map(|known| known.check_key(table)).transpose()?;
+        }
+        let database = Database::connect(source).await?;
+        database.publishing_sql(&database.tables(&tables).await?).await
+    };
+    match checked.await {
+        Err(SourceError::Table { place, problem }) => {
+            Err(DefinitionsError::Meaning { place, problem })
+        }
+        Err(error @ SourceError::MissingSql { .. }) => {
+            Err(DefinitionsError::Meaning { place: "tables".into(), problem: error.to_string() })
+        }
+        Err(error) => {
+            logging::warn!("the new tables are not checked: {error}");
+            Ok(())
+        }
+        Ok(_) => Ok(()),
     }
 }
 

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use everview_protocol::definitions::sources::SourceTable;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::catalog::unfit;
 use super::error::SourceError;
 use super::table::Notices;
 use crate::log::LogError;
@@ -49,6 +51,20 @@ pub(super) struct TableState {
     /// True once its first copy is complete.
     pub(super) is_copied: bool,
     pub(super) notices: Notices,
+}
+
+impl TableState {
+    /// Refuses another key, since the view could not fold the earlier events with it.
+    pub(super) fn check_key(&self, definition: &SourceTable) -> Result<(), SourceError> {
+        if self.key == definition.key {
+            return Ok(());
+        }
+        let key = json!(self.key);
+        Err(unfit(
+            definition,
+            format!("the log has events with the key {key}: choose another name, and add `table`"),
+        ))
+    }
 }
 
 /// The last of some numbered memos.

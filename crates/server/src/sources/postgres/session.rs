@@ -3,14 +3,15 @@
 //! A session keeps nothing that the log does not have, so every change of a table simply ends it.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
 
 use super::batch::Batch;
-use super::catalog::unfit;
 use super::database::Database;
 use super::error::SourceError;
+use super::guard::CatalogGuard;
 use super::progress::{Cursor, TableState};
 use super::replication::Replication;
 use super::slot::Slot;
@@ -19,7 +20,7 @@ use crate::logging;
 use crate::sources::Source;
 
 pub(super) struct Session {
-    pub(super) database: Database,
+    pub(super) database: Arc<Database>,
     pub(super) tables: Vec<Table>,
     pub(super) batch: Batch,
 }
@@ -28,17 +29,19 @@ pub(super) struct Session {
 pub(super) async fn run(mut batch: Batch) -> Result<Infallible, SourceError> {
     forget_unnamed(&mut batch).await?;
     let source = batch.node.source.settings.clone().ok_or(SourceError::NoDatabase)?;
-    let database = Database::connect(&source).await?;
+    let database = Arc::new(Database::connect(&source).await?);
     let mut session = Session { database, tables: Vec::new(), batch };
     session.prepare(&source).await?;
-    loop {
-        if session.batch.has_stale() {
-            session.reconcile().await?;
-        } else {
-            session.enter(SourcePhase::CatchingUp);
-            session.stream(None).await?;
-        }
+    while session.batch.has_stale() {
+        session.reconcile().await?;
     }
+    session.enter(SourcePhase::CatchingUp);
+    session.batch.guard =
+        Some(CatalogGuard::new(Arc::clone(&session.database), &session.tables).await?);
+    session.stream(None).await?;
+    // The next session finds the stale table in the log.
+    session.batch.write().await?;
+    Err(SourceError::Changed)
 }
 
 /// Makes the tables stale that the definitions no longer name, since their changes are not read.
@@ -162,7 +165,7 @@ impl Session {
             self.database.drop_slot().await?;
         }
         if !self.database.server.has_wal_limit {
-            logging::warn!("{}", super::check::NO_WAL_LIMIT);
+            logging::warn!("{}", self.database.wal_warning());
         }
         let lsn = self.database.create_slot(&self.batch.node.source).await?;
         self.batch.cursor = Cursor { lsn, ..Cursor::default() };
@@ -184,15 +187,7 @@ impl Session {
         for Table { definition, shape, .. } in &tables {
             let new = || TableState { key: definition.key.clone(), ..TableState::default() };
             let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
-            if state.key != definition.key {
-                return Err(unfit(
-                    definition,
-                    format!(
-                        "the log has events with the key {:?}: choose another name, and add `table`",
-                        state.key
-                    ),
-                ));
-            }
+            state.check_key(definition)?;
             state.shape.take_if(|known| known != shape);
         }
         self.tables = tables;

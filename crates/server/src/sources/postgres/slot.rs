@@ -50,6 +50,16 @@ impl Database {
         format!("{}_{}", self.prefix, self.server.database_oid)
     }
 
+    /// Returns the warning for a server without a limit for the WAL of slots.
+    pub(super) fn wal_warning(&self) -> String {
+        format!(
+            "while no node runs, the database keeps its WAL without a limit: set \
+             max_slot_wal_keep_size. When you stop for good, run `everview source drop --source URL \
+             --source-name {}`",
+            self.prefix
+        )
+    }
+
     pub(super) async fn slot(&self) -> Result<Option<Slot>, SourceError> {
         self.ask(SLOT, &[&self.slot_name()]).await
     }

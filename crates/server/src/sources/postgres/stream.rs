@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use everview_core::{NewEvent, Timestamp};
 use everview_protocol::wire::SourcePhase;
 use futures_util::FutureExt as _;
-use futures_util::future::try_join_all;
 use pg_walstream::{ColumnInfo, LogicalReplicationMessage as Message, LogicalReplicationParser};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -182,10 +181,10 @@ impl Stream<'_> {
         let has_sample =
             watch.wal.borrow().ends.iter().any(|end| self.reported < end.lsn && end.lsn <= lsn);
         if has_caught_up || has_sample || CATALOG_PAUSE <= self.catalog_asked.elapsed() {
-            self.check_catalog(None).await?;
+            self.session.batch.check_catalog().await?;
             self.catalog_asked = Instant::now();
             self.reported = lsn;
-            watch.report(|status| status.lsn = lsn);
+            self.session.batch.node.source.report(|status| status.lsn = lsn);
         }
         if has_caught_up {
             logging::info!("the source is followed");
@@ -194,20 +193,14 @@ impl Stream<'_> {
         Ok(())
     }
 
-    /// Compares one relation or all with the catalogue.
-    async fn check_catalog(&self, relation: Option<u32>) -> Result<(), SourceError> {
-        let Session { database, tables, .. } = &*self.session;
-        let meant = tables.iter().filter(|table| relation.is_none_or(|oid| oid == table.oid));
-        try_join_all(meant.map(|table| database.check_unchanged(table))).await.map(drop)
-    }
-
     /// Notes that all transactions before an LSN were sent.
     async fn pass(&mut self, lsn: u64) -> Result<(), SourceError> {
         let cursor = &mut self.session.batch.cursor;
         if lsn < cursor.lsn {
             return Ok(());
         }
-        if std::mem::take(&mut self.is_repeating) && self.repeated != cursor.last {
+        let lacks_begun = 0 < cursor.changes && cursor.lsn < lsn;
+        if std::mem::take(&mut self.is_repeating) && self.repeated != cursor.last || lacks_begun {
             logging::warn!("the database has another history than the log, as after a restore");
             self.session.give_up_slot().await?;
             return Err(SourceError::Changed);
@@ -218,7 +211,10 @@ impl Stream<'_> {
 
     async fn take(&mut self, message: Message) -> Result<(), SourceError> {
         match message {
-            Message::Begin { final_lsn: lsn, timestamp: time, .. } => {
+            Message::Begin { final_lsn: lsn, timestamp: time, xid } => {
+                if let Some(guard) = &mut self.session.batch.guard {
+                    guard.note_transaction(xid);
+                }
                 self.pass(lsn).await?;
                 self.transaction =
                     Some(Transaction { commit: CommitRecord { lsn, time }, changes: 0, key: None });
@@ -236,10 +232,6 @@ impl Stream<'_> {
                 }
             }
             Message::Relation { relation_id, columns, .. } => {
-                // It comes again after DDL. Later changes must not show beside the rows from before that.
-                if self.until.is_none() {
-                    self.check_catalog(Some(relation_id)).await?;
-                }
                 self.relations.insert(relation_id, columns);
             }
             _ if self.is_repeating => {}

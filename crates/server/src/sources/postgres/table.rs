@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use everview_core::json::{Json, quote};
-use everview_core::{EventParser, NewEvent, Value, quote_name};
+use everview_core::{EventParser, NewEvent, RefuseReason, Value, quote_name};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
@@ -17,6 +17,10 @@ const MAX_NAME_BYTES: usize = 8 << 10;
 pub(super) struct Table {
     pub(super) definition: SourceTable,
     pub(super) oid: u32,
+    /// The OIDs of itself and its partitions.
+    pub(super) parts: Vec<u32>,
+    /// The OIDs of itself, its schema, and the enums and composites in its columns.
+    pub(super) objects: Vec<u32>,
     /// Its name with the schema, as SQL writes it.
     pub(super) sql_name: String,
     /// The columns that are read, those of the key first.
@@ -203,12 +207,19 @@ impl Table {
             names.iter().all(|name| (1..=MAX_NAME_BYTES).contains(&name.len()))
                 && tenant.is_none_or(|tenant| tenant.len() <= MAX_NAME_BYTES)
         };
-        // The reason would quote the row.
-        let Some(mut event) = self.parser.as_mut()?.parse(&row).ok().filter(has_names) else {
-            notices.insert(
-                "rows were left out, since their id, type, stream or time cannot be read".into(),
-            );
-            return None;
+        let mut event = match self.parser.as_mut()?.parse(&row) {
+            Ok(event) if has_names(&event) => event,
+            unread => {
+                // The whole reason would quote the row.
+                let field = match unread {
+                    Err(
+                        RefuseReason::Missing { field, .. } | RefuseReason::Field { field, .. },
+                    ) => format!("`{field}`"),
+                    _ => "id, type, stream or time".into(),
+                };
+                notices.insert(format!("rows were left out, since their {field} cannot be read"));
+                return None;
+            }
         };
         if let Some(tenant) = tenant {
             event.subject = format!("{tenant}/{}", event.subject);

@@ -26,8 +26,6 @@ pub(super) struct Column {
     /// The number of array types around its values.
     arrays: u8,
     delimiter: char,
-    /// The labels of an enum. They can be renamed without a change of any row.
-    labels: Option<Vec<String>>,
     pub(super) is_generated: bool,
     pub(super) is_readable: bool,
 }
@@ -80,7 +78,7 @@ pub(super) enum Loss {
 impl Column {
     /// Returns everything whose change gives rows other values.
     pub(super) fn shape(&self) -> serde_json::Value {
-        json!([self.name, self.number, self.type_oid, self.labels])
+        json!([self.name, self.number, self.type_oid])
     }
 
     pub(super) const fn is_array(&self) -> bool {

@@ -1,7 +1,7 @@
 //! Runs one session after the other, while this node is the one that reads the source.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use everview_protocol::wire::{MemberRole, SourcePhase, SourceStatus};
 use tokio::sync::oneshot;
@@ -15,13 +15,15 @@ use super::{monitor, session};
 use crate::log::LogError;
 use crate::logging;
 use crate::node::Node;
+use crate::rules::development;
 use crate::writer::WriteError;
 
 /// How often a node looks whether it is the one that reads.
 const ROLE_PAUSE: Duration = Duration::from_millis(100);
 
-/// The pause after an error.
+/// The usual pause after an error, and the longest.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+const LONGEST_PAUSE: Duration = Duration::from_mins(1);
 
 /// The most bytes of a row, so that its event stays below the 16 MiB that followers read.
 const MAX_ROW_BYTES: usize = 15 << 20;
@@ -53,12 +55,13 @@ impl Worker {
             }
             self.until_reader_is(true).await;
             node.source.own.send_modify(|own| _ = own.get_or_insert_with(SourceStatus::default));
+            let start = Instant::now();
             let error = tokio::select! {
                 error = self.session() => error,
                 _ = tables.changed() => SourceError::Changed,
                 () = self.until_reader_is(false) => continue,
             };
-            let pause = self.take_error(error).await;
+            let pause = self.take_error(error, start.elapsed()).await;
             let _ = timeout(pause, tables.changed()).await;
         }
     }
@@ -102,7 +105,7 @@ impl Worker {
     }
 
     /// Reports the end of a session, and returns the pause before the next one.
-    async fn take_error(&mut self, mut error: SourceError) -> Duration {
+    async fn take_error(&mut self, mut error: SourceError, took: Duration) -> Duration {
         if let SourceError::Write(WriteError::Log(cause)) = &error
             && let LogError::TooLarge { most, .. } = **cause
             && most / 4 < self.max_row_bytes
@@ -111,6 +114,10 @@ impl Worker {
             error = SourceError::Changed;
         }
         let problem = (!matches!(error, SourceError::Changed)).then(|| error.to_string());
+        // A copy that fails for good must not keep the database busy.
+        let is_copy =
+            self.node.source.own_status().is_some_and(|it| it.phase == SourcePhase::Copying);
+        let pause = if is_copy && !error.may_pass() { 10 * took } else { RETRY_PAUSE };
         let mut is_new = false;
         self.node.source.report(|status| {
             status.phase =
@@ -120,11 +127,13 @@ impl Worker {
         match error {
             SourceError::Changed => return Duration::ZERO,
             _ if !is_new || !self.node.source.is_wanted() => {}
+            // `npx everview dev` sends its module a moment after the start.
+            SourceError::NoTables if development::is_on() => {}
             SourceError::NoTables => self.propose().await,
             _ if error.may_pass() => logging::warn!("the source waits: {error}"),
             _ => logging::error!("the source has stopped: {error}"),
         }
-        RETRY_PAUSE
+        pause.clamp(RETRY_PAUSE, LONGEST_PAUSE)
     }
 
     async fn propose(&self) {
