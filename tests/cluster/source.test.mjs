@@ -48,6 +48,11 @@ test("each change of a named column is one event, with the whole row", async (co
   assert.equal((await node.append("other", "c", {})).status, 201);
   const told = (await node.ask("/definitions")).text;
   assert.match((await node.ask("/definitions", { method: "PUT", body: told })).text, /tables.issues: would be lost/);
+  const ifMatch = { "if-match": (await fetch(`${node.url}/definitions`)).headers.get("etag") };
+  assert.match(
+    (await node.ask("/definitions", { method: "PUT", body: told.replace(/^#.*/, ""), headers: ifMatch })).text,
+    /would be lost/,
+  );
   const draft = (column) => node.ask("/definitions/dry-run", { body: VIEWS.replace("points", column) });
   assert.match((await draft("ponts")).text, /has no column `ponts`/);
   const { copied, warnings } = await draft("secret");
@@ -127,6 +132,10 @@ test("DDL that sends no message is noticed", async (context) => {
     "UPDATE issues SET id = 1 WHERE id = 2",
     "ALTER TABLE issues DETACH PARTITION p3; UPDATE p3 SET points = 9; ALTER TABLE issues ATTACH PARTITION p3 FOR VALUES IN (3)",
     "DROP TABLE p3",
+    "CREATE TABLE p4 PARTITION OF issues FOR VALUES IN (4); INSERT INTO issues VALUES (4); DROP TABLE p4",
+    "ALTER TYPE mood RENAME VALUE 'glad' TO 'mad'; UPDATE issues SET points = 3; ALTER TYPE mood RENAME VALUE 'mad' TO 'glad'",
+    `ALTER TABLE issues RENAME points TO old; ALTER TABLE issues ADD points int; UPDATE issues SET points = 777;
+    ALTER TABLE issues DROP points; ALTER TABLE issues RENAME old TO points`,
     "ALTER PUBLICATION everview_tables DROP TABLE issues; UPDATE issues SET points = 4",
     "DROP PUBLICATION everview_tables; UPDATE issues SET points = 5",
   ]) {
@@ -139,7 +148,7 @@ test("DDL that sends no message is noticed", async (context) => {
   assert.match((await node.ask("/metrics")).text, /everview_source_stopped 1/);
   await team.sql("ALTER TABLE issues ADD points int DEFAULT 7, ADD more int DEFAULT 8");
   await team.define(VIEWS.replace('"points"', '"points", "more"'));
-  await team.equals("issues", "SELECT * FROM issues");
+  await team.equals("issues", "SELECT id, title, points, more FROM issues");
 });
 
 test("a migration shows whole, also if only some of its tables send messages", async (context) => {
@@ -209,6 +218,10 @@ test("a table is not published, or no longer, if its updates would fail", async 
   await team.sql("UPDATE issues SET points = 9; ALTER TABLE issues ADD PRIMARY KEY (id), REPLICA IDENTITY FULL");
   await same(team);
   await team.sql("UPDATE issues SET id = -id");
+  await same(team);
+  await team.sql(
+    "ALTER TABLE issues DROP CONSTRAINT issues_pkey; UPDATE issues SET id = id - 1; ALTER TABLE issues ADD PRIMARY KEY (id)",
+  );
   await same(team);
 });
 
@@ -302,6 +315,8 @@ test("a large transaction stays unseen after a kill, until its rest has come", a
   await node.start();
   await team.define(`${VIEWS}[views.types]\nkey = "type"\non."*".add.events = "1"`);
   assert.deepEqual(await team.rows("types"), [{ type: "issues.inserted", events: 2 }]);
+  await team.says(/cannot be reached/);
+  assert.match((await node.ask("/status")).nodes[0].write_trouble, /rest of a transaction/);
 
   await team.database.mend();
   await same(team);

@@ -134,6 +134,14 @@ impl Record {
     pub fn event(&self) -> Result<NewEvent, RefuseReason> {
         NewEvent::from_json(&self.json)
     }
+
+    /// Parses the event of a log. One that cannot be parsed is damage.
+    pub(crate) fn stored_event(&self) -> Result<NewEvent, LogError> {
+        self.event().map_err(|error| LogError::Damaged {
+            position: self.position,
+            detail: error.to_string(),
+        })
+    }
 }
 
 /// The stored answer to a command. A repeated command gets it again, also if it caused no event.

@@ -36,7 +36,7 @@ pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{
     DefinitionsFileError, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
-    hides_reactions,
+    hides_parts,
 };
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};

@@ -125,6 +125,13 @@ impl Node {
         self.source_status().map(|status| status.is_current())
     }
 
+    /// Returns a sentence if writes wait for the rest of a transaction that is not coming now.
+    pub(crate) fn unfinished_transaction(&self) -> Option<String> {
+        let is_held = self.writer.hold.borrow().is_on();
+        (is_held && self.source_status()?.problem.is_some())
+            .then(|| "writes wait for the rest of a transaction of the source".into())
+    }
+
     /// Waits until this node has every transaction that the database has committed so far. Returns
     /// false if that takes long.
     pub(crate) async fn sync_with_source(&self) -> bool {

@@ -17,7 +17,7 @@ use super::guard::{Caller, Limited, NoOperator};
 use super::views::BuildProgress;
 use super::{Problem, to_its_end};
 use crate::logging;
-use crate::node::{Node, Publication, ReplaceError, for_viewers, hides_reactions};
+use crate::node::{Node, Publication, ReplaceError, for_viewers, hides_parts};
 use crate::rules::{AppModule, RulesError};
 use crate::writer::WriteError;
 
@@ -75,11 +75,11 @@ pub(super) fn as_file(text: String, version: Option<u64>) -> Response {
     let is_json = text.trim_start().starts_with('{');
     let kind = if is_json { "application/json" } else { "application/toml" };
     let partial = |version| [(header::ETAG, format!("\"0{version}\""))];
-    let tag = if hides_reactions(&text) { version.map(partial) } else { tag(version) };
+    let tag = if hides_parts(&text) { version.map(partial) } else { tag(version) };
     ([(header::CONTENT_TYPE, kind)], tag, text).into_response()
 }
 
-/// Returns true if `If-Match` has the tag of a text without its reactions. That is the version with a
+/// Returns true if `If-Match` has the tag of a text that leaves parts out. That is the version with a
 /// leading zero, which programs and nodes of earlier releases read as the same number.
 fn has_partial_tag(headers: &HeaderMap) -> bool {
     let values = headers.get_all(header::IF_MATCH).iter().filter_map(|value| value.to_str().ok());

@@ -4,8 +4,9 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, View, write_csv};
 use everview_protocol::inquiry::saved::without_formulas;
@@ -135,17 +136,17 @@ pub(super) struct BuildProgress {
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct ListQuery {
+pub(super) struct ViewListQuery {
     /// True waits until the views have all that the database of `--source` has committed so far.
     source: Option<bool>,
 }
 
 /// Returns the names, columns and sizes of all views, the progress of new definitions, and notices
 /// about what may be wrong. A key or token with a slice gets the names and columns of its views.
-#[utoipa::path(get, path = "/views", params(ListQuery), responses((status = 200, description = "All views", body = ViewList)))]
+#[utoipa::path(get, path = "/views", params(ViewListQuery), responses((status = 200, description = "All views", body = ViewList)))]
 pub(super) async fn list(
     State(node): State<Arc<Node>>,
-    Query(query): Query<ListQuery>,
+    Query(query): Query<ViewListQuery>,
     Within(reach): Within,
 ) -> Result<Response, Problem> {
     if query.source == Some(true) && !node.sync_with_source().await {
@@ -197,8 +198,8 @@ pub(super) async fn list(
 /// Says beside rows whether they have the latest changes of the source.
 pub(super) async fn tell_source(
     State(node): State<Arc<Node>>,
-    request: axum::extract::Request,
-    next: axum::middleware::Next,
+    request: Request,
+    next: Next,
 ) -> Response {
     let is_current =
         request.uri().path().starts_with("/views").then(|| node.is_source_current()).flatten();

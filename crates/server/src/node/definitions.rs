@@ -179,9 +179,10 @@ fn has_reactions(text: &str) -> bool {
     reactions::parse(text).ok().flatten().is_some_and(|all| !all.is_empty())
 }
 
-/// Returns true if a text has a placeholder instead of its reactions.
-pub(crate) fn hides_reactions(text: &str) -> bool {
+/// Returns true if a text has a placeholder instead of its reactions or tables.
+pub(crate) fn hides_parts(text: &str) -> bool {
     text.contains(HiddenPart::Reactions.placeholder()) && !has_reactions(text)
+        || text.contains(HiddenPart::Tables.placeholder()) && !sources::are_in(text)
 }
 
 /// Returns an error for definitions that two regions cannot have.

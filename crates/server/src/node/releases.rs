@@ -36,7 +36,7 @@ pub(crate) struct Publication {
     pub(crate) via: &'static str,
     pub(crate) reason: String,
     pub(crate) expected: Option<Versions>,
-    /// True if its author has read the expected version without the reactions.
+    /// True if its author has read the expected version without the reactions and tables.
     pub(crate) has_read_part: bool,
 }
 
@@ -50,11 +50,13 @@ impl Publication {
     pub(super) fn check_seen(&self, current: &str, next: &str) -> Result<(), DefinitionsError> {
         check_keeps_hidden(current, next)?;
         let mut lost = if self.has_read_part { removed_parts(current, next) } else { Vec::new() };
-        lost.retain(|place| place.starts_with("reactions."));
+        lost.retain(|place| {
+            ["reactions.", "tables.", "events."].iter().any(|part| place.starts_with(part))
+        });
         if lost.is_empty() {
             return Ok(());
         }
-        let problem = "would be lost, and If-Match has the ETag of a text that leaves reactions out. \
+        let problem = "would be lost, and If-Match has the ETag of a text that leaves parts out. \
                        Make your change to /definitions?original=true, and send it with that ETag";
         Err(DefinitionsError::Meaning { place: lost.join(", "), problem: problem.into() })
     }

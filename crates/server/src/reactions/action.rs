@@ -241,6 +241,7 @@ impl From<WriteError> for Ending {
             }
             WriteError::Log(cause) => failed(&error, !matches!(**cause, LogError::Erased)),
             WriteError::Reserved(_)
+            | WriteError::SourceTable(_)
             | WriteError::BreaksView(_)
             | WriteError::TwoRegions(_)
             | WriteError::Command(DispatchError::InvalidCommand { .. }) => failed(&error, false),

@@ -61,7 +61,11 @@ impl Node {
         own.position = self.views.state().position.get();
         (own.lag, own.followers) =
             (lag(&self.feed, own.position, now), self.status.followers.count());
-        own.write_trouble = self.writer.trouble().or_else(|| lock(&self.status.stall).clone());
+        own.write_trouble = self
+            .writer
+            .trouble()
+            .or_else(|| lock(&self.status.stall).clone())
+            .or_else(|| self.unfinished_transaction());
         // These two have fields of their own.
         let is_other =
             |it: &&NodeTrouble| !matches!(it, NodeTrouble::Writes(_) | NodeTrouble::OutOfTouch);

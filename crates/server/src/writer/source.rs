@@ -8,7 +8,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::group::{Group, Savepoint};
 use super::{Job, VIEWS_PATIENCE, WriteError, Writer, WriterThread, memo};
 use crate::log::memo::memo_key;
-use crate::log::{EventLog, LogError, LogReader, OWN_SOURCE};
+use crate::log::{EventLog, LogError, LogReader, OWN_SOURCE, Record};
 
 /// An event of a source.
 #[derive(Debug, Clone)]
@@ -204,7 +204,6 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             return Ok(Some(draft.event.clone()));
         }
         let Some(position) = self.log.as_mut().find(source, id)? else { return Ok(None) };
-        let event = self.reader.read(position.previous(), 1)?.pop().map(|record| record.event());
-        event.transpose().map_err(|error| LogError::Damaged { position, detail: error.to_string() })
+        self.reader.read(position.previous(), 1)?.first().map(Record::stored_event).transpose()
     }
 }

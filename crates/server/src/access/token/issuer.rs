@@ -65,7 +65,7 @@ struct Asked {
 }
 
 /// The place of the keys, and the means to get them.
-struct Source {
+struct KeySource {
     tls: ClientConfig,
     /// The address of the keys, or of the discovery document.
     address: Uri,
@@ -78,7 +78,7 @@ struct Source {
 impl Issuer {
     /// Begins to fetch keys, and does not wait for them.
     pub(super) fn start(settings: &TokenSettings, folder: &Path) -> Result<Self, AccessError> {
-        let source = Source::new(settings, folder)?;
+        let source = KeySource::new(settings, folder)?;
         let (publish, fetched) = watch::channel(Fetched::default());
         let (wake, woken) = mpsc::sync_channel(1);
         let now = Instant::now();
@@ -128,7 +128,7 @@ impl Issuer {
     }
 }
 
-impl Source {
+impl KeySource {
     fn new(settings: &TokenSettings, folder: &Path) -> Result<Self, AccessError> {
         let TokenSettings { issuer, algorithm, keys, trust, renew, .. } = settings;
         if algorithm.family() == AlgorithmFamily::Hmac {

@@ -10,7 +10,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::progress::{Cursor, SourceState, Stored, TableState};
-use super::table::{Cell, Table, source_of};
+use super::table::{Cell, FollowedTable, source_of};
 use crate::log::memo::{SOURCE_CURSORS, SOURCE_STATES};
 use crate::log::{LogError, LogReader, Record, is_reserved};
 use crate::node::Node;
@@ -24,7 +24,7 @@ const BATCH_BYTES: usize = 2 << 20;
 const ENVELOPE_BYTES: usize = 250;
 
 /// The log as the source sees it: with the events that are not written yet.
-pub(super) struct Batch {
+pub(super) struct OpenBatch {
     pub(super) node: Arc<Node>,
     pub(super) definitions: Arc<[SourceTable]>,
     pub(super) reader: Box<dyn LogReader>,
@@ -50,7 +50,7 @@ pub(super) struct Batch {
     history: Option<ImportStep>,
 }
 
-impl Batch {
+impl OpenBatch {
     pub(super) async fn open(node: Arc<Node>, max_row_bytes: usize) -> Result<Self, SourceError> {
         node.writer.in_cluster(ClusterJob::CatchUp).await?;
         // The cursor comes first. If another node writes in between, its next number is taken.
@@ -83,7 +83,7 @@ impl Batch {
         self.stored_cursor.value.lsn
     }
 
-    pub(super) fn state_of(&mut self, table: &Table) -> &mut TableState {
+    pub(super) fn state_of(&mut self, table: &FollowedTable) -> &mut TableState {
         self.state.tables.entry(table.name().into()).or_default()
     }
 
@@ -103,13 +103,22 @@ impl Batch {
     pub(super) fn last_row(&mut self, stream: &str) -> Result<Option<String>, LogError> {
         let last = match self.rows.get(stream) {
             Some(index) => Some(self.events[*index].event.clone()),
-            None => self.reader.last_of_stream(stream)?.as_ref().map(event_of).transpose()?,
+            None => self
+                .reader
+                .last_of_stream(stream)?
+                .as_ref()
+                .map(Record::stored_event)
+                .transpose()?,
         };
         Ok(last.filter(|it| it.subject == stream && !is_deletion(it)).map(|event| event.data))
     }
 
     /// Returns the event that a row of an event table is. It is renamed if it would pass for another's.
-    pub(super) fn event_in(&mut self, table: &mut Table, cells: &[Cell<'_>]) -> Option<NewEvent> {
+    pub(super) fn event_in(
+        &mut self,
+        table: &mut FollowedTable,
+        cells: &[Cell<'_>],
+    ) -> Option<NewEvent> {
         let notices = &mut self.state.tables.get_mut(table.name())?.notices;
         let mut event = table.event(cells, self.max_row_bytes, notices)?;
         if is_reserved(&event.subject) || table_of(&event, &self.definitions).is_some() {
@@ -260,12 +269,6 @@ impl Batch {
 fn size_of_event(SourceEvent { event, command_id, .. }: &SourceEvent) -> usize {
     let texts = [&event.id, &event.source, &event.event_type, &event.subject, &event.data];
     ENVELOPE_BYTES + texts.into_iter().chain(command_id).map(String::len).sum::<usize>()
-}
-
-pub(super) fn event_of(record: &Record) -> Result<NewEvent, LogError> {
-    record
-        .event()
-        .map_err(|error| LogError::Damaged { position: record.position, detail: error.to_string() })
 }
 
 pub(super) fn is_deletion(event: &NewEvent) -> bool {

@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::database::Database;
 use super::error::SourceError;
-use super::table::Table;
-use super::values::Column;
+use super::table::FollowedTable;
+use super::values::CatalogColumn;
 
 /// A table as `catalog.sql` describes it.
 #[derive(Debug, Deserialize)]
@@ -30,6 +30,8 @@ pub(super) struct CatalogEntry {
     generated_identity: Option<String>,
     /// Its partitions and files.
     storage: String,
+    /// Its unique indexes. While one was replaced, two rows may have had one key.
+    indexes: Vec<u32>,
     /// The labels and fields of its columns' types.
     types: Vec<String>,
     parts: Vec<u32>,
@@ -38,7 +40,7 @@ pub(super) struct CatalogEntry {
     keyless: Option<String>,
     /// Its entry in the publication.
     membership: Option<String>,
-    columns: Vec<Column>,
+    columns: Vec<CatalogColumn>,
 }
 
 pub(super) fn unfit(definition: &SourceTable, problem: impl Into<String>) -> SourceError {
@@ -75,7 +77,10 @@ impl Database {
     }
 
     /// Returns a table as it is now, if it can be followed.
-    pub(super) async fn table(&self, definition: &SourceTable) -> Result<Table, SourceError> {
+    pub(super) async fn table(
+        &self,
+        definition: &SourceTable,
+    ) -> Result<FollowedTable, SourceError> {
         let Some(entry) = self.entry(definition).await? else {
             return Err(unfit(
                 definition,
@@ -94,11 +99,17 @@ impl Database {
         let names = chosen_columns(definition)?;
         let columns: Vec<_> =
             names.iter().map(|name| entry.column(definition, name)).collect::<Result<_, _>>()?;
-        let shapes: Vec<_> = columns.iter().map(Column::shape).collect();
-        let shape =
-            json!([self.server.timeline, entry.storage, entry.membership, entry.types, shapes])
-                .to_string();
-        Ok(Table {
+        let shapes: Vec<_> = columns.iter().map(CatalogColumn::shape).collect();
+        let shape = json!([
+            self.server.timeline,
+            entry.storage,
+            entry.membership,
+            entry.indexes,
+            entry.types,
+            shapes
+        ])
+        .to_string();
+        Ok(FollowedTable {
             definition: definition.clone(),
             parser: parser_of(definition)?,
             shape: blake3::hash(shape.as_bytes()).to_hex()[..16].into(),
@@ -117,7 +128,7 @@ impl Database {
     pub(super) async fn tables(
         &self,
         definitions: &[SourceTable],
-    ) -> Result<Vec<Table>, SourceError> {
+    ) -> Result<Vec<FollowedTable>, SourceError> {
         let mut tables = Vec::new();
         for definition in definitions {
             let table = self.table(definition).await?;
@@ -128,7 +139,7 @@ impl Database {
     }
 
     /// Returns [`SourceError::Changed`] if the rows of a table may have changed without a message.
-    pub(super) async fn check_unchanged(&self, table: &Table) -> Result<(), SourceError> {
+    pub(super) async fn check_unchanged(&self, table: &FollowedTable) -> Result<(), SourceError> {
         match self.table(&table.definition).await {
             Ok(now) if now.shape == table.shape => Ok(()),
             // The next session takes such a table out of the publication.
@@ -173,7 +184,11 @@ impl CatalogEntry {
         ))
     }
 
-    fn column(&self, definition: &SourceTable, name: &String) -> Result<Column, SourceError> {
+    fn column(
+        &self,
+        definition: &SourceTable,
+        name: &String,
+    ) -> Result<CatalogColumn, SourceError> {
         let problem = match self.columns.iter().find(|column| column.name == *name) {
             None => format!("{} has no column `{name}`", self.name),
             Some(column) if column.is_generated => format!(

@@ -1,5 +1,6 @@
 -- Describes one table, without taking a lock on it.
 -- $1 is its schema or '', $2 its name, $3 the JSON list of the chosen columns, and $4 its publication.
+-- The `xmin` of a row of the catalogue also tells of a change that was undone.
 WITH RECURSIVE root AS (
     SELECT c.oid, relname, relkind, relispartition, relowner, relnamespace, nspname
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -23,7 +24,7 @@ WITH RECURSIVE root AS (
                  ELSE relreplident = 'f' END) AS keys
     FROM tree JOIN pg_class c USING (oid)
 ), chosen AS (
-    SELECT a.* FROM root JOIN pg_attribute a ON attrelid = root.oid
+    SELECT a.*, a.xmin::text AS version FROM root JOIN pg_attribute a ON attrelid = root.oid
     WHERE attnum > 0 AND NOT attisdropped AND $3::jsonb ? attname::text
 ), types (attnum, oid, arrays, step) AS (
     -- Leads through domains and arrays to the type of the single values.
@@ -42,11 +43,11 @@ WITH RECURSIVE root AS (
     FROM inner_types JOIN pg_type t USING (oid)
 ), type_parts (owner, part) AS (
     -- These can change the texts of values without a change of any row.
-    SELECT enumtypid, concat(e.oid, ' ', enumlabel)
+    SELECT enumtypid, concat(e.oid, ' ', e.xmin)
     FROM inner_types t JOIN pg_enum e ON enumtypid = t.oid
     UNION ALL
-    SELECT attrelid, concat(attnum, ' ', atttypid)
-    FROM inner_types JOIN pg_type USING (oid) JOIN pg_attribute ON attrelid = typrelid AND attnum > 0
+    SELECT attrelid, concat(attnum, ' ', a.xmin)
+    FROM inner_types JOIN pg_type USING (oid) JOIN pg_attribute a ON attrelid = typrelid AND attnum > 0
 )
 SELECT json_build_object(
     'oid', root.oid::int8,
@@ -70,6 +71,8 @@ SELECT json_build_object(
             AND (relreplident = 'f' OR keys -> 0 ? attname::text)),
     'storage', (
         SELECT string_agg(concat_ws(' ', oid, attached, relfilenode), ',' ORDER BY oid) FROM parts),
+    'indexes', ARRAY(
+        SELECT indexrelid::int8 FROM pg_index WHERE indrelid = root.oid AND indisunique ORDER BY 1),
     'types', ARRAY(SELECT part FROM type_parts ORDER BY owner, part),
     'parts', ARRAY(SELECT oid::int8 FROM parts),
     'objects', (ARRAY[root.oid, relnamespace] || ARRAY(SELECT DISTINCT owner FROM type_parts))::int8[],
@@ -81,7 +84,7 @@ SELECT json_build_object(
     'columns', (
         SELECT coalesce(json_agg(json_build_object(
             'name', attname,
-            'number', chosen.attnum,
+            'version', concat(chosen.attnum, ' ', version),
             'type_oid', atttypid::int8,
             'value_oid', base.oid::int8,
             'arrays', arrays,

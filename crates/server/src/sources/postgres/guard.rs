@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::database::Database;
 use super::error::SourceError;
-use super::table::Table;
+use super::table::FollowedTable;
 
 const VERSIONS: &str = "
     WITH parts AS (SELECT $1::oid[]), objects AS (SELECT $2::oid[])
@@ -62,7 +62,7 @@ impl CatalogGuard {
     /// Begins to guard tables, unless they have changed already.
     pub(super) async fn new(
         database: Arc<Database>,
-        tables: &[Table],
+        tables: &[FollowedTable],
     ) -> Result<Self, SourceError> {
         let mut guard = Self {
             database,

@@ -1,6 +1,7 @@
 //! Logs in for replication, which `tokio-postgres` cannot do.
 
 use std::io;
+use std::sync::Arc;
 
 use aws_lc_rs::digest;
 use bytes::BytesMut;
@@ -19,12 +20,12 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use x509_cert::der::Decode as _;
 
 use super::error::SourceError;
-use super::replication::{Replication, Socket};
+use super::replication::{Replication, Transport};
 use crate::cluster::store::postgres::HostLogin;
 
 /// A connection before the login.
 struct Channel {
-    socket: Box<dyn Socket>,
+    socket: Box<dyn Transport>,
     /// The hash of the server's certificate, to which SCRAM binds the login.
     binding: Option<Vec<u8>>,
 }
@@ -67,7 +68,7 @@ async fn open(config: &Config, mode: SslMode, tls: &ClientConfig) -> io::Result<
         return Ok(Channel { socket: Box::new(socket), binding: None });
     }
     let name = ServerName::try_from(name.clone()).map_err(io::Error::other)?;
-    let socket = TlsConnector::from(std::sync::Arc::new(tls.clone())).connect(name, socket).await?;
+    let socket = TlsConnector::from(Arc::new(tls.clone())).connect(name, socket).await?;
     let binding =
         socket.get_ref().1.peer_certificates().and_then(|chain| binding_of(chain.first()?));
     Ok(Channel { socket: Box::new(socket), binding })

@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::database::Database;
 use super::error::SourceError;
-use super::slot::Slot;
+use super::slot::ReplicationSlot;
 use crate::logging;
 use crate::node::Node;
 use crate::sources::{Source, WalEnd, WalSamples};
@@ -64,7 +64,7 @@ async fn watch(
             // The flushed WAL may end within a record, which no stream reaches before the next commit.
             database.run("SELECT pg_current_xact_id()").await?;
         }
-        *standstill = slot.map(|Slot { confirmed, .. }| {
+        *standstill = slot.map(|ReplicationSlot { confirmed, .. }| {
             standstill
                 .filter(|it| it.confirmed == confirmed)
                 .unwrap_or(Standstill { confirmed, since: lsn })
@@ -80,13 +80,13 @@ async fn watch(
     }
 }
 
-fn is_unread(slot: &Slot, status: &SourceStatus) -> bool {
+fn is_unread(slot: &ReplicationSlot, status: &SourceStatus) -> bool {
     slot.reader.is_none() && matches!(status.phase, SourcePhase::Connecting | SourcePhase::Stopped)
 }
 
 impl WalSamples {
     /// Adds the latest end. The log has the changes up to `reached`.
-    fn add(&mut self, end: WalEnd, slot: Option<Slot>, reached: u64) {
+    fn add(&mut self, end: WalEnd, slot: Option<ReplicationSlot>, reached: u64) {
         // A restored database has an earlier end.
         self.ends.retain(|earlier| reached < earlier.lsn && earlier.lsn <= end.lsn);
         self.ends.truncate(MAX_ENDS);

@@ -27,7 +27,7 @@ const TABLES: &str = "
         AND nspname !~ '^pg_' AND nspname <> 'information_schema'";
 
 #[derive(Deserialize)]
-struct Candidate {
+struct ProposedTable {
     name: String,
     key: Vec<String>,
     columns: Vec<String>,
@@ -37,7 +37,7 @@ impl Database {
     /// Returns lines of TOML that name every table with all its columns, or say why it cannot be named.
     pub(super) async fn proposal(&self) -> Result<Vec<String>, SourceError> {
         let mut lines = Vec::new();
-        for candidate in self.ask::<Vec<Candidate>>(TABLES, &[]).await? {
+        for candidate in self.ask::<Vec<ProposedTable>>(TABLES, &[]).await? {
             let text = candidate.as_events().unwrap_or_else(|| candidate.as_rows());
             let parsed = sources::parse(&text)
                 .map_err(|_| SourceError::Unexpected("the name of a table"))?;
@@ -53,7 +53,7 @@ impl Database {
     }
 }
 
-impl Candidate {
+impl ProposedTable {
     fn heading(&self, part: &str) -> String {
         let name = self.name.replace(|sign: char| !sign.is_ascii_alphanumeric(), "_");
         let table = (name != self.name).then(|| format!("table = {}\n", Value::from(&*self.name)));

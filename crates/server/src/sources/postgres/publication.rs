@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::database::Database;
 use super::error::SourceError;
-use super::table::Table;
+use super::table::FollowedTable;
 use crate::logging;
 
 /// The actions of each publication.
@@ -31,7 +31,7 @@ const PUBLICATION: &str = "
     )::text FROM pg_publication p WHERE pubname = $1::name";
 
 #[derive(Debug, Deserialize)]
-pub(super) struct Publication {
+pub(super) struct CatalogPublication {
     pub(super) oid: u32,
     is_own: bool,
     actions: String,
@@ -51,7 +51,10 @@ impl Database {
         if definition.layout.is_some() { events } else { tables }
     }
 
-    pub(super) async fn publication(&self, name: &str) -> Result<Option<Publication>, SourceError> {
+    pub(super) async fn publication(
+        &self,
+        name: &str,
+    ) -> Result<Option<CatalogPublication>, SourceError> {
         self.ask(PUBLICATION, &[name]).await
     }
 
@@ -81,7 +84,10 @@ impl Database {
 
     /// Returns the statements after which the publications have these tables. If the role may not run
     /// them, they are in the error.
-    pub(super) async fn publishing_sql(&self, tables: &[Table]) -> Result<String, SourceError> {
+    pub(super) async fn publishing_sql(
+        &self,
+        tables: &[FollowedTable],
+    ) -> Result<String, SourceError> {
         let mut statements = Vec::new();
         let mut is_allowed = true;
         for (name, actions) in self.publication_names().into_iter().zip(ACTIONS) {

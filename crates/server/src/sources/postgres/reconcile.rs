@@ -13,13 +13,13 @@ use postgres_protocol::escape::escape_literal;
 use tokio::time::sleep;
 use tokio_postgres::SimpleQueryMessage;
 
-use super::batch::{Batch, event_of, is_deletion};
+use super::batch::{OpenBatch, is_deletion};
 use super::catalog::unfit;
 use super::database::Database;
 use super::error::SourceError;
 use super::progress::Cursor;
 use super::session::Session;
-use super::table::{Cell, Table, source_of};
+use super::table::{Cell, FollowedTable, source_of};
 use crate::reactions::{ImportStage, ImportStep};
 use crate::writer::WriteError;
 use crate::{clock, logging};
@@ -100,9 +100,9 @@ async fn make_way(database: &Database, pid: i32) -> Result<Infallible, SourceErr
 }
 
 async fn copy(
-    table: &mut Table,
+    table: &mut FollowedTable,
     snapshot: &Database,
-    batch: &mut Batch,
+    batch: &mut OpenBatch,
 ) -> Result<(), SourceError> {
     let time = clock::now();
     let is_first = !batch.state_of(table).is_copied;
@@ -146,10 +146,10 @@ async fn copy(
 
 /// Returns the event that a row needs, unless the log has it as it is.
 fn difference(
-    table: &Table,
+    table: &FollowedTable,
     cells: &[Cell<'_>],
     unseen: &mut BTreeSet<Key>,
-    batch: &mut Batch,
+    batch: &mut OpenBatch,
 ) -> Result<Option<NewEvent>, SourceError> {
     let max_bytes = batch.max_row_bytes;
     let notices = &mut batch.state_of(table).notices;
@@ -164,7 +164,10 @@ fn difference(
 }
 
 /// Returns the keys of a table's rows: those of its view, changed by the events that it lacks.
-async fn keys_in_log(table: &Table, batch: &mut Batch) -> Result<BTreeSet<Key>, SourceError> {
+async fn keys_in_log(
+    table: &FollowedTable,
+    batch: &mut OpenBatch,
+) -> Result<BTreeSet<Key>, SourceError> {
     let (mut after, mut keys) = keys_in_view(table, batch).await?;
     let source = source_of(table.name());
     let mut take = |event: &NewEvent| {
@@ -181,7 +184,7 @@ async fn keys_in_log(table: &Table, batch: &mut Batch) -> Result<BTreeSet<Key>, 
         let Some(last) = records.last() else { break };
         after = last.position;
         for record in records.iter().filter(|record| record.json.contains(&source)) {
-            take(&event_of(record)?);
+            take(&record.stored_event()?);
         }
         tokio::task::yield_now().await;
     }
@@ -190,8 +193,8 @@ async fn keys_in_log(table: &Table, batch: &mut Batch) -> Result<BTreeSet<Key>, 
 }
 
 async fn keys_in_view(
-    table: &Table,
-    batch: &Batch,
+    table: &FollowedTable,
+    batch: &OpenBatch,
 ) -> Result<(Position, BTreeSet<Key>), SourceError> {
     let views = &batch.node.views;
     while views.catch_up().await {

@@ -33,23 +33,23 @@ const COPY_BOTH: u8 = b'W';
 /// The bytes before the content of `XLogData`: a tag, two LSNs and a time.
 const CHANGE_HEADER: usize = 25;
 
-pub(super) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+pub(super) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
 
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 
 pub(super) struct Replication {
-    pub(super) receiver: Receiver,
-    pub(super) sender: Sender,
+    pub(super) receiver: MessageReceiver,
+    pub(super) sender: MessageSender,
     /// The process that serves it.
     pub(super) pid: i32,
 }
 
-pub(super) struct Receiver {
-    socket: ReadHalf<Box<dyn Socket>>,
+pub(super) struct MessageReceiver {
+    socket: ReadHalf<Box<dyn Transport>>,
     bytes: BytesMut,
 }
 
-pub(super) struct Sender(WriteHalf<Box<dyn Socket>>);
+pub(super) struct MessageSender(WriteHalf<Box<dyn Transport>>);
 
 /// A message of a stream.
 pub(super) enum WalMessage {
@@ -60,11 +60,11 @@ pub(super) enum WalMessage {
 }
 
 impl Replication {
-    pub(super) fn new(socket: Box<dyn Socket>) -> Self {
+    pub(super) fn new(socket: Box<dyn Transport>) -> Self {
         let (socket, sender) = tokio::io::split(socket);
         Self {
-            receiver: Receiver { socket, bytes: BytesMut::new() },
-            sender: Sender(sender),
+            receiver: MessageReceiver { socket, bytes: BytesMut::new() },
+            sender: MessageSender(sender),
             pid: 0,
         }
     }
@@ -137,7 +137,7 @@ impl Replication {
     }
 }
 
-impl Receiver {
+impl MessageReceiver {
     /// Returns the bytes of the next message. Nothing is lost if the future is dropped.
     async fn frame(&mut self) -> io::Result<BytesMut> {
         loop {
@@ -192,7 +192,7 @@ fn field(error: &ErrorResponseBody, tag: u8) -> io::Result<String> {
     Ok(found.map(|field| String::from_utf8_lossy(field.value_bytes()).into()).unwrap_or_default())
 }
 
-impl Sender {
+impl MessageSender {
     pub(super) async fn send(
         &mut self,
         write: impl FnOnce(&mut BytesMut) -> io::Result<()>,

@@ -8,25 +8,25 @@ use std::sync::Arc;
 use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
 
-use super::batch::Batch;
+use super::batch::OpenBatch;
 use super::database::Database;
 use super::error::SourceError;
 use super::guard::CatalogGuard;
 use super::progress::{Cursor, TableState};
 use super::replication::Replication;
-use super::slot::Slot;
-use super::table::Table;
+use super::slot::ReplicationSlot;
+use super::table::FollowedTable;
 use crate::logging;
 use crate::sources::Source;
 
 pub(super) struct Session {
     pub(super) database: Arc<Database>,
-    pub(super) tables: Vec<Table>,
-    pub(super) batch: Batch,
+    pub(super) tables: Vec<FollowedTable>,
+    pub(super) batch: OpenBatch,
 }
 
 /// Reads the source until something changes or fails.
-pub(super) async fn run(mut batch: Batch) -> Result<Infallible, SourceError> {
+pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError> {
     forget_unnamed(&mut batch).await?;
     let source = batch.node.source.settings.clone().ok_or(SourceError::NoDatabase)?;
     let database = Arc::new(Database::connect(&source).await?);
@@ -45,7 +45,7 @@ pub(super) async fn run(mut batch: Batch) -> Result<Infallible, SourceError> {
 }
 
 /// Makes the tables stale that the definitions no longer name, since their changes are not read.
-async fn forget_unnamed(batch: &mut Batch) -> Result<(), SourceError> {
+async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
     for (name, state) in &mut batch.state.tables {
         state.shape.take_if(|_| batch.definitions.iter().all(|it| it.name != *name));
     }
@@ -101,7 +101,7 @@ impl Session {
     }
 
     /// Returns true if a slot has all changes after the cursor. `PostgreSQL` would skip the others in silence.
-    pub(super) fn goes_on(&self, slot: Option<Slot>) -> bool {
+    pub(super) fn goes_on(&self, slot: Option<ReplicationSlot>) -> bool {
         slot.is_some_and(|slot| !slot.is_lost && slot.confirmed <= self.batch.cursor.lsn)
     }
 
@@ -134,9 +134,9 @@ impl Session {
     fn check_outboxes(
         &self,
         source: &Source,
-        has_missed: impl Fn(&Table) -> bool,
+        has_missed: impl Fn(&FollowedTable) -> bool,
     ) -> Result<(), SourceError> {
-        let is_copied = |table: &Table| {
+        let is_copied = |table: &FollowedTable| {
             self.batch.state.tables.get(table.name()).is_some_and(|it| it.is_copied)
         };
         let outbox =
@@ -152,7 +152,7 @@ impl Session {
 
     async fn replace_slot(
         &mut self,
-        old: Option<Slot>,
+        old: Option<ReplicationSlot>,
         publications: Vec<u32>,
     ) -> Result<(), SourceError> {
         self.enter(SourcePhase::Copying);
@@ -183,8 +183,8 @@ impl Session {
     }
 
     /// Goes on with these tables. Those with another shape than in the log are stale.
-    pub(super) fn adopt(&mut self, tables: Vec<Table>) -> Result<(), SourceError> {
-        for Table { definition, shape, .. } in &tables {
+    pub(super) fn adopt(&mut self, tables: Vec<FollowedTable>) -> Result<(), SourceError> {
+        for FollowedTable { definition, shape, .. } in &tables {
             let new = || TableState { key: definition.key.clone(), ..TableState::default() };
             let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
             state.check_key(definition)?;

@@ -27,7 +27,7 @@ const RELEASE_PAUSE: Duration = Duration::from_millis(10);
 const BLOCKER_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, Copy, Deserialize)]
-pub(super) struct Slot {
+pub(super) struct ReplicationSlot {
     /// The process that uses it.
     pub(super) reader: Option<i32>,
     pub(super) confirmed: u64,
@@ -60,19 +60,19 @@ impl Database {
         )
     }
 
-    pub(super) async fn slot(&self) -> Result<Option<Slot>, SourceError> {
+    pub(super) async fn slot(&self) -> Result<Option<ReplicationSlot>, SourceError> {
         self.ask(SLOT, &[&self.slot_name()]).await
     }
 
     /// Returns the slot once nobody reads it.
-    pub(super) async fn free_slot(&self) -> Result<Option<Slot>, SourceError> {
+    pub(super) async fn free_slot(&self) -> Result<Option<ReplicationSlot>, SourceError> {
         self.wait_for_release(&self.slot_name()).await
     }
 
-    async fn wait_for_release(&self, name: &str) -> Result<Option<Slot>, SourceError> {
+    async fn wait_for_release(&self, name: &str) -> Result<Option<ReplicationSlot>, SourceError> {
         let start = Instant::now();
         loop {
-            let slot: Option<Slot> = self.ask(SLOT, &[name]).await?;
+            let slot: Option<ReplicationSlot> = self.ask(SLOT, &[name]).await?;
             let Some(pid) = slot.and_then(|slot| slot.reader) else { return Ok(slot) };
             if RELEASE_TIME < start.elapsed() {
                 return Err(SourceError::SlotInUse { slot: name.into(), pid });

@@ -16,10 +16,10 @@ use tokio::time::timeout;
 use super::database::ANSWER_TIMEOUT;
 use super::error::SourceError;
 use super::progress::{CommitRecord, Cursor};
-use super::replication::{Receiver, Replication, WalMessage};
+use super::replication::{MessageReceiver, Replication, WalMessage};
 use super::session::Session;
 use crate::logging;
-use change::RowChange;
+use change::SentChange;
 
 /// The longest time for which the catalogue is not asked. DDL is in the WAL before it shows there.
 const CATALOG_PAUSE: Duration = Duration::from_secs(2);
@@ -37,7 +37,7 @@ const MAX_KEY_BYTES: usize = 255;
 /// The year 2000, in microseconds since 1970.
 const POSTGRES_EPOCH: i64 = 946_684_800_000_000;
 
-struct Stream<'a> {
+struct SlotReader<'a> {
     session: &'a mut Session,
     /// The LSN of the snapshot at which it ends, if it does.
     until: Option<u64>,
@@ -50,6 +50,9 @@ struct Stream<'a> {
     repeated: Option<CommitRecord>,
     /// The columns of each relation, as the server sends them now.
     relations: HashMap<u32, Vec<ColumnInfo>>,
+    /// The relation that was described last, until the next change or commit. The first change of a
+    /// partition follows its description, although it names only the table.
+    described: Option<u32>,
     transaction: Option<Transaction>,
     catalog_asked: Instant,
     /// The LSN in the status.
@@ -74,13 +77,14 @@ impl Session {
         let slot = self.database.slot().await?;
         let slot = slot.filter(|_| self.goes_on(slot)).ok_or(SourceError::Changed)?;
         let (confirmed, to_confirm) = watch::channel(0);
-        let stream = Stream {
+        let stream = SlotReader {
             until,
             goal: Some(self.database.wal_end().await?),
             confirmed,
             is_repeating: true,
             repeated: self.batch.cursor.last.filter(|last| last.lsn < slot.confirmed),
             relations: HashMap::new(),
+            described: None,
             transaction: None,
             catalog_asked: Instant::now(),
             reported: 0,
@@ -94,8 +98,8 @@ impl Session {
     }
 }
 
-impl Stream<'_> {
-    async fn read(mut self, mut receiver: Receiver) -> Result<(), SourceError> {
+impl SlotReader<'_> {
+    async fn read(mut self, mut receiver: MessageReceiver) -> Result<(), SourceError> {
         let mut parser = LogicalReplicationParser::with_protocol_version(1);
         while !self.is_done() {
             let message = if let Some(message) = receiver.next().now_or_never() {
@@ -129,7 +133,7 @@ impl Stream<'_> {
     }
 
     /// Waits for the next message, and settles before that and for each sample of the WAL.
-    async fn wait(&mut self, receiver: &mut Receiver) -> Result<WalMessage, SourceError> {
+    async fn wait(&mut self, receiver: &mut MessageReceiver) -> Result<WalMessage, SourceError> {
         let mut samples = self.session.batch.node.source.wal.subscribe();
         let mut next = pin!(timeout(ANSWER_TIMEOUT, receiver.next()));
         loop {
@@ -220,6 +224,7 @@ impl Stream<'_> {
                     Some(Transaction { commit: CommitRecord { lsn, time }, changes: 0, key: None });
             }
             Message::Commit { end_lsn, .. } => {
+                self.described = None;
                 let last = self.transaction.take().map(|transaction| transaction.commit);
                 if self.is_repeating {
                     self.repeated = last;
@@ -232,27 +237,28 @@ impl Stream<'_> {
                 }
             }
             Message::Relation { relation_id, columns, .. } => {
+                self.described = Some(relation_id);
                 self.relations.insert(relation_id, columns);
             }
             _ if self.is_repeating => {}
             Message::Insert { relation_id, tuple } => {
                 self.change(
                     relation_id,
-                    RowChange { old: None, new: Some(&tuple), is_insert: true },
+                    SentChange { old: None, new: Some(&tuple), is_insert: true },
                 )
                 .await?;
             }
             Message::Update { relation_id, old_tuple, new_tuple, .. } => {
                 self.change(
                     relation_id,
-                    RowChange { old: old_tuple.as_ref(), new: Some(&new_tuple), is_insert: false },
+                    SentChange { old: old_tuple.as_ref(), new: Some(&new_tuple), is_insert: false },
                 )
                 .await?;
             }
             Message::Delete { relation_id, old_tuple, .. } => {
                 self.change(
                     relation_id,
-                    RowChange { old: Some(&old_tuple), new: None, is_insert: false },
+                    SentChange { old: Some(&old_tuple), new: None, is_insert: false },
                 )
                 .await?;
             }
@@ -282,17 +288,22 @@ impl Stream<'_> {
         }
     }
 
-    async fn change(&mut self, relation: u32, change: RowChange<'_>) -> Result<(), SourceError> {
+    async fn change(&mut self, relation: u32, change: SentChange<'_>) -> Result<(), SourceError> {
         let Session { tables, batch, .. } = &mut *self.session;
         let transaction =
             self.transaction.as_mut().ok_or(SourceError::Unexpected("a transaction"))?;
         let columns = self.relations.get(&relation).ok_or(SourceError::Unexpected("a relation"))?;
+        let described = self.described.take();
         transaction.changes += 1;
         if transaction.changes <= batch.cursor.changes {
             return Ok(());
         }
         let mut events: Vec<NewEvent> = Vec::new();
         for table in tables.iter_mut().filter(|table| table.oid == relation) {
+            // A partition that came and went has taken its rows with it.
+            if described.is_some_and(|part| !table.parts.contains(&part)) {
+                batch.state_of(table).shape = None;
+            }
             events.extend(change.events(table, columns, batch).await?);
         }
         let time = Timestamp::from_micros(transaction.commit.time.saturating_add(POSTGRES_EPOCH));

@@ -8,13 +8,13 @@ use everview_core::{EventParser, NewEvent, RefuseReason, Value, quote_name};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
-use super::values::{Column, Loss, json_in};
+use super::values::{CatalogColumn, Loss, json_in};
 
 /// The most bytes of the id, the type or the stream of an event.
 const MAX_NAME_BYTES: usize = 8 << 10;
 
 #[derive(Debug)]
-pub(super) struct Table {
+pub(super) struct FollowedTable {
     pub(super) definition: SourceTable,
     pub(super) oid: u32,
     /// The OIDs of itself and its partitions.
@@ -24,7 +24,7 @@ pub(super) struct Table {
     /// Its name with the schema, as SQL writes it.
     pub(super) sql_name: String,
     /// The columns that are read, those of the key first.
-    pub(super) columns: Vec<Column>,
+    pub(super) columns: Vec<CatalogColumn>,
     /// A digest of everything that can change its rows without a message in the stream.
     pub(super) shape: String,
     pub(super) is_own: bool,
@@ -48,7 +48,7 @@ pub(super) enum Cell<'a> {
 /// The reasons why the events of a table differ from its rows.
 pub(super) type Notices = BTreeSet<String>;
 
-impl Table {
+impl FollowedTable {
     pub(super) fn name(&self) -> &str {
         &self.definition.name
     }
@@ -90,7 +90,7 @@ impl Table {
         max_bytes: usize,
         notices: &mut Notices,
     ) -> String {
-        let mut note = |column: &Column, loss: Loss| {
+        let mut note = |column: &CatalogColumn, loss: Loss| {
             notices.insert(format!("`{}` has had {loss}", column.name));
         };
         let mut json = String::with_capacity(32 * cells.len());
@@ -123,7 +123,7 @@ impl Table {
 
     /// Returns the key of a row as its view has it, unless that would be another value.
     pub(super) fn key(&self, cells: &[Cell<'_>], notices: &mut Notices) -> Option<Vec<Value>> {
-        let part = |(column, cell): (&Column, &Cell<'_>)| {
+        let part = |(column, cell): (&CatalogColumn, &Cell<'_>)| {
             let Cell::Text(text) = cell else { return None };
             let mut json = String::new();
             let is_exact = text.len() <= MAX_NAME_BYTES && column.write(text, &mut json).is_none();

@@ -17,9 +17,10 @@ const PLACES: usize = 18;
 
 /// A column as `catalog.sql` describes it.
 #[derive(Debug, Clone, Deserialize)]
-pub(super) struct Column {
+pub(super) struct CatalogColumn {
     pub(super) name: String,
-    number: i16,
+    /// Its number, and the transaction that has altered it last.
+    version: String,
     pub(super) type_oid: u32,
     #[serde(rename = "value_oid")]
     kind: ValueKind,
@@ -75,10 +76,10 @@ pub(super) enum Loss {
     TooLarge,
 }
 
-impl Column {
+impl CatalogColumn {
     /// Returns everything whose change gives rows other values.
     pub(super) fn shape(&self) -> serde_json::Value {
-        json!([self.name, self.number, self.type_oid])
+        json!([self.name, self.version, self.type_oid])
     }
 
     pub(super) const fn is_array(&self) -> bool {

@@ -7,7 +7,7 @@ use everview_protocol::wire::{MemberRole, SourcePhase, SourceStatus};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use super::batch::Batch;
+use super::batch::OpenBatch;
 use super::check::block_on;
 use super::database::Database;
 use super::error::SourceError;
@@ -32,16 +32,16 @@ const MAX_ROW_BYTES: usize = 15 << 20;
 pub(crate) async fn run(node: Arc<Node>) {
     let _seat = node.source.seat.lock().await;
     let monitoring = async { Some(monitor::run(&node, node.source.settings.as_ref()?).await) };
-    let worker = Worker { node: Arc::clone(&node), max_row_bytes: MAX_ROW_BYTES };
+    let worker = SourceWorker { node: Arc::clone(&node), max_row_bytes: MAX_ROW_BYTES };
     tokio::join!(monitoring, worker.run());
 }
 
-struct Worker {
+struct SourceWorker {
     node: Arc<Node>,
     max_row_bytes: usize,
 }
 
-impl Worker {
+impl SourceWorker {
     async fn run(mut self) {
         let node = Arc::clone(&self.node);
         let mut tables = node.source.tables.subscribe();
@@ -89,7 +89,7 @@ impl Worker {
     /// Runs a session on a thread of its own, since it reads the log. It ends with this future.
     async fn session(&self) -> SourceError {
         let (_alive, dropped) = oneshot::channel::<()>();
-        let batch = Batch::open(Arc::clone(&self.node), self.max_row_bytes);
+        let batch = OpenBatch::open(Arc::clone(&self.node), self.max_row_bytes);
         let thread = tokio::task::spawn_blocking(move || {
             let session = Box::pin(async { session::run(batch.await?).await });
             block_on(async {

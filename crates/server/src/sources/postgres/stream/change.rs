@@ -4,12 +4,12 @@ use everview_core::NewEvent;
 use everview_core::json::Json;
 use pg_walstream::{ColumnInfo, TupleData};
 
-use crate::sources::postgres::batch::Batch;
+use crate::sources::postgres::batch::OpenBatch;
 use crate::sources::postgres::error::SourceError;
-use crate::sources::postgres::table::{Cell, Table};
+use crate::sources::postgres::table::{Cell, FollowedTable};
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct RowChange<'a> {
+pub(super) struct SentChange<'a> {
     /// The old key or the whole old row. An update may lack it if the key stays.
     pub(super) old: Option<&'a TupleData>,
     pub(super) new: Option<&'a TupleData>,
@@ -19,13 +19,13 @@ pub(super) struct RowChange<'a> {
 /// The values of a table's columns. The server leaves out large ones that have not changed.
 type SentRow<'a> = Vec<Option<Cell<'a>>>;
 
-impl RowChange<'_> {
+impl SentChange<'_> {
     /// Returns its events. If it cannot be understood, the table is stale instead.
     pub(super) async fn events(
         self,
-        table: &mut Table,
+        table: &mut FollowedTable,
         sent: &[ColumnInfo],
-        batch: &mut Batch,
+        batch: &mut OpenBatch,
     ) -> Result<Vec<NewEvent>, SourceError> {
         let state = batch.state_of(table);
         // The copy brings the events of a stale table in their order, but not those of an outbox.
@@ -55,10 +55,10 @@ impl RowChange<'_> {
 
     async fn row_events<'a>(
         self,
-        table: &Table,
+        table: &FollowedTable,
         old: Option<SentRow<'a>>,
         mut new: Option<SentRow<'a>>,
-        batch: &mut Batch,
+        batch: &mut OpenBatch,
     ) -> Result<Vec<NewEvent>, SourceError> {
         for (cell, before) in new.iter_mut().flatten().zip(old.iter().flatten()) {
             *cell = cell.or(before.filter(|before| matches!(before, Cell::Text(_))));
@@ -97,7 +97,7 @@ impl RowChange<'_> {
 }
 
 /// Returns the places of a table's columns among those that are sent, if it had them at that time.
-fn places(table: &Table, sent: &[ColumnInfo]) -> Option<Vec<usize>> {
+fn places(table: &FollowedTable, sent: &[ColumnInfo]) -> Option<Vec<usize>> {
     let key_length = table.definition.key.len();
     let places = table.columns.iter().enumerate().map(|(index, column)| {
         sent.iter().position(|it| {
