@@ -256,7 +256,7 @@ fn an_unknown_field_is_refused_with_its_line() {
     assert_eq!(
         refusal("{\n\"view\": {}}"),
         "line 2, column 1: unknown field `view`, expected one of `views`, `upcasters`, \
-         `version`, `slices`, `app`, `reactions`"
+         `version`, `slices`, `app`, `reactions`, `tables`, `events`"
     );
 }
 
