@@ -33,14 +33,16 @@ export interface EventTable {
 }
 
 /** Views, and those that tables become, as far as the types of rows need them. */
-export type WithTables<Views, Tables> = [Tables] extends [Readonly<Record<string, SourceTable>>]
-  ? ([Views] extends [object] ? Views : unknown) & {
-      [Name in keyof Tables]: {
-        key: readonly Each<Tables[Name]["key"]>[];
-        columns: Tables[Name]["columns"];
-      };
-    }
-  : Views;
+export type WithTables<Views, Tables> = [Tables] extends [undefined]
+  ? Views
+  : [Tables] extends [Readonly<Record<string, SourceTable>>]
+    ? ([Views] extends [object] ? Views : unknown) & {
+        [Name in keyof Tables]: {
+          key: readonly Each<Tables[Name]["key"]>[];
+          columns: Tables[Name]["columns"];
+        };
+      }
+    : Views;
 
 /** An event of a row, as a test gives it. */
 export type RowEvent<Module> = Module extends { tables: infer Tables }
