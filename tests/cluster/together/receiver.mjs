@@ -26,7 +26,7 @@ export class Receiver {
         if (this.letterStatus === 204) this.letters.add(body.data.subject);
         return response.writeHead(this.letterStatus, { "retry-after": 3_600 }).end();
       }
-      const isAccepted = !this.isDown && authorization === SECRET;
+      const isAccepted = !this.isDown && (request.url === "/halves" || authorization === SECRET);
       if (body && request.url === "/halves") this.halves.push(body.data);
       else if (body) this.posts.push({ id, row: body.data, isAccepted });
       response.writeHead(isAccepted ? 200 : 500).end(`${id} by ${authorization}`);
