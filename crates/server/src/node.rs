@@ -105,12 +105,13 @@ impl Node {
         mut node_log: NodeLog,
         setup: NodeSetup<E>,
     ) -> Result<(Arc<Self>, Threads), E> {
-        let (log, cluster): (&mut dyn EventLog, _) = match &mut node_log {
+        let cluster = node_log.cluster();
+        let log: &mut dyn EventLog = match &mut node_log {
             NodeLog::Own(log) => {
                 log.lead()?;
-                (&mut **log, None)
+                &mut **log
             }
-            NodeLog::Shared(replica) => (&mut replica.copy, Some(Arc::clone(&replica.cluster))),
+            NodeLog::Shared(replica) => &mut replica.copy,
         };
         if let Some(folder) = &folder {
             crate::log::close_to_others(folder);
@@ -120,8 +121,8 @@ impl Node {
         let feed = Arc::new(Feed::new(Histories::of(log), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
         let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
-        let (whole, budget) =
-            ((log.reader()?, log.history().clone(), head), MemoryBudget::new(setup.memory));
+        let whole = (log.reader()?, log.history().clone(), head);
+        let budget = MemoryBudget::new(setup.memory);
         let mut archive = Archive::new(whole, folder.as_deref(), keys.as_ref(), budget);
         archive.ahead = Some(log.reader()?);
         if region.is_some() {

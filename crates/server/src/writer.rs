@@ -169,6 +169,15 @@ pub(crate) enum NodeLog {
     Shared(Box<Replica>),
 }
 
+impl NodeLog {
+    pub(crate) fn cluster(&self) -> Option<Arc<Cluster>> {
+        match self {
+            Self::Own(_) => None,
+            Self::Shared(replica) => Some(Arc::clone(&replica.cluster)),
+        }
+    }
+}
+
 /// The state of the thread.
 struct WriterThread<L> {
     log: L,
@@ -243,14 +252,14 @@ impl Writer {
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         publisher: Publisher,
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
+        let cluster = log.cluster();
         match log {
             NodeLog::Own(log) => {
                 let run = WriterThread::<OwnLog>::run;
-                Self::spawn(OwnLog { log, publisher }, setup, None, register, run)
+                Self::spawn(OwnLog { log, publisher }, setup, cluster, register, run)
             }
             NodeLog::Shared(mut replica) => {
                 replica.publisher = publisher;
-                let cluster = Some(Arc::clone(&replica.cluster));
                 Self::spawn(*replica, setup, cluster, register, WriterThread::<Replica>::run)
             }
         }

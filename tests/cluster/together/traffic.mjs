@@ -1,4 +1,4 @@
-// What goes on beside a step: users send commands, the office changes rights and rows, and networks are bad.
+// The traffic beside a step: users send commands, the office changes rights and rows, and networks are bad.
 
 import { setTimeout as pause } from "node:timers/promises";
 

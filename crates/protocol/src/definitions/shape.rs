@@ -58,7 +58,8 @@ fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
             }
             for (field, is_unique) in [("indexes", false), ("unique", true)] {
                 for columns in fields.get(field).map_or(Ok(&[][..]), Node::list)? {
-                    let (view, columns) = (name.to_owned(), columns.one_or_list()?);
+                    let view = name.to_owned();
+                    let columns = columns.one_or_list()?;
                     definitions.indexes.push(IndexDefinition { view, columns, is_unique });
                 }
             }

@@ -122,11 +122,20 @@ pub(crate) fn check(
             attempt += 1;
         }
     };
+    block_on(async {
+        tokio::time::timeout(CHECK_TIMEOUT, each_server).await.map_err(|_| silent())?
+    })
+}
+
+/// Runs a future on this thread. Its connections end with it.
+pub(crate) fn block_on<T, E: From<std::io::Error>>(
+    future: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let result = runtime.block_on(async { tokio::time::timeout(CHECK_TIMEOUT, each_server).await });
+    let result = runtime.block_on(future);
     // A name that is still being looked up would keep the runtime from ending.
     runtime.shutdown_background();
-    result.map_err(|_| silent())?
+    result
 }
 
 /// The answer of the store to an entry.

@@ -173,22 +173,24 @@ impl ChangeStream {
     async fn next(&mut self) -> Result<Option<Bytes>, Problem> {
         loop {
             tokio::select! {
-                            change = self.follower.wait() => {
-                                if let Some(event) = self.follower.event(change?).await? {
-                                    return Ok(Some(event));
-                                }
-                            }
-                            () = sleep_until(self.check) => {
-                                self.check = Instant::now() + CHECK_PAUSE;
-                                check_current(&self.node)?;
-            if let Some(event) = self.news_of_source() { return Ok(Some(event)); }
-                            }
-                            () = sleep_until(self.heartbeat) => {
-                                self.heartbeat = Instant::now() + self.pause;
-                                return Ok(Some(": alive\n\n".into()));
-                            }
-                            () = self.node.stopping() => return Ok(None),
-                        }
+                change = self.follower.wait() => {
+                    if let Some(event) = self.follower.event(change?).await? {
+                        return Ok(Some(event));
+                    }
+                }
+                () = sleep_until(self.check) => {
+                    self.check = Instant::now() + CHECK_PAUSE;
+                    check_current(&self.node)?;
+                    if let Some(event) = self.news_of_source() {
+                        return Ok(Some(event));
+                    }
+                }
+                () = sleep_until(self.heartbeat) => {
+                    self.heartbeat = Instant::now() + self.pause;
+                    return Ok(Some(": alive\n\n".into()));
+                }
+                () = self.node.stopping() => return Ok(None),
+            }
         }
     }
 }

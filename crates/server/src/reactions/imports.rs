@@ -13,7 +13,7 @@ use super::id::{Id, ShortId, ShortIds};
 /// How long the reactions rest after an import has announced a batch.
 const REST_MILLIS: i64 = 120_000;
 
-/// The number that stands for the first copy of a source. Imports choose theirs at random.
+/// The number that stands for the first copy of a source. That of an import is a hash.
 const COPY: u32 = u32::MAX;
 
 /// The next step of an import.

@@ -180,9 +180,9 @@ pub(super) struct StreamEvent {
 }
 
 impl StreamEvent {
-    pub(super) fn of(Record { position, epoch, version, json }: Record) -> Result<Self, LogError> {
-        let event = NewEvent::from_json(&json)
-            .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
+    pub(super) fn of(record: Record) -> Result<Self, LogError> {
+        let event = record.stored_event()?;
+        let Record { position, epoch, version, json } = record;
         Ok(Self { position, epoch, version, event, json })
     }
 

@@ -7,6 +7,7 @@ use super::database::Database;
 use super::error::SourceError;
 use super::progress::{SourceState, Stored};
 use super::replication::Replication;
+use crate::cluster::store::block_on;
 use crate::log::memo::SOURCE_STATES;
 use crate::logging;
 use crate::node::Node;
@@ -20,17 +21,6 @@ pub(crate) struct SourceCheck {
     pub(crate) failures: Vec<SourceError>,
     /// The lines of definitions for all tables, if none is named.
     pub(crate) proposal: Vec<String>,
-}
-
-/// Runs a future on this thread. Its connections end with it.
-pub(super) fn block_on<T>(
-    future: impl Future<Output = Result<T, SourceError>>,
-) -> Result<T, SourceError> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let result = runtime.block_on(future);
-    // A name that is still being looked up would keep the runtime from ending.
-    runtime.shutdown_background();
-    result
 }
 
 /// Returns what a node would find, without changing anything. The call blocks.

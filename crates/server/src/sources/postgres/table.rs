@@ -123,14 +123,14 @@ impl FollowedTable {
 
     /// Returns the key of a row as its view has it, unless that would be another value.
     pub(super) fn key(&self, cells: &[Cell<'_>], notices: &mut Notices) -> Option<Vec<Value>> {
-        let part = |(column, cell): (&CatalogColumn, &Cell<'_>)| {
+        let part = |column: &CatalogColumn, cell: &Cell<'_>| {
             let Cell::Text(text) = cell else { return None };
             let mut json = String::new();
             let is_exact = text.len() <= MAX_NAME_BYTES && column.write(text, &mut json).is_none();
             Value::from_json(Json::parse(&json).ok().filter(|_| is_exact)?)
         };
         let parts = self.columns.iter().zip(cells).take(self.definition.key.len());
-        let key: Option<Vec<_>> = parts.map(part).collect();
+        let key: Option<Vec<_>> = parts.map(|(column, cell)| part(column, cell)).collect();
         if key.is_none() {
             notices.insert("rows were left out, since a view cannot hold their keys".into());
         }

@@ -8,10 +8,10 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::batch::OpenBatch;
-use super::check::block_on;
 use super::database::Database;
 use super::error::SourceError;
 use super::{monitor, session};
+use crate::cluster::store::block_on;
 use crate::log::LogError;
 use crate::logging;
 use crate::node::Node;
