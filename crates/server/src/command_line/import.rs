@@ -12,6 +12,8 @@ mod target;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use everview_protocol::definitions::DefinitionsError;
+
 use self::announcer::Announcer;
 use self::node::RunningNode;
 use self::tally::ImportTally;
@@ -106,6 +108,8 @@ pub(crate) enum ImportError {
     Log(#[from] LogError),
     #[error(transparent)]
     Certificate(#[from] CertificateError),
+    #[error("the definitions of the target cannot be read: {0}")]
+    Definitions(#[from] DefinitionsError),
     #[error("{0}")]
     Arguments(String),
     #[error("the node in {0} is running: stop it, or send events to its address with --node")]

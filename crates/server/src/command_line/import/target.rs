@@ -205,7 +205,7 @@ impl LogTarget {
 
 impl EventTarget for LogTarget {
     fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError> {
-        let tables = sources::parse(&self.definitions()?.unwrap_or_default()).unwrap_or_default();
+        let tables = sources::parse(&self.definitions()?.unwrap_or_default())?;
         if let Some(table) = events.iter().find_map(|moved| table_of(&moved.event, &tables)) {
             return Err(ImportError::Arguments(WriteError::SourceTable(table.into()).to_string()));
         }
