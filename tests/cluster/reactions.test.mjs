@@ -10,7 +10,7 @@ import { test } from "node:test";
 
 import { Webhook } from "standardwebhooks";
 
-import { Cluster } from "./cluster.mjs";
+import { Cluster, everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
 import { Disk, JetStream, Postgres } from "./stores.mjs";
 
@@ -168,6 +168,38 @@ for (const [name, store, settings] of IS_FULL ? setups : setups.slice(0, 1)) {
     receiver.isGone = false;
     assert.equal((await other.ask("/reactions/retry", { method: "POST" })).work, 1);
     await report(other, ({ notify }) => notify.done === orders.length);
+  });
+}
+
+const UNPAID = `
+views.unpaid = { key = "data.order", on.Placed.set.stream = "subject", on.Paid.delete = true }
+reactions.cancel = { view = "unpaid", command = "CancelOrder", stream = "stream" }`;
+
+for (const [name, store, { count, options }] of [setups[0], setups.at(-1)]) {
+  test(`${name}: the next worker skips a row that an erasure has brought`, async (context) => {
+    const cluster = new Cluster();
+    context.after(() => cluster.end());
+    const [keys, views] = ["log.keys", "given.toml"].map((file) => join(cluster.folder, file));
+    everview("log-key", keys);
+    writeFileSync(views, UNPAID);
+    await cluster.start(store(), { count, options: [...options, "--log-keys", keys, "--views", views] });
+    const named = await until("a node works", async () => (await cluster.nodes[0].ask("/reactions")).worker);
+    const worker = cluster.nodes.find((node) => node.name === named) ?? cluster.nodes[0];
+    const other = cluster.nodes.find((node) => node !== worker) ?? worker;
+    const post = (path, body) => other.ask(path, { body, headers: { "content-type": "application/json" } });
+    const event = (type, subject) => ({ id: subject, source: "/test", type, subject, data: { order: 1 } });
+    await post("/events", [event("Placed", "test-1"), event("Paid", "payment")]);
+
+    if (other !== worker) await worker.kill();
+    assert.equal((await post("/erasures", { streams: ["payment"] })).status, 200);
+    await worker.kill();
+    await cluster.mend();
+
+    const { skipped, rejected } = await until("the row is counted", async () => {
+      const [cancel] = (await other.ask("/reactions")).reactions;
+      return cancel.skipped + cancel.rejected + cancel.work.length > 0 && cancel;
+    });
+    assert.deepEqual({ skipped, rejected }, { skipped: 1, rejected: 0 });
   });
 }
 

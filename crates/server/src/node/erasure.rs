@@ -117,6 +117,12 @@ impl Node {
         }
     }
 
+    /// Returns true while this node or another one prepares an erasure.
+    pub(crate) fn is_erasing(&self) -> bool {
+        self.erasures.running.try_lock().is_err()
+            || self.cluster.iter().any(|it| it.members().first_ticket(Instant::now()).is_some())
+    }
+
     async fn plan_erasure(&self, streams: &[String]) -> Result<Arc<ErasurePlan>, ErasureError> {
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
         let found = self.writer.find_streams(streams).await?;
@@ -165,6 +171,7 @@ impl Node {
                 continue;
             }
             let mut preparation = self.writer.prepare_erasure(&plan).await?;
+            self.note_work_before_erasure().await?;
             let mut timeout = FIRST_TIMEOUT;
             loop {
                 let is_ready = tokio::select! {

@@ -37,6 +37,8 @@ pub(super) struct Turn<'a> {
     pub(super) salt: [u8; 32],
     /// The digest of the definitions of the views.
     pub(super) definitions: [u8; 32],
+    /// The lineage of the first term, which each erasure changes.
+    pub(super) lineage: Option<Id>,
     /// In milliseconds since 1970.
     pub(super) now: i64,
     /// The attempts at the work of reactions that do not set their own number.
@@ -62,8 +64,6 @@ pub(super) struct Agenda {
     /// True if the last look got further, but not to its end.
     pub(super) is_under_way: bool,
     stage: AgendaStage,
-    /// True if an erasure has changed the view since the last census.
-    pub(super) has_erasure: bool,
     /// The key of each piece of work, and its place in the queue.
     rows: BTreeMap<Id, (Key, Option<Slot>)>,
     /// Work that waits for its lane keeps its slot, but is not in here.
@@ -96,12 +96,11 @@ impl Agenda {
 
     /// Forgets the rows, since the ledger or the view may have others now.
     pub(super) fn forget(&mut self, lanes: &mut Lanes) {
-        let Self { name, cursor, has_erasure, rows, flights, replies, started, .. } =
-            std::mem::take(self);
+        let Self { name, cursor, rows, flights, replies, started, .. } = std::mem::take(self);
         for id in rows.into_keys() {
             lanes.leave(id);
         }
-        *self = Self { name, cursor, has_erasure, flights, replies, started, ..Self::default() };
+        *self = Self { name, cursor, flights, replies, started, ..Self::default() };
     }
 
     /// Follows the events after a position again, and those of an open transaction in any case.

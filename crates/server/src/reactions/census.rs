@@ -22,6 +22,8 @@ pub(super) type KnownRows = Arc<BTreeSet<ShortId>>;
 pub(super) struct Census {
     /// Names the view and its definitions; none if the reaction was away since.
     pub(super) view: Option<Id>,
+    /// The first lineage of the log at that time. It tells any later worker of an erasure since.
+    pub(super) lineage: Option<Id>,
     pub(super) skipped: u64,
     /// An operator's decision about these rows, until it is carried out.
     pub(super) decision: Option<Decision>,

@@ -14,12 +14,13 @@ use super::settings::secret_of;
 use crate::clock;
 use crate::log::LogError;
 use crate::log::memo::IMPORTS;
+use crate::logging;
 use crate::node::Node;
 use crate::writer::{ClusterJob, WriteError};
 
-/// How long the end of an import waits for its rows to be counted, and how often it looks.
-const COUNT_TIME: Duration = Duration::from_secs(20);
-const COUNT_PAUSE: Duration = Duration::from_millis(20);
+/// How long an import or an erasure waits for the worker, and how often it looks.
+const WORKER_TIMEOUT: Duration = Duration::from_secs(20);
+const POLL: Duration = Duration::from_millis(20);
 
 /// The work that a request is about.
 #[derive(Debug, Clone, Deserialize, IntoParams)]
@@ -175,18 +176,47 @@ impl Node {
     /// Returns the skipped rows of each reaction after the imports so far, or none if the worker takes long.
     pub(crate) async fn skipped_rows(&self) -> Result<Option<BTreeMap<String, u64>>, WriteError> {
         let head = self.feed.head().get();
+        self.wait_for_journal(|journal| {
+            let skipped = journal.ledgers.iter().map(|(name, it)| (name.clone(), it.skipped()));
+            journal.imports.ends().all(|end| head < end).then(|| skipped.collect())
+        })
+        .await
+    }
+
+    /// Waits until the journal has the work of the events so far. A worker that followed them after an
+    /// erasure would take the rows that the erasure brings for news.
+    pub(crate) async fn note_work_before_erasure(&self) -> Result<(), WriteError> {
+        if self.reactions.declared().reactions.is_empty() || self.reacts_elsewhere() {
+            return Ok(());
+        }
+        let head = self.feed.head().get();
+        let is_noted = |journal: &Journal| journal.first_cursor().is_none_or(|it| head <= it);
+        self.reactions.changed.notify_one();
+        // An erasure is a duty, so a reaction that has stopped must not prevent it.
+        if self.wait_for_journal(|journal| is_noted(journal).then_some(())).await?.is_none() {
+            logging::warn!(
+                "a reaction has not reached position {head} before an erasure, and may act on rows \
+                 that the erasure brings: pause it, and look at its work in GET /reactions"
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the first result of a look at the latest journal, or none if the worker takes long.
+    async fn wait_for_journal<T>(
+        &self,
+        look: impl Fn(&Journal) -> Option<T>,
+    ) -> Result<Option<T>, WriteError> {
         let start = Instant::now();
-        while start.elapsed() < COUNT_TIME {
+        while start.elapsed() < WORKER_TIMEOUT {
             let mut journal = self.reactions.journal.lock().await;
             journal.read(self).await?;
-            if journal.imports.ends().all(|end| head < end) {
-                return Ok(Some(
-                    journal.ledgers.iter().map(|(name, it)| (name.clone(), it.skipped())).collect(),
-                ));
+            if let Some(result) = look(&journal) {
+                return Ok(Some(result));
             }
             drop(journal);
             // The worker may be another node, whose records nothing here announces.
-            tokio::time::sleep(COUNT_PAUSE).await;
+            tokio::time::sleep(POLL).await;
         }
         Ok(None)
     }

@@ -20,6 +20,7 @@ use super::Declared;
 use super::action::{DueWork, Ending, WorkSender, commands_of};
 use super::agenda::{Agenda, Turn};
 use super::chain::ChainCounts;
+use super::id::Id;
 use super::journal::Journal;
 use super::lanes::Lanes;
 use super::ledger::LedgerChange;
@@ -268,7 +269,6 @@ impl Worker {
             let shared = old.parting(self.node.feed.head(), &new).get();
             for agenda in self.agendas.values_mut() {
                 agenda.rewind(shared);
-                agenda.has_erasure |= old == new;
             }
             self.history = history;
         }
@@ -326,6 +326,7 @@ impl Worker {
             lanes: &mut lanes,
             salt,
             definitions: declared.digest,
+            lineage: self.history.terms().first().map(|term| Id(term.lineage.get())),
             now: clock::now().millis(),
             attempts: settings.attempts,
         };
@@ -434,7 +435,9 @@ impl Worker {
 
     /// Adds the cursors to a record that is written anyway, or to one of their own now and then.
     fn note_cursors(&mut self, journal: &mut Journal) {
-        let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < CURSOR_PAUSE);
+        // An erasure waits for the cursors.
+        let pause = if self.node.is_erasing() { TICK } else { CURSOR_PAUSE };
+        let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < pause);
         // An import waits for the cursors at its end.
         let reached = self
             .declared

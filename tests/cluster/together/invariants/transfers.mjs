@@ -15,7 +15,8 @@ export function eachTransferIsCreditedOnce({ ledger }, { model }) {
 }
 
 export function everySeenStateSumsToZero({ ledger, halves, receiver }) {
-  for (const { transfer, cents } of [...halves.splice(0), ...receiver.halves.splice(0)]) {
+  assert.deepEqual(receiver.halves, []);
+  for (const { transfer, cents } of halves.splice(0)) {
     const { stream, data } = ledger.transfers.get(transfer);
     // Both legs may be erased by now, one after the other.
     const lacking = cents < 0 ? data.to : stream;

@@ -22,7 +22,12 @@ impl Agenda {
     pub(super) fn begin(&mut self, turn: &mut Turn<'_>, rows: Vec<(Key, Row)>, head: u64) {
         let ledger = turn.journal.ledger(&self.name);
         let named_by_position = if ledger.is_of_earlier_release { head } else { 0 };
-        let census = Census { view: Some(self.view), named_by_position, ..Census::default() };
+        let census = Census {
+            view: Some(self.view),
+            lineage: turn.lineage,
+            named_by_position,
+            ..Census::default()
+        };
         if ledger.wants_old {
             for (rank, (key, row)) in (0..).zip(rows) {
                 self.leave_key(turn, key_id(&turn.salt, &key), Cause::default());
@@ -201,15 +206,20 @@ impl Agenda {
         census.view != Some(self.view)
             || 0 < census.skipped
             || census.decision.is_some()
-            || self.has_erasure
+            || census.lineage != turn.lineage
     }
 
     /// Takes a census from the rows that were unknown before this look.
     pub(super) fn count(&mut self, turn: &mut Turn<'_>, rows: Vec<(Key, Row)>) {
         let before = turn.journal.ledger(&self.name).census.unwrap_or_default();
         let is_redefined = before.view != Some(self.view);
-        self.has_erasure = false;
-        let mut census = Census { view: Some(self.view), skipped: 0, decision: None, ..before };
+        let mut census = Census {
+            view: Some(self.view),
+            lineage: turn.lineage,
+            skipped: 0,
+            decision: None,
+            ..before
+        };
         let mut settled = Vec::new();
         for (rank, (key, row)) in (0..).zip(rows) {
             let names: Vec<Id> = self.columns.names(&turn.salt, &key, &row).collect();
