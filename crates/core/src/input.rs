@@ -268,6 +268,9 @@ impl Reader {
                 Err(reason) => sink.refuse(InputPlace::default(), reason, &[]),
             }
         }
+        if self.roles.times.is_year_guessed {
+            sink.remark(InputPlace::default(), Remark::YearFirst);
+        }
         for (field, role, closest) in self.roles.never_found() {
             sink.remark(InputPlace::default(), Remark::NoField { field, role, closest });
         }

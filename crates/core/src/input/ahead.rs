@@ -80,7 +80,7 @@ mod tests {
     use alloc::string::{String, ToString};
     use alloc::vec::Vec;
 
-    use crate::{Engine, Format, Limits, Mapping, Position, Reader};
+    use crate::{Engine, Format, Limits, Mapping, Position, Reader, Remark};
 
     fn reader(format: Format) -> Reader {
         let mapping = Mapping {
@@ -105,6 +105,17 @@ mod tests {
         let time = |time: crate::Timestamp| time.to_string()[..16].to_string();
         let refused = engine.intake().refusals.iter().map(|refused| refused.reason.to_string());
         events.map(|event| event.time.map_or("-".into(), time)).chain(refused).collect()
+    }
+
+    #[test]
+    fn a_guess_that_the_year_comes_first_is_told() {
+        let is_told = |input: &str| {
+            let engine = read(Format::Csv, input);
+            engine.notices().iter().any(|notice| notice.remark == Remark::YearFirst)
+        };
+        assert!(is_told("type,at\nA,31/12/23\nA,31/12/24\n"));
+        assert!(!is_told("type,at\nA,99/12/23\nA,99/12/24\n"));
+        assert!(!is_told("type,at\nA,13/02/26\nA,14/02/26\n"));
     }
 
     #[test]

@@ -88,13 +88,18 @@ pub enum Remark {
         /// The stream that they are in.
         stream: String,
     },
+    /// The two digits of the year may come first or last in the dates. They were read as coming first.
+    YearFirst,
 }
 
 impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { input, line, count, remark } = self;
         match remark {
-            Remark::NoRows | Remark::NoField { .. } | Remark::NoSubject { .. } => {
+            Remark::NoRows
+            | Remark::YearFirst
+            | Remark::NoField { .. }
+            | Remark::NoSubject { .. } => {
                 write!(f, "{input}: ")?;
             }
             _ => write!(f, "{input}, line {line}: ")?,
@@ -140,6 +145,10 @@ impl fmt::Display for Notice {
                     "more than one column is called `{column}`, of which the last one is read"
                 )
             }
+            Remark::YearFirst => f.write_str(
+                "the dates are read with the year first; if it is last, set the time format `day-first` or \
+                 `month-first`",
+            ),
             Remark::Title => f.write_str("the header is here; what stands above it is a title"),
             Remark::NoRows => f.write_str("there is a header and no row below it"),
             Remark::NoField { field, role, closest } => {

@@ -18,6 +18,8 @@ pub(super) struct Times {
     /// The format was given, not detected.
     is_given: bool,
     is_decided: bool,
+    /// The year is taken to come first, although it could come last in all dates.
+    pub(super) is_year_guessed: bool,
 }
 
 impl Times {
@@ -49,6 +51,9 @@ impl Times {
             }
         }
         self.is_decided = is_last || self.format.order.is_some() || !seen.is_open();
+        self.is_year_guessed |= self.format.order.is_none()
+            && seen.order() == Some(DateOrder::Year)
+            && !seen.years.is_first;
         self.format.order = self.format.order.or(seen.order());
         self.format.unit = self.format.unit.or(seen.numbers.unit(is_table));
     }
