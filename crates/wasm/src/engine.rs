@@ -4,7 +4,7 @@ use everview_core as core;
 use everview_core::{Limits, Position, Value};
 use everview_protocol::definitions;
 use everview_protocol::javascript::{
-    Cell, Delta, Intake, Page, Quarantined, ReadOptions, RecordedEvent, ViewSummary,
+    Cell, Delta, Intake, Page, Quarantined, ReadOptions, RecordedEvent, RowError, ViewSummary,
 };
 use js_sys::Uint8Array;
 use tsify::Ts;
@@ -224,6 +224,16 @@ impl Engine {
     /// are the first 1,000 that it refused, and the first 1,000 that wait behind them.
     pub fn quarantine(&mut self) -> Result<Vec<Ts<Quarantined>>, JsValue> {
         self.engine().quarantine().map(|refused| out(&Quarantined::from(refused))).collect()
+    }
+
+    /// Returns the rows that a derived view leaves out at the playhead, since they cannot be computed.
+    ///
+    /// Throws `view-unknown`.
+    pub fn errors(&mut self, view: &str) -> Result<Vec<Ts<RowError>>, JsValue> {
+        named(self.engine(), view)?
+            .errors()
+            .map(|(key, error)| out(&RowError { key: cells(key), error: error.to_string() }))
+            .collect()
     }
 
     /// Returns the event at a position.

@@ -386,6 +386,18 @@ fn a_waiting_event_names_the_refused_one_and_a_rehearsal_finds_the_accepted_ones
 }
 
 #[wasm_bindgen_test]
+fn a_row_that_a_derived_view_leaves_out_has_an_error() {
+    let dividing = DEFINITIONS.replace("SUM(total)", "1 / (SUM(total) - 11)");
+    let mut engine = Engine::new(Some(dividing)).unwrap();
+    engine.read(&Uint8Array::from(EVENTS.as_bytes()), None).unwrap();
+
+    let errors = engine.errors("revenue").unwrap();
+    assert_eq!(errors.len(), 1);
+    assert!(errors[0].to_rust().unwrap().error.contains("zero"));
+    assert!(engine.errors("orders").unwrap().is_empty());
+}
+
+#[wasm_bindgen_test]
 fn an_argument_of_another_shape_is_refused_with_what_was_found() {
     let mut engine = engine();
     let mut refusal = |key: JsValue| {
