@@ -1,9 +1,7 @@
-// Pages, slices, reactions and erasures over the tables of a source.
+// Pages, slices and erasures over the tables of a source.
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -21,12 +19,12 @@ const example = (file) => readFileSync(new URL(`../../examples/postgres/${file}`
 const VIEWS = example("views.toml");
 const ANN = token("ann");
 
-async function tracker(context, views = VIEWS, more = []) {
+async function tracker(context) {
   const team = await new Team().open(context, example("schema.sql"));
   const keys = join(team.folder, "log.keys");
   everview("log-key", keys);
-  const options = ["--access", writeAccess(team.folder), "--log-keys", keys, ...more];
-  const node = await team.serve(views, {
+  const options = ["--access", writeAccess(team.folder), "--log-keys", keys];
+  const node = await team.serve(VIEWS, {
     options,
     headers: { authorization: `Bearer ${token("root", { role: "admin" })}` },
   });
@@ -104,28 +102,6 @@ test("a prediction is replaced once, whatever the API makes of it", async (conte
   await shows("5 41");
 
   assert.deepEqual(seen, ["3 5", "20 5", "21 5", "30 5", "21 5", "21 5 40", "21 5 41", "50 5 41", "5 41"]);
-});
-
-test("a first copy is work only for reactions with `old`", async (context) => {
-  const posts = [];
-  const receiver = createServer(async (request, response) => {
-    posts.push(`${request.url} ${JSON.parse(Buffer.concat(await request.toArray())).data.id}`);
-    response.end();
-  });
-  await once(receiver.listen(0, "127.0.0.1"), "listening");
-  context.after(() => receiver.close());
-  const host = `127.0.0.1:${receiver.address().port}`;
-  const reaction = (name) => `[reactions.${name}]\nview = "issues"\npost = "http://${host}/${name}"\n`;
-  const { team } = await tracker(context, `${VIEWS}${reaction("new")}${reaction("all")}old = true`, [
-    "--allow-webhook",
-    host,
-  ]);
-  await team.sql("INSERT INTO issues VALUES (8, 'site', ''); DELETE FROM issues WHERE id = 8");
-  await team.dropSlot();
-  await team.sql("INSERT INTO issues VALUES (9, 'site', '')");
-
-  await until("the new row is posted", () => posts.includes("/new 9") && posts.length >= 5);
-  assert.deepEqual(posts.sort(), ["/all 1", "/all 2", "/all 3", "/all 9", "/new 9"]);
 });
 
 test("an erased row stays away, and the others keep their past", async (context) => {

@@ -21,11 +21,13 @@ mod look;
 mod missing;
 mod receiver;
 mod settings;
+mod source;
 mod summary;
 mod transaction;
 mod webhook;
 mod worker;
 
+use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use everview_core::{Definitions, Engine, Position};
@@ -124,6 +126,7 @@ pub(crate) struct Reactions {
     changed: Notify,
     /// The position up to which the worker has followed the views, or has tried all it can.
     looked: watch::Sender<u64>,
+    synced_until: AtomicI64,
     summary: Mutex<Summary>,
     /// Locked by the worker. A program may listen at several addresses, and each starts one.
     seat: tokio::sync::Mutex<()>,
@@ -137,6 +140,7 @@ impl Reactions {
             journal: tokio::sync::Mutex::default(),
             changed: Notify::new(),
             looked: watch::Sender::new(u64::MAX),
+            synced_until: AtomicI64::new(i64::MIN),
             summary: Mutex::default(),
             seat: tokio::sync::Mutex::default(),
         }

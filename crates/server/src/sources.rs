@@ -84,8 +84,12 @@ impl SourceWatch {
         self.settings.is_some() || !development::is_on()
     }
 
+    pub(crate) fn has_tables(&self) -> bool {
+        !self.tables.borrow().is_empty()
+    }
+
     fn is_wanted(&self) -> bool {
-        self.settings.is_some() || !self.tables.borrow().is_empty()
+        self.settings.is_some() || self.has_tables()
     }
 
     fn report(&self, change: impl FnOnce(&mut SourceStatus)) {
@@ -119,7 +123,7 @@ impl Node {
 
     /// Returns true if the log has the latest changes of the tables, or none without any.
     pub(crate) fn is_source_current(&self) -> Option<bool> {
-        if self.source.tables.borrow().is_empty() {
+        if !self.source.has_tables() {
             return None;
         }
         self.source_status().map(|status| status.is_current())
@@ -135,7 +139,7 @@ impl Node {
     /// Waits until this node has every transaction that the database has committed so far. Returns
     /// false if that takes long.
     pub(crate) async fn sync_with_source(&self) -> bool {
-        if self.source.tables.borrow().is_empty() {
+        if !self.source.has_tables() {
             return true;
         }
         let start = Instant::now();

@@ -41,8 +41,15 @@ pub(super) struct Turn<'a> {
     pub(super) lineage: Option<Id>,
     /// In milliseconds since 1970.
     pub(super) now: i64,
+    pub(super) synced_until: i64,
     /// The attempts at the work of reactions that do not set their own number.
     pub(super) attempts: u32,
+}
+
+impl Turn<'_> {
+    fn is_due(&self, time: i64) -> bool {
+        time <= self.now.min(self.synced_until)
+    }
 }
 
 /// The time of work, and the position that orders work of one time.
@@ -168,7 +175,7 @@ impl Agenda {
     fn due(&mut self, turn: &Turn<'_>, most: usize) -> Vec<(Id, Key)> {
         let mut due = Vec::new();
         let mut waiting = Vec::new();
-        for &(slot, id) in self.queue.iter().take_while(|((time, _), _)| *time <= turn.now) {
+        for &(slot, id) in self.queue.iter().take_while(|((time, _), _)| turn.is_due(*time)) {
             if due.len() == most {
                 break;
             } else if turn.lanes.is_next(id) {

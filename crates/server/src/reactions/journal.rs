@@ -53,6 +53,7 @@ impl JournalRecord {
 pub(super) enum Pause {
     Operator,
     Import,
+    Source,
 }
 
 impl Pause {
@@ -60,6 +61,7 @@ impl Pause {
         match self {
             Self::Operator => "an operator has paused it",
             Self::Import => "an import is not complete",
+            Self::Source => "the node lacks the latest changes of the source",
         }
     }
 }
@@ -174,11 +176,17 @@ impl Journal {
         self.ledgers.values().filter_map(|ledger| ledger.cursor).min()
     }
 
-    pub(super) fn pause(&self, reaction: &str, now: i64) -> Option<Pause> {
-        if self.ledgers.get(reaction).is_some_and(|ledger| ledger.is_paused) {
-            return Some(Pause::Operator);
+    pub(super) fn pause(&self, node: &Node, reaction: &str, now: i64) -> Option<Pause> {
+        let ledger = self.ledgers.get(reaction)?;
+        if ledger.is_paused {
+            Some(Pause::Operator)
+        } else if self.imports.running(now).next().is_some() {
+            Some(Pause::Import)
+        } else if !ledger.open.is_empty() && node.is_source_current() == Some(false) {
+            Some(Pause::Source)
+        } else {
+            None
         }
-        self.imports.running(now).next().map(|_| Pause::Import)
     }
 
     pub(super) fn ledger(&mut self, reaction: &str) -> &mut Ledger {

@@ -71,7 +71,7 @@ impl Summary {
                 totals: ledger.totals,
                 skipped: ledger.skipped(),
                 problem,
-                pause: journal.pause(name, clock::now().millis()),
+                pause: journal.pause(node, name, clock::now().millis()),
                 lacks_identity: declared.without_identity.contains(name),
             };
             Some((name.clone(), tally))
@@ -112,7 +112,7 @@ impl Summary {
                 (held, "has rows without a time or a stream, or stale ones"),
                 (
                     tally.skipped,
-                    "has skipped rows that an import, an erasure or a release has brought",
+                    "has skipped rows that an import, a copy, an erasure or a release has brought",
                 ),
             ];
             for (count, text) in troubles.into_iter().filter(|(count, _)| 0 < *count) {
@@ -172,7 +172,7 @@ impl Summary {
         registry.register("reaction_stopped", "1 while a reaction cannot go on", stopped);
         registry.register(
             "reaction_paused",
-            "1 while an operator or an import holds a reaction",
+            "1 while an operator, an import or the source holds a reaction",
             paused,
         );
         registry.register("reaction_skipped_rows", "Rows that have got no work", skipped);

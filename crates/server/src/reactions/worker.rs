@@ -56,7 +56,14 @@ pub(crate) struct Working {
 impl Working {
     pub(crate) fn start(runtime: &Runtime, node: Arc<Node>) -> Self {
         let (stop, stopped) = oneshot::channel();
-        Self { stop, task: runtime.spawn(Worker::new(node).run(stopped)) }
+        let worker = Worker::new(Arc::clone(&node));
+        let task = runtime.spawn(async move {
+            tokio::select! {
+                () = worker.run(stopped) => {}
+                _ = node.keep_reactions_synced() => {}
+            }
+        });
+        Self { stop, task }
     }
 
     /// Begins no more work, and records the outcomes that come soon, so that no node repeats them.
@@ -328,6 +335,7 @@ impl Worker {
             definitions: declared.digest,
             lineage: self.history.terms().first().map(|term| Id(term.lineage.get())),
             now: clock::now().millis(),
+            synced_until: node.synced_until(),
             attempts: settings.attempts,
         };
         for (task, ending) in &self.landed {

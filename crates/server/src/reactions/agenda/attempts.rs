@@ -39,7 +39,7 @@ impl Agenda {
             return None;
         };
         let time = self.plan(turn, id, Arc::clone(&key), &row)?;
-        if turn.now < time || !turn.lanes.is_next(id) {
+        if !turn.is_due(time) || !turn.lanes.is_next(id) {
             return None;
         }
         let work = self.work(turn, id)?;

@@ -30,7 +30,7 @@ impl Worker {
     ) -> Option<Allowance> {
         let free = AT_ONCE.saturating_sub(self.agendas.get(&reaction.name)?.flying());
         let is_stopped = self.node.reactions.problem(reaction, journal).is_some();
-        if free == 0 || is_stopped || journal.pause(&reaction.name, now).is_some() {
+        if free == 0 || is_stopped || journal.pause(&self.node, &reaction.name, now).is_some() {
             return None;
         }
         let receiver = receiver_of(reaction);
@@ -65,7 +65,8 @@ impl Worker {
             if agenda.is_busy() {
                 return Some(now);
             }
-            Some(agenda.next_due()?.max(self.allowance(reaction, journal, now)?.from))
+            let due = agenda.next_due().filter(|due| *due <= self.node.synced_until())?;
+            Some(due.max(self.allowance(reaction, journal, now)?.from))
         };
         self.declared.reactions.iter().filter_map(|reaction| of(reaction)).min()
     }

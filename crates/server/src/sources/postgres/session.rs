@@ -97,12 +97,24 @@ impl Session {
             return self.batch.write().await;
         }
         self.check_outboxes(source, |_| true)?;
+        let was_read_on = slot.is_some_and(|it| self.batch.cursor.lsn < it.confirmed);
+        if was_read_on && publications == self.batch.state.publications {
+            self.repeat_first_copies();
+        }
         self.replace_slot(slot, publications).await
     }
 
     /// Returns true if a slot has all changes after the cursor. `PostgreSQL` would skip the others in silence.
     pub(super) fn goes_on(&self, slot: Option<ReplicationSlot>) -> bool {
         slot.is_some_and(|slot| !slot.is_lost && slot.confirmed <= self.batch.cursor.lsn)
+    }
+
+    /// Makes the next copy of each plain table history, for a log that has lost its last changes.
+    /// Reactions may have acted on those, and would do so again under other ids.
+    fn repeat_first_copies(&mut self) {
+        for table in self.tables.iter().filter(|table| !table.has_events()) {
+            self.batch.state_of(table).is_copied = false;
+        }
     }
 
     /// Refuses another database than the log has, since its rows would replace all others.

@@ -1,0 +1,38 @@
+//! Keeps reactions from acting on rows that the source has removed, while the node does not know it yet.
+
+use std::convert::Infallible;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use crate::clock;
+use crate::node::Node;
+
+const SYNC_PAUSE: Duration = Duration::from_millis(500);
+
+impl Node {
+    /// Returns the time up to which the views have all changes, in milliseconds since 1970. Work with a
+    /// later time waits.
+    pub(super) fn synced_until(&self) -> i64 {
+        if self.source.has_tables() {
+            self.reactions.synced_until.load(Ordering::Relaxed)
+        } else {
+            i64::MAX
+        }
+    }
+
+    /// Moves that time on.
+    pub(super) async fn keep_reactions_synced(&self) -> Infallible {
+        loop {
+            let start = clock::now().millis();
+            let is_needed =
+                self.source.has_tables() && !self.reactions.declared().reactions.is_empty();
+            if is_needed && self.sync_with_source().await && self.views.catch_up().await {
+                self.reactions.synced_until.store(start, Ordering::Relaxed);
+                self.reactions.changed.notify_one();
+            }
+            sleep(SYNC_PAUSE).await;
+        }
+    }
+}
