@@ -11,7 +11,7 @@ import { until } from "./machine.mjs";
 import { large, Team } from "./source.mjs";
 import { token, writeAccess } from "./users.mjs";
 
-const inPackage = (file) => import(pathToFileURL(join(process.env.PACKAGE, file)).href);
+const inPackage = (file, folder = process.env.PACKAGE) => import(pathToFileURL(join(folder, file)).href);
 const { Everview } = await inPackage("everview.js");
 const { Rows } = await inPackage("rows/index.js");
 
@@ -102,6 +102,28 @@ test("a prediction is replaced once, whatever the API makes of it", async (conte
   await shows("5 41");
 
   assert.deepEqual(seen, ["3 5", "20 5", "21 5", "30 5", "21 5", "21 5 40", "21 5 41", "50 5 41", "5 41"]);
+});
+
+const { RELEASED_PACKAGE } = process.env;
+const skip = !RELEASED_PACKAGE && "RELEASED_PACKAGE is not set";
+test("the released client follows a slice of tables", { skip }, async (context) => {
+  const { team, node } = await tracker(context);
+  const released = await inPackage("everview.js", RELEASED_PACKAGE);
+  const page = await released.Everview.open();
+  context.after(() => page.close());
+  await page.follow(node.url, { token: ANN });
+  const shows = (points) =>
+    until(`the page shows ${points}`, async () => {
+      const rows = await page.query({ view: "issues", orderBy: "id" });
+      return rows.map((row) => row.points).join(" ") === points;
+    });
+  await shows("3 5");
+  await team.sql(`INSERT INTO members VALUES ('ann', 'app'); UPDATE issues SET title = ${large(1_000)}`);
+  await shows("3 5 8");
+  await team.database.machines[0].kill("SIGQUIT");
+  await team.database.mend();
+  await team.sql("TRUNCATE members; INSERT INTO members VALUES ('ann', 'app')");
+  await shows("8");
 });
 
 test("an erased row stays away, and the others keep their past", async (context) => {
