@@ -91,6 +91,7 @@ const calls = {
     subscribe: [[{ view: "orders" }]],
     unsubscribe: [[1]],
     violations: [["orders"]],
+    errors: [["orders"]],
     why: [["orders", ["o-1"], "type"], [1]],
   },
   Reader: { constructor: [[], [{}]] },
