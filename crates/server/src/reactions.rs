@@ -126,6 +126,7 @@ pub(crate) struct Reactions {
     changed: Notify,
     /// The position up to which the worker has followed the views, or has tried all it can.
     looked: watch::Sender<u64>,
+    /// The time at which the last complete sync with the source began.
     synced_until: AtomicI64,
     summary: Mutex<Summary>,
     /// Locked by the worker. A program may listen at several addresses, and each starts one.

@@ -41,6 +41,7 @@ pub(super) struct Turn<'a> {
     pub(super) lineage: Option<Id>,
     /// In milliseconds since 1970.
     pub(super) now: i64,
+    /// The time up to which the views have the changes of the source.
     pub(super) synced_until: i64,
     /// The attempts at the work of reactions that do not set their own number.
     pub(super) attempts: u32,

@@ -60,7 +60,7 @@ impl Pause {
     pub(super) const fn reason(self) -> &'static str {
         match self {
             Self::Operator => "an operator has paused it",
-            Self::Import => "an import is not complete",
+            Self::Import => "a copy or an import is not complete",
             Self::Source => "the node lacks the latest changes of the source",
         }
     }

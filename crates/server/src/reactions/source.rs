@@ -1,4 +1,4 @@
-//! Keeps reactions from acting on rows that the source has removed, while the node does not know it yet.
+//! Keeps reactions from acting on a row whose removal the node has not read from the source yet.
 
 use std::convert::Infallible;
 use std::sync::atomic::Ordering;
@@ -22,7 +22,7 @@ impl Node {
         }
     }
 
-    /// Moves that time on.
+    /// Syncs with the source again and again, and wakes the worker after each time.
     pub(super) async fn keep_reactions_synced(&self) -> Infallible {
         loop {
             let start = clock::now().millis();

@@ -33,7 +33,9 @@ pub(crate) enum SourceError {
     MissingSql { problem: String, sql: String },
     #[error("{cause}. To go on without what is missing, start with --source-accept-gap {lsn}")]
     Gap { cause: String, lsn: String },
-    #[error("process {pid} uses the slot {slot}: stop its node, or choose another --source-name")]
+    #[error(
+        "process {pid} uses the slot {slot}: stop its node, or choose another --source-name if that has another log"
+    )]
     SlotInUse { slot: String, pid: i32 },
     #[error("the copy has made way for process {0}, which needs a lock")]
     InTheWay(i32),

@@ -48,7 +48,7 @@ pub(super) struct TableState {
     pub(super) key: Vec<String>,
     /// The shape in which the log has its rows; none while it is stale.
     pub(super) shape: Option<String>,
-    /// True once its first copy is complete.
+    /// True once its first copy is complete. A restored log makes that of a plain table again.
     pub(super) is_copied: bool,
     pub(super) notices: Notices,
 }

@@ -97,8 +97,8 @@ impl Session {
             return self.batch.write().await;
         }
         self.check_outboxes(source, |_| true)?;
-        let was_read_on = slot.is_some_and(|it| self.batch.cursor.lsn < it.confirmed);
-        if was_read_on && publications == self.batch.state.publications {
+        let is_slot_ahead = slot.is_some_and(|it| self.batch.cursor.lsn < it.confirmed);
+        if is_slot_ahead && publications == self.batch.state.publications {
             self.repeat_first_copies();
         }
         self.replace_slot(slot, publications).await

@@ -25,7 +25,7 @@ const TAIL = linesOf([closed("paid"), opened("timed-later", PAST)]);
 async function beginImport(site, ...options) {
   const done = promisify(execFile)(process.env.EVERVIEW, ["import", "-", "--node", site.server.url, ...options]);
   await new Promise((resolve) => done.child.stdin.write(HEAD, resolve));
-  await site.has("r", { pause: "an import is not complete", held: 1 });
+  await site.has("r", { pause: "a copy or an import is not complete", held: 1 });
   return { done, child: done.child };
 }
 
