@@ -217,6 +217,7 @@ impl Agenda {
         self.is_under_way = !sight.is_at_head && has_moved || !sight.appeared.is_empty();
         self.problem = None;
         self.is_at_head = sight.is_at_head;
+        self.outdate_census(turn);
         if let Some(old) = sight.old {
             self.begin(turn, old, sight.head);
         }

@@ -20,7 +20,7 @@ pub(super) type KnownRows = Arc<BTreeSet<ShortId>>;
 /// The result of comparing a view with the known rows, kept up as rows come and go.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Census {
-    /// Names the view and its definitions; none if the reaction was away since.
+    /// Names the view and its definitions; none if the reaction was away or had others since.
     pub(super) view: Option<Id>,
     /// The first lineage of the log at that time. It tells any later worker of an erasure since.
     pub(super) lineage: Option<Id>,

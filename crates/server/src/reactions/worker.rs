@@ -56,6 +56,8 @@ pub(crate) struct Working {
 impl Working {
     pub(crate) fn start(runtime: &Runtime, node: Arc<Node>) -> Self {
         let (stop, stopped) = oneshot::channel();
+        // A release right after the start has to wait for the first turn.
+        node.reactions.looked.send_replace(0);
         let worker = Worker::new(Arc::clone(&node));
         let task = runtime.spawn(async move {
             tokio::select! {

@@ -134,8 +134,8 @@ impl Entrance {
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());
         runtime.spawn(read_again((access, tls), Arc::clone(node), reloaded));
-        ready(http::routes(Arc::clone(node), allowed, guard, forwarder));
         let working = Working::start(&runtime, Arc::clone(node));
+        ready(http::routes(Arc::clone(node), allowed, guard, forwarder));
         Ok(Running { address, stop, serving, working, reloads, runtime, everview })
     }
 }

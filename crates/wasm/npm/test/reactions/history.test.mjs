@@ -101,6 +101,20 @@ for (const [loss, reactions, views] of [
   });
 }
 
+test("a rollback that comes before the rows are counted finds those that came meanwhile", async (context) => {
+  const site = await Site.open(context);
+  await site.define(TIMED);
+  // The rows of this work are searched first.
+  await site.server.post(...Array.from({ length: 5_000 }, (_, number) => opened(`${number}`, FUTURE)));
+  await site.has("r", { waiting: 5_000 });
+
+  await site.define(TIMED, NO_TASKS);
+  await site.server.post(opened("missed", PAST), opened("ahead", FUTURE));
+  await site.define(TIMED);
+
+  await site.has("r", { done: 0, waiting: 5_001, failed: 0, skipped_rows: [{ subject: "missed", due: PAST }] });
+});
+
 test("after a restore, an event has its id at another position, and another event has not", async (context) => {
   const site = await Site.open(context);
   await site.define({ r: {} });
