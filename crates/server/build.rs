@@ -74,8 +74,7 @@ fn build_page(root: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
     Ok(folder)
 }
 
-/// Adds the compressed files of a folder to `list`, each with its name in the dashboard and its
-/// bytes.
+/// Adds the compressed files of a folder to `list`, each with its path and its bytes.
 fn add(folder: &Path, prefix: &str, list: &mut String) -> Result<(), Box<dyn Error>> {
     let mut paths: Vec<_> = fs::read_dir(folder)?
         .map(|entry| Ok(entry?.path()))
@@ -85,7 +84,7 @@ fn add(folder: &Path, prefix: &str, list: &mut String) -> Result<(), Box<dyn Err
         let name = path.file_name().and_then(|name| name.to_str()).ok_or("a name is no text")?;
         if path.is_dir() {
             add(&path, &format!("{prefix}{name}/"), list)?;
-        } else if let Some(name) = name.strip_suffix(".gz") {
+        } else if path.extension().is_some_and(|it| it == "gz" || it == "br") {
             let path = path.to_str().ok_or("the folder's name is no text")?;
             writeln!(list, "({:?}, include_bytes!({path:?})),", format!("{prefix}{name}"))?;
         }

@@ -206,3 +206,18 @@ test("every page works under the server's content security policy", async ({ pag
     }
   }
 });
+
+test("the page's module is the same in each encoding that a client accepts", async ({ page }) => {
+  const [request] = await Promise.all([page.waitForRequest(/\.wasm$/), page.goto(server.url)]);
+  const plain = await fetch(request.url(), { headers: { "accept-encoding": "identity" } });
+  const bytes = Buffer.from(await plain.arrayBuffer());
+  expect(plain.headers.get("content-encoding")).toBeNull();
+  // A quick build has no Brotli.
+  const smallest = process.env.EVERVIEW_FULL ? "br" : "gzip";
+
+  for (const [accepted, encoding] of Object.entries({ "gzip, br": smallest, "br;q=0, gzip": "gzip", gzip: "gzip" })) {
+    const response = await fetch(request.url(), { headers: { "accept-encoding": accepted } });
+    expect(response.headers.get("content-encoding")).toBe(encoding);
+    expect(bytes.equals(Buffer.from(await response.arrayBuffer()))).toBe(true);
+  }
+});

@@ -31,7 +31,7 @@ pub(super) struct Dense;
 
 /// Compresses a response with text, or a [`Dense`] one, if the client accepts gzip.
 pub(super) async fn pack(request: Request, next: Next) -> Response {
-    let is_accepted = is_accepted(request.headers());
+    let is_accepted = accepts(request.headers(), "gzip");
     let mut response = next.run(request).await;
     let is_dense = response.extensions().get::<Dense>().is_some();
     let headers = response.headers_mut();
@@ -52,14 +52,14 @@ pub(super) async fn pack(request: Request, next: Next) -> Response {
     })
 }
 
-/// Returns true if the client accepts gzip.
-pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
+/// Returns true if the client accepts a content encoding.
+pub(super) fn accepts(headers: &HeaderMap, encoding: &str) -> bool {
     let accepted = headers.get_all(header::ACCEPT_ENCODING).iter();
     let mut names =
         accepted.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
     names.any(|name| {
         let (name, weight) = name.split_once(';').unwrap_or((name, ""));
-        name.trim().eq_ignore_ascii_case("gzip") && !matches!(weight.trim(), "q=0" | "q=0.0")
+        name.trim().eq_ignore_ascii_case(encoding) && !matches!(weight.trim(), "q=0" | "q=0.0")
     })
 }
 

@@ -33,7 +33,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; 
 
 /// The start page with [`CONNECTED`], compressed.
 static CONNECTED_INDEX: LazyLock<Bytes> = LazyLock::new(|| {
-    let index = find(INDEX).as_deref().map(unpacked).unwrap_or_default();
+    let index = find(&format!("{INDEX}.gz")).as_deref().map(unpacked).unwrap_or_default();
     let index = String::from_utf8_lossy(&index).replacen("<head>", CONNECTED, 1);
     let mut packed = GzEncoder::new(Vec::new(), Compression::best());
     // Writing to memory cannot fail.
@@ -46,7 +46,7 @@ pub(super) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Re
     let name = address.path().trim_start_matches('/');
     let name = if name.is_empty() { INDEX } else { name };
     let is_read = matches!(method, Method::GET | Method::HEAD);
-    let Some(file) = find(name).filter(|_| is_read) else {
+    let Some(file) = find(&format!("{name}.gz")).filter(|_| is_read) else {
         if name == INDEX && is_read {
             // A success, because clients see by the answer of this address that there is a node.
             return Html(MISSING).into_response();
@@ -63,13 +63,19 @@ pub(super) async fn read(method: Method, address: Uri, headers: HeaderMap) -> Re
         (header::REFERRER_POLICY, "no-referrer"),
         (header::VARY, "accept-encoding"),
     ];
-    if gzip::is_accepted(&headers) {
+    // Browsers accept Brotli only over HTTPS and on loopback, so each file has a form in gzip too.
+    if gzip::accepts(&headers, "br")
+        && let Some(smaller) = find(&format!("{name}.br"))
+    {
+        return (about, [(header::CONTENT_ENCODING, "br")], smaller).into_response();
+    }
+    if gzip::accepts(&headers, "gzip") {
         return (about, [(header::CONTENT_ENCODING, "gzip")], file).into_response();
     }
     (about, unpacked(&file)).into_response()
 }
 
-/// Returns a file, compressed with gzip. There is none if the dashboard was not built before the program.
+/// Returns a compressed file. There is none if the dashboard was not built before the program.
 #[cfg(not(feature = "demo"))]
 fn find(name: &str) -> Option<Bytes> {
     static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
@@ -79,9 +85,9 @@ fn find(name: &str) -> Option<Bytes> {
 /// Reads a file from the working directory, since the demo's node starts before its dashboard is built.
 #[cfg(feature = "demo")]
 fn find(name: &str) -> Option<Bytes> {
-    use std::path::{Component, PathBuf};
+    use std::path::{Component, Path};
 
-    let file = PathBuf::from(format!("{name}.gz"));
+    let file = Path::new(name);
     let is_inside = file.components().all(|part| matches!(part, Component::Normal(_)));
     is_inside.then(|| std::fs::read(file))?.ok().map(Bytes::from)
 }

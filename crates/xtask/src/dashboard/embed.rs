@@ -10,7 +10,7 @@ use flate2::Compression;
 use flate2::read::GzEncoder;
 
 use crate::build::Build;
-use crate::{folder, project};
+use crate::{folder, project, shell};
 
 /// The folder that the server's build script reads. It is inside the crate, so that a published
 /// crate has the page.
@@ -49,6 +49,17 @@ fn pack(from: &Path, to: &Path, build: Build) -> Result<()> {
             zopfli::compress(options, zopfli::Format::Gzip, file, &mut packed)?;
         }
         packed.into_inner()?;
+        if build != Build::Quick && path.extension().is_some_and(|it| it == "wasm") {
+            pack_with_brotli(&path, &to.join(format!("{name}.br")))?;
+        }
     }
     Ok(())
+}
+
+/// Brotli makes a module a fifth smaller than gzip does. Node.js has it, while a crate would have to be
+/// compiled before anyone's first `cargo xtask`.
+fn pack_with_brotli(from: &Path, to: &Path) -> Result<()> {
+    let mut node = shell::command("node");
+    node.args(["-e", "process.stdin.pipe(zlib.createBrotliCompress()).pipe(process.stdout)"]);
+    shell::run(node.stdin(File::open(from)?).stdout(File::create(to)?))
 }
