@@ -268,8 +268,8 @@ impl Reader {
                 Err(reason) => sink.refuse(InputPlace::default(), reason, &[]),
             }
         }
-        if self.roles.times.is_year_guessed {
-            sink.remark(InputPlace::default(), Remark::YearFirst);
+        if let Some(guess) = self.roles.times.guess() {
+            sink.remark(InputPlace::default(), guess);
         }
         for (field, role, closest) in self.roles.never_found() {
             sink.remark(InputPlace::default(), Remark::NoField { field, role, closest });

@@ -108,14 +108,23 @@ mod tests {
     }
 
     #[test]
-    fn a_guess_that_the_year_comes_first_is_told() {
-        let is_told = |input: &str| {
-            let engine = read(Format::Csv, input);
-            engine.notices().iter().any(|notice| notice.remark == Remark::YearFirst)
-        };
-        assert!(is_told("type,at\nA,31/12/23\nA,31/12/24\n"));
-        assert!(!is_told("type,at\nA,99/12/23\nA,99/12/24\n"));
-        assert!(!is_told("type,at\nA,13/02/26\nA,14/02/26\n"));
+    fn a_guess_at_the_place_of_the_year_is_told() {
+        for (one, other, guess) in [
+            ("31/12/23", "31/12/24", Some(true)),
+            ("01.01.24", "01.01.25", Some(true)),
+            ("23/12/31", "24/12/31", Some(false)),
+            ("05.02.26", "06.02.26", Some(false)),
+            ("99/12/23", "99/12/24", None),
+            ("2/13/26", "2/14/26", None),
+            ("13/02/2026", "14/02/2026", None),
+        ] {
+            let engine = read(Format::Csv, &format!("type,at\nA,{one}\nA,{other}\n"));
+            let told = engine.notices().iter().find_map(|notice| match notice.remark {
+                Remark::UnclearYear { is_first } => Some(is_first),
+                _ => None,
+            });
+            assert_eq!(told, guess, "{one}");
+        }
     }
 
     #[test]

@@ -88,8 +88,11 @@ pub enum Remark {
         /// The stream that they are in.
         stream: String,
     },
-    /// The two digits of the year may come first or last in the dates. They were read as coming first.
-    YearFirst,
+    /// The two digits of the year may come first or last in the dates.
+    UnclearYear {
+        /// True if they were read as coming first.
+        is_first: bool,
+    },
 }
 
 impl fmt::Display for Notice {
@@ -97,7 +100,7 @@ impl fmt::Display for Notice {
         let Self { input, line, count, remark } = self;
         match remark {
             Remark::NoRows
-            | Remark::YearFirst
+            | Remark::UnclearYear { .. }
             | Remark::NoField { .. }
             | Remark::NoSubject { .. } => {
                 write!(f, "{input}: ")?;
@@ -111,7 +114,7 @@ impl fmt::Display for Notice {
             }
             Remark::OtherContent { id } => write!(
                 f,
-                "{count} {events} dropped that have the source and id of another one but are not the same, \
+                "{count} {events} dropped with the source and id of another one but not the same content, \
                  such as `{id}`"
             ),
             Remark::SameId { id, given } => write!(
@@ -145,7 +148,10 @@ impl fmt::Display for Notice {
                     "more than one column is called `{column}`, of which the last one is read"
                 )
             }
-            Remark::YearFirst => f.write_str(
+            Remark::UnclearYear { is_first: false } => f.write_str(
+                "the dates are read with the year last; if it is first, set the time format `year-first`",
+            ),
+            Remark::UnclearYear { is_first: true } => f.write_str(
                 "the dates are read with the year first; if it is last, set the time format `day-first` or \
                  `month-first`",
             ),

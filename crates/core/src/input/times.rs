@@ -3,8 +3,8 @@
 use alloc::string::String;
 use core::cmp::Ordering;
 
-use super::RefuseReason;
 use super::column::is_missing;
+use super::{RefuseReason, Remark};
 use crate::json::Json;
 use crate::time::{
     DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, number_in, whole, written,
@@ -18,8 +18,8 @@ pub(super) struct Times {
     /// The format was given, not detected.
     is_given: bool,
     is_decided: bool,
-    /// The year is taken to come first, although it could come last in all dates.
-    pub(super) is_year_guessed: bool,
+    /// All dates could have their year at either end.
+    is_year_guessed: bool,
 }
 
 impl Times {
@@ -30,6 +30,12 @@ impl Times {
     /// Returns true if later records cannot change the format.
     pub(super) const fn is_decided(self) -> bool {
         self.is_decided
+    }
+
+    /// Returns the remark for a format that the times do not prove.
+    pub(super) fn guess(self) -> Option<Remark> {
+        let is_first = self.format.order == Some(DateOrder::Year);
+        self.is_year_guessed.then_some(Remark::UnclearYear { is_first })
     }
 
     /// Detects the format from the first times of an input, which are JSON values. A given format
@@ -51,9 +57,8 @@ impl Times {
             }
         }
         self.is_decided = is_last || self.format.order.is_some() || !seen.is_open();
-        self.is_year_guessed |= self.format.order.is_none()
-            && seen.order() == Some(DateOrder::Year)
-            && !seen.years.is_first;
+        self.is_year_guessed |=
+            self.format.order.is_none() && !seen.is_open() && seen.years.fit_both_ends();
         self.format.order = self.format.order.or(seen.order());
         self.format.unit = self.format.unit.or(seen.numbers.unit(is_table));
     }
@@ -161,6 +166,10 @@ impl Years {
                 *span = Some((earliest.min(time), latest.max(time)));
             }
         }
+    }
+
+    const fn fit_both_ends(&self) -> bool {
+        self.first.is_some() && !self.is_first && !self.is_last
     }
 
     /// Returns true if the dates begin with their year, or none if that is not clear.
