@@ -22,12 +22,11 @@ impl Node {
         }
     }
 
-    /// Syncs with the source again and again, and wakes the worker after each time.
+    /// Syncs with the source while this node does the work, and wakes the worker after each time.
     pub(super) async fn keep_reactions_synced(&self) -> Infallible {
         loop {
             let start = clock::now().millis();
-            let is_needed =
-                self.source.has_tables() && !self.reactions.declared().reactions.is_empty();
+            let is_needed = self.source.has_tables() && self.reactions.summary().is_working;
             if is_needed && self.sync_with_source().await && self.views.catch_up().await {
                 self.reactions.synced_until.store(start, Ordering::Relaxed);
                 self.reactions.changed.notify_one();

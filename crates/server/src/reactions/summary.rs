@@ -34,7 +34,7 @@ pub(super) enum ReactionProblem {
 /// The numbers of all reactions.
 #[derive(Debug, Default)]
 pub(crate) struct Summary {
-    is_working: bool,
+    pub(super) is_working: bool,
     pub(super) reactions: BTreeMap<String, Tally>,
 }
 
