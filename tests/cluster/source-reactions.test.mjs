@@ -33,7 +33,7 @@ async function shop(context, reactions, { store, options = [] } = {}) {
   const reports = (is) =>
     until(`the reaction has ${is}`, async () => {
       const { reactions, text } = await node.ask("/reactions");
-      return is(reactions[0]) || Promise.reject(text);
+      return is(...reactions) || Promise.reject(text);
     });
   return { team, node, posts, reports };
 }
@@ -68,11 +68,12 @@ for (const [name, setup] of Object.entries(setups)) {
 }
 
 test("a restored log skips the rows that may have had their work", async (context) => {
-  const { team, node, posts, reports } = await shop(context, { new: "" });
+  const { team, node, posts, reports } = await shop(context, { new: "", old: "old = true" });
+  await reports((_, old) => old.done === 1);
   const words = [join(team.folder, "backup"), "--data", join(team.folder, "A")];
   everview("backup", ...words);
   const [{ lsn }] = await team.sql("INSERT INTO unpaid VALUES (2) RETURNING pg_current_wal_insert_lsn() AS lsn");
-  await reports((it) => it.done === 1);
+  await reports((it, old) => it.done === 1 && old.done === 2);
   const confirmed = "SELECT 1 FROM pg_replication_slots WHERE $1 < confirmed_flush_lsn";
   await until("the slot has moved", async () => (await team.sql(confirmed, [lsn])).length === 1);
   await node.kill();
@@ -81,6 +82,6 @@ test("a restored log skips the rows that may have had their work", async (contex
   await team.synced();
   await team.sql("INSERT INTO unpaid VALUES (3)");
 
-  await reports((it) => it.done === 1 && it.skipped === 2);
-  assert.deepEqual(posts, ["/new 2", "/new 3"]);
+  await reports((it, old) => it.done === 1 && it.skipped === 2 && old.done === 2 && old.skipped === 1);
+  assert.deepEqual(posts.sort(), ["/new 2", "/new 3", "/old 1", "/old 2", "/old 3"]);
 });

@@ -13,8 +13,9 @@ use super::id::{Id, ShortId, ShortIds};
 /// How long the reactions rest after an import has announced a batch.
 const REST_MILLIS: i64 = 120_000;
 
-/// The number that stands for the first copy of a source. That of an import is a hash.
-const COPY: u32 = u32::MAX;
+/// The numbers that stand for the copies of a source. That of an import is a hash.
+const FIRST_COPY: u32 = u32::MAX;
+const COPY_AFTER_RESTORE: u32 = u32::MAX - 1;
 
 /// The next step of an import.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -67,9 +68,9 @@ impl ImportStep {
         Self { import, stage, overdue, events: ShortIds::default() }
     }
 
-    /// Creates a step of the first copy of a source.
-    pub(crate) fn of_copy(stage: ImportStage) -> Self {
-        Self::new(COPY, stage, false)
+    /// Creates a step of the first copy of a source, or of the one after a restore.
+    pub(crate) fn of_copy(stage: ImportStage, is_restored: bool) -> Self {
+        Self::new(if is_restored { COPY_AFTER_RESTORE } else { FIRST_COPY }, stage, false)
     }
 
     pub(crate) fn add_event(&mut self, source: &str, id: &str) {
@@ -152,7 +153,7 @@ impl Imports {
     pub(super) fn time_of(&self, position: u64, event: Id, takes_old: bool) -> Option<i64> {
         let has_it = |batch: &&Batch| {
             batch.end.is_none_or(|end| position <= end)
-                && !(takes_old && batch.import == COPY)
+                && !(takes_old && batch.import == FIRST_COPY)
                 && batch.events.binary_search(&event.short()).is_ok()
         };
         self.batches

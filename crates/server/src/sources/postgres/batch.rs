@@ -166,7 +166,8 @@ impl OpenBatch {
     pub(super) async fn add_history(&mut self, event: SourceEvent) -> Result<(), SourceError> {
         self.add(vec![event]).await?;
         if let Some(SourceEvent { event, .. }) = self.events.last() {
-            let step = self.history.get_or_insert_with(|| ImportStep::of_copy(ImportStage::Batch));
+            let empty = || ImportStep::of_copy(ImportStage::Batch, self.state.is_restored);
+            let step = self.history.get_or_insert_with(empty);
             step.add_event(&event.source, &event.id);
         }
         Ok(())

@@ -41,6 +41,9 @@ pub(super) struct SourceState {
     pub(super) publications: Vec<u32>,
     /// All tables that the definitions have ever named.
     pub(super) tables: BTreeMap<String, TableState>,
+    /// True if the log has lost its last changes, until the tables are copied again.
+    #[serde(default)]
+    pub(super) is_restored: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -80,10 +80,11 @@ impl Session {
             state.shape = Some(table.shape.clone());
             has_first_copy |= !std::mem::replace(&mut state.is_copied, true);
         }
+        let is_restored = std::mem::take(&mut batch.state.is_restored);
         batch.commit(Cursor { changes: 0, ..batch.cursor });
         batch.write().await?;
         if has_first_copy {
-            batch.node.announce_import(&ImportStep::of_copy(ImportStage::End)).await?;
+            batch.node.announce_import(&ImportStep::of_copy(ImportStage::End, is_restored)).await?;
         }
         Ok(())
     }

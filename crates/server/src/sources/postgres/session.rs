@@ -114,6 +114,7 @@ impl Session {
     fn repeat_first_copies(&mut self) {
         for table in self.tables.iter().filter(|table| !table.has_events()) {
             self.batch.state_of(table).is_copied = false;
+            self.batch.state.is_restored = true;
         }
     }
 
