@@ -95,18 +95,23 @@ pub enum Remark {
     },
 }
 
-impl fmt::Display for Notice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { input, line, count, remark } = self;
+impl Notice {
+    fn write_place(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { input, line, remark, .. } = self;
         match remark {
             Remark::NoRows
             | Remark::UnclearYear { .. }
             | Remark::NoField { .. }
-            | Remark::NoSubject { .. } => {
-                write!(f, "{input}: ")?;
-            }
-            _ => write!(f, "{input}, line {line}: ")?,
+            | Remark::NoSubject { .. } => write!(f, "{input}: "),
+            _ => write!(f, "{input}, line {line}: "),
         }
+    }
+}
+
+impl fmt::Display for Notice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write_place(f)?;
+        let Self { count, remark, .. } = self;
         let events = if *count == 1 { "event" } else { "events" };
         match remark {
             Remark::Repeated { id } => {
