@@ -91,10 +91,12 @@ export class Machine {
 export class Link {
   #sockets = new Set();
   #isCut = false;
+  #isUnplugged = false;
 
   /** `change` may rewrite the bytes on their way there. */
   async open(target, change = (bytes) => bytes) {
     this.server = createServer({ noDelay: true }, (near) => {
+      if (this.#isUnplugged) return near.destroy();
       const far = connect({ host: "127.0.0.1", port: target, noDelay: true });
       near.on("data", (bytes) => far.write(change(bytes)));
       far.on("data", (bytes) => near.write(bytes));
@@ -112,6 +114,12 @@ export class Link {
   cut(isCut) {
     this.#isCut = isCut;
     this.#sockets.forEach((socket) => (isCut ? socket.pause() : socket.resume()));
+  }
+
+  /** Ends all connections, and new ones at once, as on a device without a network. */
+  unplug(isUnplugged) {
+    this.#isUnplugged = isUnplugged;
+    if (isUnplugged) this.#sockets.forEach((socket) => socket.destroy());
   }
 
   close() {

@@ -15,9 +15,9 @@ async function start(machine: Machine) {
   return terminal;
 }
 
-async function logIn(browser: Browser, machine: Machine, user: string) {
+async function logIn(browser: Browser, port: number, user: string) {
   const page = await (await browser.newContext()).newPage();
-  await page.goto(machine.local("http://127.0.0.1:4310"));
+  await page.goto(`http://127.0.0.1:${port}`);
   await page.getByRole("button", { name: user }).click();
   await expect(status(page)).toHaveText("Saved");
   return page;
@@ -39,9 +39,19 @@ test("three users of two companies work through going offline, a removal and a k
   machine,
 }) => {
   const terminal = await start(machine);
-  const [lead, developer, outsider] = await Promise.all(
-    ["lead@acme.example", "developer@acme.example", "lead@globex.example"].map((user) => logIn(browser, machine, user)),
-  );
+  const port = Number(machine.local("4310"));
+  const { Link } = await import("../../cluster/machine.mjs");
+  const link = await new Link().open(port);
+  const [lead, developer, outsider] = await Promise.all([
+    logIn(browser, port, "lead@acme.example"),
+    logIn(browser, link.port, "developer@acme.example"),
+    logIn(browser, port, "lead@globex.example"),
+  ]);
+  const setOffline = (isOffline: boolean) => {
+    // The browser's own switch lets a request through now and then when the page reloads.
+    link.unplug(isOffline);
+    return developer.context().setOffline(isOffline);
+  };
 
   await test.step("each sees only their own projects", async () => {
     await expect(projects(lead)).toHaveText(["Online shop", "Warehouse app", "Yearly budget"]);
@@ -64,7 +74,7 @@ test("three users of two companies work through going offline, a removal and a k
   await test.step("offline changes show at once, outlive a reload, and arrive later", async () => {
     await developer.waitForFunction("navigator.serviceWorker.ready.then(() => true)");
     await expect.poll(() => developer.evaluate("caches.match('/').then(Boolean)")).toBe(true);
-    await developer.context().setOffline(true);
+    await setOffline(true);
     await add(developer, "New issue", "Written on a train");
     await card(developer, "Let customers save").dragTo(column(developer, "Doing"));
     await expect(status(developer)).toHaveText("Offline, 2 changes to send");
@@ -73,7 +83,7 @@ test("three users of two companies work through going offline, a removal and a k
     await expect(card(developer, "Written on a train")).toContainText("Not sent yet");
     await expect(counts(developer)).toHaveText(["4", "3", "3"]);
     await expect(counts(lead)).toHaveText(["4", "2", "3"]);
-    await developer.context().setOffline(false);
+    await setOffline(false);
     await expect(status(developer)).toHaveText("Saved");
     await expect(card(lead, "Written on a train")).toBeVisible();
     await expect(counts(lead)).toHaveText(["4", "3", "3"]);
@@ -114,13 +124,13 @@ test("three users of two companies work through going offline, a removal and a k
   });
 
   await test.step("a removed member loses the project, and the change that waited", async () => {
-    await developer.context().setOffline(true);
+    await setOffline(true);
     await add(developer, "New issue", "Too late");
     await lead.getByRole("button", { name: "3 members" }).click();
     await lead.getByRole("button", { name: "Remove developer@acme.example" }).click();
     await expect(lead.getByRole("button", { name: "2 members" })).toBeVisible();
     await expect(status(lead)).toHaveText("Saved");
-    await developer.context().setOffline(false);
+    await setOffline(false);
     await expect(developer.getByRole("alert")).toContainText("it is not your project");
     await expect(projects(developer)).toHaveText(["Warehouse app"]);
     await expect(status(developer)).toHaveText("Saved");
@@ -135,6 +145,7 @@ test("three users of two companies work through going offline, a removal and a k
     await expect(projects(outsider)).toHaveText(["Fleet portal"]);
   });
 
+  link.close();
   await terminal.interrupt();
   for (const port of [4300, 4310, 4312]) {
     await expect(fetch(machine.local(`http://127.0.0.1:${port}`))).rejects.toThrow();
