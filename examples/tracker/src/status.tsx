@@ -6,7 +6,7 @@ import { counted, Icon } from "./parts.tsx";
 /** Says "Saved" only while the server answers and has every change. */
 export function Status() {
   const { status, problem, pending, outdated } = useConnection(db);
-  const isKept = useSyncExternalStore(db.subscribe, () => db.storage?.status !== "memory");
+  const isKept = useSyncExternalStore(db.subscribe, () => db.pending.every((command) => command.isKept));
   const changes = counted(pending, "change");
   const unsent = pending === 0 ? "" : `, ${changes} ${isKept ? "to send" : "only in this tab"}`;
   const [sign, text] = {

@@ -64,6 +64,8 @@ test("the tutorial leads from an empty folder to the tracker", async ({ context,
       await one.getByLabel("New issue").fill("Work offline");
       await one.keyboard.press("Enter");
       await expect(one.getByRole("status")).toHaveText("reconnecting, 1 to send");
+      // A command is listed before it is kept. The package counts the kept ones there.
+      await one.waitForFunction("Object.values(localStorage).includes('1')");
       await one.reload();
       await expect(column(one, "todo")).toHaveText("todo (1)Work offline");
       await machine.switchNode("start");
