@@ -13,9 +13,8 @@ use super::id::{Id, ShortId, ShortIds};
 /// How long the reactions rest after an import has announced a batch.
 const REST_MILLIS: i64 = 120_000;
 
-/// The numbers that stand for the copies of a source. That of an import is a hash.
-const FIRST_COPY: u32 = u32::MAX;
-const COPY_AFTER_RESTORE: u32 = u32::MAX - 1;
+/// The number that stands for the copies of a source. That of an import is a hash.
+const COPY: u32 = u32::MAX;
 
 /// The next step of an import.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -30,6 +29,10 @@ pub(crate) struct ImportStep {
     #[serde(default)]
     #[schema(value_type = String)]
     events: ShortIds,
+    /// True if it is of the copy that a source makes after a restore.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schema(ignore)]
+    is_restored: bool,
 }
 
 /// The stages of an import.
@@ -65,12 +68,12 @@ pub(crate) struct ImportRecord {
 
 impl ImportStep {
     pub(crate) fn new(import: u32, stage: ImportStage, overdue: bool) -> Self {
-        Self { import, stage, overdue, events: ShortIds::default() }
+        Self { import, stage, overdue, events: ShortIds::default(), is_restored: false }
     }
 
     /// Creates a step of the first copy of a source, or of the one after a restore.
     pub(crate) fn of_copy(stage: ImportStage, is_restored: bool) -> Self {
-        Self::new(if is_restored { COPY_AFTER_RESTORE } else { FIRST_COPY }, stage, false)
+        Self { is_restored, ..Self::new(COPY, stage, false) }
     }
 
     pub(crate) fn add_event(&mut self, source: &str, id: &str) {
@@ -90,6 +93,7 @@ struct Batch {
     /// The number of its memo.
     number: u64,
     import: u32,
+    is_first_copy: bool,
     /// Its events are after this position, and up to `end` once the import has gone on.
     after: u64,
     end: Option<u64>,
@@ -110,7 +114,7 @@ pub(super) struct Imports {
 impl Imports {
     /// Takes in the next memo.
     pub(super) fn add(&mut self, ImportRecord { position, time, step }: ImportRecord) {
-        let ImportStep { import, stage, overdue, events: ShortIds(mut events) } = step;
+        let ImportStep { import, stage, overdue, events: ShortIds(mut events), is_restored } = step;
         self.last += 1;
         let before = self.batches.iter_mut().rfind(|it| it.import == import && it.end.is_none());
         if let Some(before) = before {
@@ -121,10 +125,16 @@ impl Imports {
             events.sort_unstable();
             // Overdue work would act on the half of a history that an interrupted import leaves.
             let rests_until = if overdue { i64::MAX } else { time.saturating_add(REST_MILLIS) };
-            let number = self.last;
-            let batch =
-                Batch { number, import, after: position, end: None, time, rests_until, events };
-            self.batches.push_back(batch);
+            self.batches.push_back(Batch {
+                number: self.last,
+                import,
+                is_first_copy: import == COPY && !is_restored,
+                after: position,
+                end: None,
+                time,
+                rests_until,
+                events,
+            });
         }
     }
 
@@ -153,7 +163,7 @@ impl Imports {
     pub(super) fn time_of(&self, position: u64, event: Id, takes_old: bool) -> Option<i64> {
         let has_it = |batch: &&Batch| {
             batch.end.is_none_or(|end| position <= end)
-                && !(takes_old && batch.import == FIRST_COPY)
+                && !(takes_old && batch.is_first_copy)
                 && batch.events.binary_search(&event.short()).is_ok()
         };
         self.batches
@@ -183,5 +193,25 @@ mod tests {
         let times = [(5, "1"), (101, "1"), (101, "2")]
             .map(|(at, id)| imports.time_of(at, event_id("/old", id), false));
         assert_eq!(times, [None, Some(0), None]);
+    }
+
+    #[test]
+    fn the_copy_after_a_restore_ends_a_first_copy_that_the_backup_has_in_part() {
+        let mut imports = Imports::default();
+        for (position, stage, is_restored) in [
+            (0, ImportStage::Batch, false),
+            (1, ImportStage::Batch, true),
+            (2, ImportStage::End, true),
+        ] {
+            let mut step = ImportStep::of_copy(stage, is_restored);
+            step.add_event("/table", "row");
+            imports.add(ImportRecord { position, time: 0, step });
+        }
+
+        assert_eq!(imports.running(0).count(), 0);
+        let times = [1, 2].map(|at| imports.time_of(at, event_id("/table", "row"), true));
+        assert_eq!(times, [None, Some(0)]);
+        imports.pass(2);
+        assert_eq!(imports.passed(), 3);
     }
 }
