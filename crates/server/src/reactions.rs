@@ -38,7 +38,6 @@ use tokio::sync::{Notify, watch};
 use crate::node::Node;
 use crate::views::Stopped;
 use crate::writer::WriteError;
-use census::Census;
 pub(crate) use census::Decision;
 use columns::Columns;
 pub(crate) use control::WorkSelection;
@@ -97,9 +96,7 @@ impl Declared {
                 let (cursor, old) = (position.get(), reaction.old);
                 journal.change(&reaction.name, LedgerChange::Begin { cursor, old });
                 // Rows may have come while it was away.
-                let census =
-                    journal.ledger(&reaction.name).census.map(|it| Census { view: None, ..it });
-                journal.change(&reaction.name, LedgerChange::Census(census));
+                journal.outdate_census(&reaction.name);
             }
         }
     }

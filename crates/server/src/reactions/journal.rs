@@ -11,6 +11,7 @@ use everview_cluster::Lineage;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::census::Census;
 use super::imports::Imports;
 use super::ledger::{Ledger, LedgerChange};
 use crate::log::LogError;
@@ -197,6 +198,13 @@ impl Journal {
     pub(super) fn change(&mut self, reaction: &str, change: LedgerChange) {
         self.ledger(reaction).apply(change.clone());
         self.unsaved.push((reaction.into(), change));
+    }
+
+    /// Notes that the census of a reaction fits no view, so that the worker takes a new one.
+    pub(super) fn outdate_census(&mut self, reaction: &str) {
+        if let Some(census) = self.ledger(reaction).census.filter(|it| it.view.is_some()) {
+            self.change(reaction, LedgerChange::Census(Some(Census { view: None, ..census })));
+        }
     }
 
     pub(super) const fn has_unsaved(&self) -> bool {

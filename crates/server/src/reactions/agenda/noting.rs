@@ -203,10 +203,8 @@ impl Agenda {
     /// Notes that the cursor moves on under other definitions than the census has. Otherwise a rollback
     /// before the next census would take this one for right, and miss the rows of the events between.
     pub(super) fn outdate_census(&self, turn: &mut Turn<'_>) {
-        if let Some(census) = turn.journal.ledger(&self.name).census
-            && census.view.is_some_and(|view| view != self.view)
-        {
-            self.record(turn, LedgerChange::Census(Some(Census { view: None, ..census })));
+        if turn.journal.ledger(&self.name).census.is_some_and(|it| it.view != Some(self.view)) {
+            turn.journal.outdate_census(&self.name);
         }
     }
 
