@@ -28,7 +28,7 @@ const FEWEST: usize = 5;
 const APART: f64 = 8.0;
 
 /// The place from which on the words of a bar stand to its left.
-const LATE: f64 = 60.0;
+pub(crate) const LATE: f64 = 60.0;
 
 /// A chart, ready to be drawn.
 #[derive(Debug, Clone, Default, PartialEq)]

@@ -21,7 +21,7 @@ use crate::model::address::Page;
 use crate::model::axis::float;
 use crate::model::board::{difference, earlier, keywords, measure_name, period_name, unit_of};
 use crate::model::chart::lines::Spark;
-use crate::model::chart::{Chart, Lettering};
+use crate::model::chart::{Chart, LATE, Lettering};
 use crate::model::date::DAY_MS;
 use crate::model::format::grouped;
 use crate::model::unit::{amount, capital, cell, change, parts, rounded, words};
@@ -168,6 +168,7 @@ fn lines(
     let at = chart.not_yet.unwrap_or(100.0);
     let date = slot.desk.zone().date(now);
     let flag = if 3 * DAY_MS < to - from { date.short() } else { date.minute().to_owned() };
+    let is_late = LATE < at;
     let point = move |event: MouseEvent| {
         #[expect(clippy::cast_possible_truncation, reason = "a time within the chart")]
         let after = |percent: f64| (percent / 100.0 * float(to.abs_diff(from))) as i64;
@@ -190,7 +191,7 @@ fn lines(
             <div class="plot" style:--now=format!("{at:.2}%") on:mousemove=point on:mouseleave=move |_| slot.pointed.set(None)>
                 {draw(&chart)}
                 {readout}
-                {is_open.then(|| view! { <span class="chart-now" aria-hidden="true"><b>{flag}</b></span> })}
+                {is_open.then(|| view! { <span class="chart-now" class:chart-now-late=is_late aria-hidden="true"><b>{flag}</b></span> })}
             </div>
         </div>
     }
