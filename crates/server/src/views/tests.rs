@@ -288,6 +288,23 @@ async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
 }
 
 #[tokio::test]
+async fn the_events_that_a_cursor_has_passed_are_forgotten_without_further_ones() {
+    for cursor in [Some(Position::new(9_000)), None] {
+        let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(5));
+        let base = |past: &mut Past<'_>| past.engine().log().base();
+        rig.views.run_in_past(Some(Position::START), base).await.unwrap();
+        rig.append(&mut rng, 9_000).await;
+        assert_eq!(rig.views.run_in_past(cursor, base).await.unwrap(), Position::START);
+
+        let forgotten = async {
+            while rig.views.run_in_past(cursor, base).await.unwrap() == Position::START {}
+        };
+        tokio::time::timeout(std::time::Duration::from_secs(60), forgotten).await.unwrap();
+        compare_head(&rig).await;
+    }
+}
+
+#[tokio::test]
 async fn a_window_without_events_finds_the_same_mistakes_and_proposes_the_same_tables() {
     let views = [SMALL, "[views.wrong]\nkey = 'data.k'\non.Set.set.n = 'data.bog'\n"].concat();
     let (mut rig, mut rng) = (Rig::new(&views, 64 << 10, false).without_code(), Rng::new(6));

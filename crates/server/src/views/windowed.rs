@@ -26,6 +26,8 @@ pub(super) struct Windowed {
     pub(super) folded: LogEngine,
     /// The position after which it forgets no events, but spills them.
     pub(super) kept_after: Option<Position>,
+    /// The head at the last look, if events before it were still needed then.
+    held_until: Option<Position>,
     /// The intervals between its snapshots, if it writes any.
     pub(super) spacing: Option<u64>,
     /// The bytes outside the engine that count towards its budget.
@@ -61,6 +63,7 @@ impl Windowed {
             snapshot: engine.head(),
             folded: LogEngine::new(engine),
             kept_after: None,
+            held_until: None,
             parked: None,
             spacing,
             beside: 0,
@@ -114,9 +117,13 @@ impl Windowed {
         self.chore.take_if(|chore| matches!(chore, Chore::Renewal(_)));
     }
 
-    /// Bounds the memory if enough events came since the last time, and begins the chore that is due.
+    /// Bounds the memory and begins the chore that is due, if enough events came since the last time,
+    /// or those that had to stay then are no longer needed.
     pub(super) fn tend(&mut self, archive: &Archive) {
-        if self.folded.unchecked <= archive.budget.window / 32 {
+        let is_held = |head: &Position| self.kept_after.is_some_and(|kept| kept < *head);
+        if archive.budget.window / 32 < self.folded.unchecked {
+            self.held_until = Some(self.folded.engine.head()).filter(is_held);
+        } else if self.held_until.take_if(|head| !is_held(head)).is_none() {
             return;
         }
         self.folded.unchecked = 0;
