@@ -27,7 +27,7 @@ const FEWEST: usize = 5;
 /// The least distance between two texts below the chart.
 const APART: f64 = 8.0;
 
-/// The place from which on the words of a bar stand to its left.
+/// The place from which on the words of a bar or a flag stand to its left.
 pub(crate) const LATE: f64 = 60.0;
 
 /// A chart, ready to be drawn.
