@@ -299,7 +299,7 @@ async fn the_events_that_a_cursor_has_passed_are_forgotten_without_further_ones(
         let forgotten = async {
             while rig.views.run_in_past(cursor, base).await.unwrap() == Position::START {}
         };
-        tokio::time::timeout(std::time::Duration::from_secs(60), forgotten).await.unwrap();
+        tokio::time::timeout(std::time::Duration::from_mins(1), forgotten).await.unwrap();
         compare_head(&rig).await;
     }
 }
