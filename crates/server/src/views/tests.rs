@@ -290,7 +290,8 @@ async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
 #[tokio::test]
 async fn the_events_that_a_cursor_has_passed_are_forgotten_without_further_ones() {
     for cursor in [Some(Position::new(9_000)), None] {
-        let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(5));
+        let mut rig = Rig::new(SMALL, 64 << 10, false).without_code();
+        let mut rng = Rng::new(5);
         let base = |past: &mut Past<'_>| past.engine().log().base();
         rig.views.run_in_past(Some(Position::START), base).await.unwrap();
         rig.append(&mut rng, 9_000).await;
