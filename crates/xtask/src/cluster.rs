@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result};
 
-use crate::{demo, npm, packages, project, shell};
+use crate::{demo, node, npm, packages, project, shell};
 
 /// Start three nodes over three NATS servers, and open a dashboard that can make them fail.
 #[derive(Debug, clap::Args)]
@@ -44,8 +44,8 @@ pub(crate) fn script_with_release() -> Result<Command> {
 
 /// Returns Node.js in the folder with the scripts that run clusters.
 pub(crate) fn script() -> Result<Command> {
-    let mut node = shell::command("node");
-    node.current_dir(project::path("tests/cluster")).env("NATS", nats()?);
+    let mut node = node::command("tests/cluster", "node")?;
+    node.env("NATS", nats()?);
     Ok(node)
 }
 

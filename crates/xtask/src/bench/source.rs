@@ -5,7 +5,7 @@ use anyhow::Result;
 use super::Size;
 use super::contender::measured;
 use super::report::Report;
-use crate::{cluster, node};
+use crate::cluster;
 
 /// The figures: their names, units and goals, and what they are in words.
 pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
@@ -40,7 +40,6 @@ pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
 
 /// Builds the server and the package, and measures them.
 pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
-    node::install("tests/cluster")?;
     let mut script = cluster::script_with_release()?;
     script.arg("source-measure.mjs").args([size.events.to_string(), size.rounds.to_string()]);
     let found = measured("source", script.env("POSTGRES", cluster::postgres()?))?;

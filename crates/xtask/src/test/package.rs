@@ -66,7 +66,6 @@ pub(super) fn in_hosts(gate: &mut Gate) -> Result<()> {
 
 /// Runs the tests of clusters, with the package as their client.
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
-    node::install("tests/cluster")?;
     packages::require("redis-server", "redis-server")?;
     if gate.is_full {
         packages::require("faketime", "faketime")?;
