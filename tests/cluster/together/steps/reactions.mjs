@@ -78,7 +78,10 @@ export const pausesAcrossKill = {
     await world.append(["Withdrawn", account, { cents: 1 }], ["Withdrawn", account, { cents: 2 }]);
     await world.append(["Listed", account, {}], ["Written", letters[1], { due: PAST, since: 0 }]);
 
-    assert.match((await mailHas(world, { retrying: 1, waiting: 1 })).pause, /429/);
+    // The killed node may have read the source too, which is the reason given until that has caught up.
+    await eventually("the receiver's pause holds", async () => {
+      assert.match((await mailHas(world, { retrying: 1, waiting: 1 })).pause, /429/);
+    });
     assert.ok(receiver.posts.every(({ row }) => row.account !== account));
     await bank.post("/reactions/resume", {});
     await eventually("the letters are sent", () => letters.every((letter) => receiver.letters.has(letter)));
