@@ -18,6 +18,7 @@ use anyhow::{Result, ensure};
 
 use self::lines::Offer;
 use self::source::Source;
+use crate::build::Build;
 use crate::{node, npm, project, shell, test};
 
 /// The crates that programs use.
@@ -44,7 +45,8 @@ pub(crate) struct ApiOptions {
 pub(crate) fn run(options: &ApiOptions) -> Result<()> {
     let mut offers = offers()?;
     if options.release {
-        offers.extend(package(&npm::build()?)?);
+        // Like the published package, and unlike that of the tests, it is compiled one module at a time.
+        offers.extend(package(&npm::build_as(Build::Quick)?)?);
     }
     compare(&offers)?;
     if options.release {
