@@ -1,29 +1,17 @@
 // Opens what an application of an earlier release left on nodes and devices. No node gets `--app`, so its rules, slices
 // and reactions have to come from the disk.
 
-import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { createHmac } from "node:crypto";
-import { once } from "node:events";
-import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { createServer, request } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
-import { after, before, beforeEach, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
-import { known, parsed } from "./answers.mjs";
 import { everview } from "./cluster.mjs";
-import { freePort, Machine, until } from "./machine.mjs";
-import { Postgres } from "./stores.mjs";
+import { until } from "./machine.mjs";
+import { isSignedBy, releasedDisks } from "./released-disks.mjs";
 
 const { Everview } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.node.js")).href);
-const fixtures = join(import.meta.dirname, "../fixtures/released/19b6db7");
-const expected = JSON.parse(readFileSync(join(fixtures, "expected.json"), "utf8"));
-
-// The disks name this port: a reaction posts to it, and `keep` files its records under the address that it follows.
-const PORT = 28_619;
+const disks = releasedDisks("19b6db7", 28_619);
+const { expected, network, at, keyOf, ask, read, send, withNode, startPostgres, compare } = disks;
 
 /** The commands by their names in `expected.json`: user, type, stream, data and idempotency key. */
 const COMMANDS = {
@@ -36,73 +24,6 @@ const COMMANDS = {
   "a command for a-5": ["admin", "Withdraw", "a-5", { cents: 9999 }, "new-5"],
 };
 
-const root = mkdtempSync(join(tmpdir(), "everview-released-"));
-let folder;
-let nodeUrl;
-let posts;
-let isOnline;
-
-const at = (name) => join(folder, name);
-const keyOf = (user) => readFileSync(at(`keys/${user}`), "utf8").trim();
-
-/** Receives the posts of reactions, and is the network between devices and the node. */
-const proxy = createServer(async (asked, answer) => {
-  if (asked.url === "/hook") {
-    posts.push({ headers: asked.headers, body: await text(asked) });
-    return answer.end();
-  }
-  if (!isOnline) return answer.destroy();
-  const passed = request(nodeUrl + asked.url, { method: asked.method, headers: asked.headers }, (from) => {
-    answer.writeHead(from.statusCode, from.headers).flushHeaders();
-    from.on("error", () => answer.destroy()).pipe(answer);
-  });
-  answer.on("close", () => passed.destroy());
-  asked.pipe(passed.on("error", () => answer.destroy()));
-});
-
-before(() => until(`port ${PORT} is free`, () => once(proxy.listen(PORT, "127.0.0.1"), "listening"), 300_000));
-
-beforeEach(() => {
-  posts = [];
-  folder = mkdtempSync(join(root, "disks-"));
-  for (const path of [root, folder]) chmodSync(path, 0o711);
-  execFileSync("tar", ["-xzf", join(fixtures, "disks.tar.gz"), "-C", folder]);
-});
-
-after(() => {
-  proxy.close().closeAllConnections();
-  rmSync(root, { recursive: true });
-});
-
-async function ask(user, path, { headers, ...options } = {}) {
-  const all = { authorization: `Bearer ${keyOf(user)}`, "content-type": "application/json", ...headers };
-  const answer = await fetch(nodeUrl + path, { ...options, headers: all });
-  const body = await answer.text();
-  return [answer.status, body && parsed(body)];
-}
-
-const read = async (path) => (await ask("admin", path))[1];
-
-function send(user, type, stream, data, key) {
-  const options = { method: "POST", body: JSON.stringify(data), headers: { "idempotency-key": key } };
-  return ask(user, `/commands/${type}?stream=${stream}`, options);
-}
-
-async function withNode(options, use) {
-  const address = `127.0.0.1:${await freePort()}`;
-  const rights = ["--access", "access.toml", "--allow-webhook", `127.0.0.1:${PORT}`];
-  const command = [process.env.EVERVIEW, "serve", "--listen", address, ...rights, ...options];
-  const node = new Machine(command, /everview: http:/, { cwd: folder });
-  nodeUrl = `http://${address}`;
-  await node.start();
-  try {
-    await until("the node is ready", async () => (await fetch(`${nodeUrl}/readyz`)).ok);
-    await use();
-  } finally {
-    await node.kill("SIGTERM");
-  }
-}
-
 /** The other steps by their names in `expected.json`. Every further name is an address to read, maybe after a user. */
 const STEPS = {
   // The waiting deadline is moved into the past, and the failed post is tried again. No finished work may come with them.
@@ -111,16 +32,12 @@ const STEPS = {
     await ask("admin", "/reactions/retry", { method: "POST" });
     await until("the work is done", async () => (await read("/reactions")).reactions.every(({ work }) => !work.length));
     await until("the hold is released", async () => (await read("/views/holds")).rows.length === 0);
-    const secret = Buffer.from((await read("/reactions/secret")).secret.replace("whsec_", ""), "base64");
-    return posts.map(({ headers, body }) => {
-      const id = headers["webhook-id"];
-      const signature = createHmac("sha256", secret).update(`${id}.${headers["webhook-timestamp"]}.${body}`);
-      return {
-        id,
-        body: JSON.parse(body),
-        isSigned: headers["webhook-signature"].includes(signature.digest("base64")),
-      };
-    });
+    const { secret } = await read("/reactions/secret");
+    return network.posts.map((post) => ({
+      id: post.headers["webhook-id"],
+      body: JSON.parse(post.body),
+      isSigned: isSignedBy(secret, post),
+    }));
   },
   "rows after the work": async () => (await read("/views/accounts")).rows,
   async "the first rules again"() {
@@ -134,12 +51,6 @@ function answerTo(name) {
   if (name in STEPS) return STEPS[name]();
   if (name in COMMANDS) return send(...COMMANDS[name]);
   return name.startsWith("/") ? ask("admin", name) : ask(...name.split(": "));
-}
-
-function compare(disk, name, found) {
-  const wanted = expected[disk][name];
-  assert.deepEqual({ [name]: known(found, wanted) }, { [name]: wanted });
-  return true;
 }
 
 function opens(disk, ...options) {
@@ -164,11 +75,7 @@ for (const disk of ["plain", "encrypted"]) {
 
 for (const [disk, data] of Object.entries({ shared: "new", "shared with a copy": "member" })) {
   test(`the shared log has them on a ${data} node`, async (context) => {
-    const store = new Postgres();
-    await store.start(folder);
-    context.after(() => store.end());
-    const url = store.url([store.ports[0]]);
-    store.run("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-f", at("shared.sql"), url);
+    const { url } = await startPostgres(context, "shared.sql");
     if (data === "member") everview("verify", at(data), "--log-keys", at("shared.keys"));
 
     await opens(disk, "--data", data, "--name", "A", "--log", url, "--log-keys", "shared.keys");
@@ -176,7 +83,7 @@ for (const [disk, data] of Object.entries({ shared: "new", "shared with a copy":
 }
 
 async function visit(user) {
-  isOnline = false;
+  network.isOnline = false;
   const db = await Everview.open({ keep: { user, folder: at("kept") } });
   const has = async (name) =>
     compare("kept", name, {
@@ -187,9 +94,9 @@ async function visit(user) {
       reloads: db.reloads,
     });
   try {
-    await db.follow(`http://127.0.0.1:${PORT}`, { token: keyOf(user) });
+    await db.follow(network.url, { token: keyOf(user) });
     await until(`${user} has what was kept`, () => has(`${user} offline`));
-    isOnline = true;
+    network.isOnline = true;
     await until(`${user} has caught up`, () => db.connection.status === "live" && has(`${user} online`));
   } finally {
     await db.close();

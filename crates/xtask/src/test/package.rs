@@ -89,6 +89,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "recipes.test.mjs",
         "released.test.mjs",
         "released-app.test.mjs",
+        "released-transfers.test.mjs",
         "rights.test.mjs",
         "slices.test.mjs",
         "snapshots.test.mjs",
