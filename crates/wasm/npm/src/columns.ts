@@ -12,10 +12,17 @@ type TypedRow<Views, Events, Name> = Name extends keyof Views
     : TableRow<Views[Name], Events, RowsOf<{ it: Views[Name] }>["it"]>
   : AnyRow;
 
-/** The value at a path in the data of an event, as a cell. Objects and lists are their JSON. */
+/**
+ * The value at a path in the data of an event, as a cell. Objects and lists are their JSON.
+ *
+ * `Inner` ends the recursion where `Data` is still a type parameter, as when a call's result has an expected type.
+ * Without it, TypeScript 7 expands `Data[First][First]…` until it gives up.
+ */
 type At<Data, Path> = Data extends object
   ? Path extends `${infer First extends keyof Data & string}.${infer Rest}`
-    ? At<Data[First], Rest>
+    ? Data[First] extends infer Inner
+      ? At<Inner, Rest>
+      : never
     : Path extends keyof Data
       ? AsCell<Data[Path]>
       : null
