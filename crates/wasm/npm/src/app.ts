@@ -7,7 +7,7 @@ import { checkDeclarations, PARTS } from "./declarations.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
 import type { EventTable, SourceTable, WithTables } from "./tables.js";
-import type { AnyRow, DataOf, RowsOf, Schema, Unknown } from "./typing.js";
+import type { AnyRow, DataOf, IsGiven, RowsOf, Schema, Unknown } from "./typing.js";
 import type { Conversions } from "./versions.js";
 
 export type { Condition, Sql } from "./condition.js";
@@ -116,26 +116,28 @@ export type RowRange<Column extends string = string> = {
 } & { orderBy?: string; limit?: number };
 
 /** An event as a decider writes it. Its data may be left out if it needs no field. */
-export type EventOf<Events> = [Events] extends [object]
-  ? {
-      [Type in keyof DataOf<Events>]: { type: Type; stream?: string | undefined } & (Record<
-        never,
-        never
-      > extends DataOf<Events>[Type]
-        ? { data?: DataOf<Events>[Type] | Record<string, undefined> }
-        : { data: DataOf<Events>[Type] });
-    }[keyof DataOf<Events>]
-  : { type: string; data?: unknown; stream?: string | undefined };
+export type EventOf<Events> =
+  IsGiven<Events> extends true
+    ? {
+        [Type in keyof DataOf<Events>]: { type: Type; stream?: string | undefined } & (Record<
+          never,
+          never
+        > extends DataOf<Events>[Type]
+          ? { data?: DataOf<Events>[Type] | Record<string, undefined> }
+          : { data: DataOf<Events>[Type] });
+      }[keyof DataOf<Events>]
+    : { type: string; data?: unknown; stream?: string | undefined };
 
 /** An event as `evolve` gets it. */
-type RecordedOf<Events> = [Events] extends [object]
-  ? {
-      [Type in keyof DataOf<Events>]: Omit<DecidedEvent, "type" | "data"> & {
-        readonly type: Type;
-        readonly data: DataOf<Events>[Type];
-      };
-    }[keyof DataOf<Events>]
-  : DecidedEvent;
+type RecordedOf<Events> =
+  IsGiven<Events> extends true
+    ? {
+        [Type in keyof DataOf<Events>]: Omit<DecidedEvent, "type" | "data"> & {
+          readonly type: Type;
+          readonly data: DataOf<Events>[Type];
+        };
+      }[keyof DataOf<Events>]
+    : DecidedEvent;
 
 /** No event has this type. It makes the compiler keep the literals in a function without parameters. */
 type LiteralHint = { type: ""; data: Literals; impossible: never };
@@ -145,7 +147,7 @@ type Decision<Events> = readonly (EventOf<Events> | LiteralHint)[] | { rejected:
 
 /** The rows of views by their names; any name if the views are a server's. */
 type Rows<Given, Events = undefined> = [Given] extends [object]
-  ? [Events] extends [object]
+  ? IsGiven<Events> extends true
     ? TypedRows<Given, DataOf<Events>>
     : RowsOf<Given>
   : Record<string, AnyRow>;
@@ -282,11 +284,10 @@ export function defineApp<
     };
     reactions?: Readonly<Record<string, Fixed<ReactionOf<WithTables<Given, Tables>, Commands>>>>;
   } & WithKnownFields<Whole>,
-): Omit<App, "views" | "commands" | "events" | "tables"> & { views: Given; commands: Commands } & ([Tables] extends [
-    object,
-  ]
-    ? { tables: Tables }
-    : unknown) &
+): Omit<App, "views" | "commands" | "events" | "tables"> & {
+  views: Given;
+  commands: Commands;
+} & ([Tables] extends [object] ? { tables: Tables } : unknown) &
   ([Events] extends [object] ? { events: Events } : unknown) {
   const refuse = (expected: string, found: unknown) => {
     throw coded("argument-invalid", `expected ${expected} for \`defineApp\`, found \`${found}\``);

@@ -29,6 +29,10 @@ export interface Cells {
   json: Nested;
 }
 
+/** True for a part of an application that is given. Without `strictNullChecks`, `undefined` extends `object` too. */
+export type IsGiven<Part> = [Part] extends [object] ? ([Part] extends [undefined] ? IsAny<Part> : true) : false;
+type IsAny<Type> = 0 extends 1 & Type ? true : false;
+
 export type Flat<Fields> = { [Name in keyof Fields]: Fields[Name] } & {};
 export type Each<OneOrList> = OneOrList extends readonly (infer One)[] ? One : OneOrList;
 export type Trimmed<Text> = Text extends `${" " | "\n"}${infer Rest}` | `${infer Rest}${" " | "\n"}`
@@ -91,9 +95,8 @@ type RowOfView<View> = View extends { key: readonly (infer Key)[]; columns: read
     : AnyRow;
 
 /** The rows of views that are written as objects. Those of a text are not known. */
-export type RowsOf<Views> = [Views] extends [object]
-  ? { -readonly [Name in keyof Views]: RowOfView<Views[Name]> }
-  : Unknown;
+export type RowsOf<Views> =
+  IsGiven<Views> extends true ? { -readonly [Name in keyof Views]: RowOfView<Views[Name]> } : Unknown;
 
 /** A schema of valibot, zod or another library that follows Standard Schema. */
 export interface Schema<Input = unknown, Output = Input> {
@@ -104,9 +107,10 @@ export interface Schema<Input = unknown, Output = Input> {
 }
 
 /** The data of commands or events, from their schemas. */
-export type DataOf<Commands> = [Commands] extends [object]
-  ? { -readonly [Name in keyof Commands]: Commands[Name] extends Schema<infer Input, unknown> ? Input : unknown }
-  : Unknown;
+export type DataOf<Commands> =
+  IsGiven<Commands> extends true
+    ? { -readonly [Name in keyof Commands]: Commands[Name] extends Schema<infer Input, unknown> ? Input : unknown }
+    : Unknown;
 
 type TablesOf<App> = App extends { tables: infer Tables } ? Tables : undefined;
 
