@@ -21,6 +21,7 @@ import type { LiveQuery } from "./live.js";
 import { type Token, currentLogin } from "./login.js";
 import type { OpenOptions, SendOptions, SentCommand } from "./options.js";
 import { Usage } from "./outdated.js";
+import type { Called, Forwarded, OnlyInCalls } from "./overloads.js";
 import { type PageChange, watchPage } from "./page.js";
 import { planOf } from "./plan.js";
 import { Queries } from "./queries.js";
@@ -229,8 +230,11 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Returns the rows of a `SELECT`, which follow the events until its `close` is called. */
-  live<Row extends object = AnyRow>(query: SelectQuery<Row>): LiveQuery<Row>;
+  live<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string>(query: OnlyInCalls<SelectQuery<Row>, Name>): LiveQuery<Row>;
   /** Returns the rows of a query, which follow the events until its `close` is called. */
+  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    query: Forwarded<Types, Row, Name, Dates, Order>,
+  ): LiveQuery<Found<Types, Row, Name, Dates>>;
   live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     query: Checked<Types, Row, Name, Dates, Order>,
   ): LiveQuery<Found<Types, Row, Name, Dates>>;
@@ -245,12 +249,15 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Returns the rows of a `SELECT` once. */
-  query<Row extends object = AnyRow>(query: SelectQuery<Row>): Promise<Row[]>;
+  query<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string>(query: OnlyInCalls<SelectQuery<Row>, Name>): Promise<Row[]>;
   /**
    * Returns the rows of a query once.
    *
    * Throws `view-unknown` and `query-invalid`.
    */
+  query<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    query: Forwarded<Types, Row, Name, Dates, Order>,
+  ): Promise<Found<Types, Row, Name, Dates>[]>;
   query<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     query: Checked<Types, Row, Name, Dates, Order>,
   ): Promise<Found<Types, Row, Name, Dates>[]>;
@@ -269,8 +276,12 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Returns the rows of a `SELECT` as they were at a position. */
-  queryAt<Row extends object = AnyRow>(position: number, query: SelectQuery<Row>): Promise<Row[]>;
+  queryAt<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string>(position: number, query: OnlyInCalls<SelectQuery<Row>, Name>): Promise<Row[]>;
   /** Returns the rows of a query as they were at a position. Live rows stay where they are. */
+  queryAt<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    position: number,
+    query: Forwarded<Types, Row, Name, Dates, Order>,
+  ): Promise<Found<Types, Row, Name, Dates>[]>;
   queryAt<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
     position: number,
     query: Checked<Types, Row, Name, Dates, Order>,

@@ -3,6 +3,7 @@ import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import { shapeOf, standingIn } from "./changing.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./first.js";
+import type { Called, Forwarded, OnlyInCalls } from "./overloads.js";
 import type { SelectQuery } from "./query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
@@ -12,8 +13,12 @@ import type { Timeline } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
 
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row>): readonly Row[];
+export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name>): readonly Row[];
 /** Returns the rows of a query, and renders again when they have changed. Its errors are thrown during rendering. */
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: Forwarded<Types, Row, Name, Dates, Order>,
+): readonly Found<Types, Row, Name, Dates>[];
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order>,
@@ -24,8 +29,12 @@ export function useLive(source: Source, query: Asked): readonly unknown[] {
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row>): LiveResult<Row>;
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name>): LiveResult<Row>;
 /** Returns the rows of a query with `isLoading` and `isCurrent`. Its errors are thrown during rendering. */
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: Forwarded<Types, Row, Name, Dates, Order>,
+): LiveResult<Found<Types, Row, Name, Dates>>;
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order>,

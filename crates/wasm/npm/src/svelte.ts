@@ -2,6 +2,7 @@ import { ChangingQuery } from "./changing.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./first.js";
 import { Listeners } from "./listeners.js";
+import type { Called, OnlyInCalls } from "./overloads.js";
 import type { SelectQuery } from "./query.js";
 import type { Rows } from "./rows/index.js";
 import { type ConnectionState, type Source, connectionOf } from "./source.js";
@@ -15,13 +16,13 @@ export interface Readable<Value> {
 }
 
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row> | Readable<SelectQuery<Row>>): Readable<readonly Row[]>;
+export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name>): Readable<readonly Row[]>;
 /** Returns a store with the rows of a query. A query that changes is a store too. */
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Readable<Checked<Types, Row, Name, Dates, Order>>,
+  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order>>, Key>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
-export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
@@ -30,13 +31,13 @@ export function useLive(source: Source, query: Asked | Readable<Asked>): Readabl
 }
 
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow>(source: Everview, query: SelectQuery<Row> | Readable<SelectQuery<Row>>): Readable<LiveResult<Row>>;
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name>): Readable<LiveResult<Row>>;
 /** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
-  query: Readable<Checked<Types, Row, Name, Dates, Order>>,
+  query: Checked<Types, Row, Name, Dates, Order> | OnlyInCalls<SelectQuery<Row> | Readable<SelectQuery<Row>>, Name> | OnlyInCalls<Readable<Checked<Types, Row, Name, Dates, Order>>, Key>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
-export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any, Key extends string = Called>(
   source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;

@@ -4,6 +4,7 @@ import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffe
 import { ChangingQuery } from "./changing.js";
 import type { Everview } from "./client.js";
 import { LOADING, type LiveResult } from "./first.js";
+import type { Called, OnlyInCalls } from "./overloads.js";
 import type { SelectQuery } from "./query.js";
 import type { Rows } from "./rows/index.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
@@ -19,7 +20,7 @@ export function useLive<Row extends object = AnyRow, Name extends string = strin
   query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
 ): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
 /** Returns the rows of a `SELECT`. */
-export function useLive<Row extends object = AnyRow>(source: Everview, query: MaybeRefOrGetter<SelectQuery<Row>>): Readonly<ShallowRef<readonly Row[]>>;
+export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name>>): Readonly<ShallowRef<readonly Row[]>>;
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
@@ -35,7 +36,7 @@ export function useLiveQuery<Row extends object = AnyRow, Name extends string = 
   query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
 ): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
 /** Returns the rows of a `SELECT`, with `isLoading` and `isCurrent`. */
-export function useLiveQuery<Row extends object = AnyRow>(source: Everview, query: MaybeRefOrGetter<SelectQuery<Row>>): Readonly<ShallowRef<LiveResult<Row>>>;
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: MaybeRefOrGetter<OnlyInCalls<SelectQuery<Row>, Name>>): Readonly<ShallowRef<LiveResult<Row>>>;
 /** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,

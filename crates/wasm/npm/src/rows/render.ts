@@ -4,6 +4,7 @@ import { coded } from "../border.js";
 import { summaryOf } from "../change.js";
 import type { Signal } from "../exports.js";
 import type { SavedRows } from "../first.js";
+import type { Called, OnlyInCalls } from "../overloads.js";
 import { type Asked, type JsonCell, keyOf } from "../table.js";
 import { addressesOf, checkView, currentOf, listsOf, type Nodes, type Token } from "./request.js";
 
@@ -15,9 +16,9 @@ const PATIENCE_MS = 5_000;
  *
  * Throws `server-unreachable`, `view-unknown`, `query-invalid`, `aborted`, or the code of the node's answer.
  */
-export async function fetchRows(
+export async function fetchRows<Key extends string = Called>(
   nodes: Nodes,
-  queries: readonly Asked[],
+  queries: readonly ((Asked & { view: string }) | OnlyInCalls<Asked, Key>)[],
   { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
 ): Promise<SavedRows[]> {
   queries.forEach(checkView);
