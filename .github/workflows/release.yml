@@ -79,19 +79,16 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           merge-multiple: true
-      - name: Make the tarballs of all platforms optional dependencies of the package
-        run: |
-          tar -xzf everview-[0-9]*.tgz
-          for tarball in everview-[a-z]*.tgz; do
-            npm pkg set --prefix package "optionalDependencies.${tarball%%-[0-9]*}=file:$tarball"
-          done
-          npm pack ./package && rm -r package
-          sha256sum everview-* > SHA256SUMS
+      - run: sha256sum everview-* > SHA256SUMS
       - uses: actions/upload-artifact@v4
         with:
           name: release
           path: .
       - if: github.ref_type == 'tag'
-        run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --generate-notes everview-* SHA256SUMS
+        run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --notes "$NOTES" --generate-notes everview-* SHA256SUMS
         env:
+          NOTES: >-
+            For a project in JavaScript, download two tarballs, and name both:
+            `npm install ./everview-VERSION.tgz ./everview-PLATFORM-VERSION.tgz`. With pnpm, Yarn or Bun, write `add`.
+            The second has the program `everview`, which the archives have alone.
           GH_TOKEN: ${{ github.token }}

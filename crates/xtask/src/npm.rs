@@ -101,6 +101,7 @@ pub(crate) fn run(options: &NpmOptions) -> Result<()> {
         let [own, platform] = pack_with_program(&package, &program, &project::target("npm"))?;
         eprintln!("\nTo install the tarballs, run in the folder of your project:\n");
         println!("npm install \"{}\" \"{}\"", own.display(), platform.display());
+        eprintln!("\nWith pnpm, Yarn or Bun, name the same two files after `add`.");
     }
     Ok(())
 }

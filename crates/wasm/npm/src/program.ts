@@ -11,11 +11,19 @@ const require = createRequire(import.meta.url);
 const PACKAGE = `everview-${process.platform}-${process.arch}`;
 const FILE = process.platform === "win32" ? "everview.exe" : "everview";
 
+/** Returns the name of the package manager that has started this process, such as `pnpm`. */
+export function packageManager(): string {
+  return process.env.npm_config_user_agent?.split("/")[0] ?? "npm";
+}
+
 /** Returns the path of the program. Throws if there is none, or if its package has another version. */
 export function findProgram(): string {
   const { version } = require("./package.json");
+  const tarball = `${PACKAGE}-${version}.tgz`;
+  const add = packageManager() === "npm" ? "npm install" : `${packageManager()} add`;
   const hint =
-    `Install the tarball ${PACKAGE}-${version}.tgz, which \`cargo xtask npm --pack\` makes in a checkout of Everview. ` +
+    `Install the tarball with \`${add} ./path/to/${tarball}\`. ` +
+    "A release has it, and `cargo xtask npm --pack` makes it in a checkout of Everview. " +
     "A package of that name on a registry is somebody else's";
   const manifest = platformManifest();
   if (manifest) {
@@ -44,7 +52,9 @@ function platformManifest(): string | undefined {
 function programOnPath(): string | undefined {
   // A global installation may have a script in place of a link, which has then started this process.
   if (process.env.STARTED_BY_EVERVIEW) return undefined;
+  // From version 2 on, Yarn has the commands of packages in a temporary folder.
   return process.env.PATH?.split(delimiter)
+    .filter((folder) => folder !== process.env.BERRY_BIN_FOLDER)
     .filter((folder) => folder && !/node_modules[\\/]\.bin[\\/]?$/.test(folder))
     .map((folder) => resolve(folder, FILE))
     .find((file) => existsSync(file) && statSync(file).isFile() && basename(realpathSync(file)) !== "bin.js");

@@ -1,7 +1,7 @@
 // Tests `npx everview init`, its template, and how the package finds the program.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -63,6 +63,14 @@ test("init asks for the tarballs, and not a registry for Everview", (context) =>
 
   assert.match(project.run(INIT, 1), /install Everview's tarballs/);
   assert.deepEqual(readdirSync(project.folder).sort(), ["node_modules", "package.json"]);
+});
+
+test("init says which tarball to add if the program is missing", (context) => {
+  const project = new Project(context);
+  rmSync(join(project.folder, PLATFORM), { recursive: true });
+  project.env.npm_config_user_agent = "pnpm/10.0.0";
+
+  assert.match(project.run(INIT), /steps are left.*\n- .* is not installed.* `pnpm add \S+\.tgz`/);
 });
 
 test("commands go to the platform package, unless it has another version", (context) => {

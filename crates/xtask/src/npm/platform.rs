@@ -1,11 +1,15 @@
 //! The npm packages that carry the `everview` program, one for each platform.
+//!
+//! Users install such a tarball beside that of `everview`, which names the platform packages only in
+//! `peerDependenciesMeta`. That lets pnpm and Yarn show them to it. A dependency on a version would
+//! ask a registry, where anybody may take the name, and only npm finds a dependency on a tarball.
 
 use std::env::consts::{ARCH, EXE_EXTENSION, OS};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{LICENCES, SOURCES, copy_into, pack};
 use crate::{folder, node, project, shell};
@@ -16,19 +20,16 @@ pub(crate) fn pack_with_program(
     program: &Path,
     out: &Path,
 ) -> Result<[PathBuf; 2]> {
-    let name = format!("everview-{}-{}", node_name(OS), node_name(ARCH));
-    let tarball = pack(&assemble(&name, program)?, out)?;
     let copy = project::target("npm/packed");
     folder::mirror(package, &copy)?;
     add_reference(&copy)?;
-    let path = copy.join("package.json");
-    let mut manifest: Value = serde_json::from_slice(&fs::read(&path)?)?;
-    // For a version, npm would ask a registry, where anybody may take the name. Other platforms are
-    // added by the release workflow, since `npm ci` fails if a tarball is missing.
-    let beside = format!("file:{}", tarball.file_name().unwrap_or_default().display());
-    manifest["optionalDependencies"][&name] = beside.into();
-    fs::write(path, serde_json::to_string_pretty(&manifest)?)?;
-    Ok([pack(&copy, out)?, tarball])
+    Ok([pack(&copy, out)?, pack_program(program, out)?])
+}
+
+/// Makes the tarball of this machine's program in a folder, and returns its path.
+pub(crate) fn pack_program(program: &Path, out: &Path) -> Result<PathBuf> {
+    let name = format!("everview-{}-{}", node_name(OS), node_name(ARCH));
+    pack(&assemble(&name, program)?, out)
 }
 
 /// Writes a page for each entry point into `reference`. `typedoc/tsconfig.json` names the package's folder too.

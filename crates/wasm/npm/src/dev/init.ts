@@ -6,6 +6,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname } from "node:path";
 import process from "node:process";
 
+import { findProgram, packageManager } from "../program.js";
+
 const TEMPLATE = new URL("../template/", import.meta.url);
 
 interface TemplateFile {
@@ -35,10 +37,12 @@ type Manifest = Partial<Record<"scripts" | "dependencies" | "devDependencies", R
 /** Writes the files that are missing, completes `package.json`, and installs the packages if it may. */
 export function init(mayInstall: boolean): void {
   const { scripts } = completeManifest();
-  const steps = FILES.flatMap(copy);
+  const steps = [...FILES.flatMap(copy), ...stepsForProgram()];
   if (!/\bvite\b/.test(scripts?.dev ?? ""))
     steps.push('run `npx vite`, or `npx everview dev` beside your script "dev"');
-  const installer = process.env.npm_config_user_agent?.split("/")[0] ?? "npm";
+  if (process.versions.pnp)
+    steps.push("set `nodeLinker: node-modules` in .yarnrc.yml, since TypeScript 7 cannot read Yarn's Plug'n'Play");
+  const installer = packageManager();
   if (mayInstall && installer === "npm") {
     // On Windows, npm is a script of the shell.
     const { status } = spawnSync("npm install --ignore-scripts --no-audit --no-fund", {
@@ -65,6 +69,16 @@ function copy({ name, others, needs }: TemplateFile): string[] {
   writeFileSync(name, text.replace("PROJECT_ID", randomBytes(4).toString("hex")), { flag: "wx" });
   console.log(`wrote ${name}`);
   return [];
+}
+
+/** Returns what is left to do until there is a program, which the node of `dev` and of the test needs. */
+function stepsForProgram(): string[] {
+  try {
+    findProgram();
+    return [];
+  } catch (error) {
+    return [(error as Error).message];
+  }
 }
 
 function parseManifest(text: string): Manifest {
