@@ -17,7 +17,7 @@ use wasm_bindgen_cli_support::Bindgen;
 
 use crate::build::Build;
 use crate::{demo, folder, node, project, shell};
-pub(crate) use platform::pack_with_program;
+pub(crate) use platform::{pack_program, pack_with_program};
 
 /// The folder with the package's TypeScript, its compiler and its tests.
 pub(crate) const SOURCES: &str = "crates/wasm/npm";

@@ -1,22 +1,31 @@
 //! Tests of the npm package, installed from its tarball.
 
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{env, fs};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 
 use super::count::Runner;
 use super::gate::Gate;
 use super::rust;
+use super::step::Skipped;
 use crate::{api, chromium, cluster, node, npm, packages, project, shell};
 
 /// The arguments with which Node.js runs files of tests. These mostly wait, so two run at a time.
 const TESTS: [&str; 4] =
     ["--test", "--test-reporter=spec", "--test-concurrency=2", "--test-timeout=900000"];
 
+/// The newest release of Node.js with long-term support.
+const NEWEST_NODE: &str = "26";
+
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     api::check_package(&gate.package()?)?;
+    let mut test = package_tests(gate)?;
+    gate.run(Runner::Node, &mut test)
+}
+
+fn package_tests(gate: &mut Gate) -> Result<Command> {
     let mut test = in_consumer(gate, npm::SOURCES)?;
     let names =
         ["package", "border", "live", "everview", "network", "sources", "predictions", "tokens"];
@@ -44,7 +53,60 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
     test.args(
         ["history", "receivers", "services"].map(|name| format!("test/reactions/{name}.test.mjs")),
     );
-    gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
+    test.env("EVERVIEW", rust::server()?);
+    Ok(test)
+}
+
+/// Compiles and runs the programs of earlier releases, and installs the tarballs with each package manager.
+pub(super) fn promises(gate: &mut Gate) -> Result<()> {
+    let mut test = promise_tests(gate)?;
+    gate.run(Runner::Node, &mut test)
+}
+
+fn promise_tests(gate: &mut Gate) -> Result<Command> {
+    let server = rust::server()?;
+    let tarballs = project::empty_target("npm/tarballs")?;
+    if gate.is_full {
+        // Bun is among the hosts.
+        node::install(&format!("{}/test/hosts", npm::SOURCES))?;
+        npm::pack_with_program(&gate.package()?, &server, &tarballs)?;
+    } else {
+        npm::pack(&gate.package()?, &tarballs)?;
+        // The program of the tests is so large that packing and unpacking it would take minutes.
+        let launcher = project::path(&format!("{}/test/promises/everview", npm::SOURCES));
+        npm::pack_program(&launcher, &tarballs)?;
+    }
+    let mut test = in_consumer(gate, &format!("{}/test/promises", npm::SOURCES))?;
+    test.args(["programs.test.mjs", "installers.test.mjs"]);
+    test.env("EVERVIEW", server).env("TARBALLS", tarballs);
+    Ok(test)
+}
+
+/// Repeats the tests of the package, which otherwise run on the Node.js of the machine.
+pub(super) fn on_newest_node(gate: &mut Gate) -> Result<()> {
+    let tools = project::target("tools");
+    let Some(node) = packages::from_conda_into(&tools, ("nodejs", "node"), NEWEST_NODE)? else {
+        bail!(Skipped(format!("install micromamba, which fetches Node.js {NEWEST_NODE}")));
+    };
+    for tests in [package_tests, promise_tests] {
+        let mut test = with_node(&node, &tests(gate)?)?;
+        gate.run(Runner::Node, &mut test)?;
+    }
+    Ok(())
+}
+
+/// Returns a command of Node.js for another Node.js, which also comes first on its `PATH`.
+fn with_node(node: &Path, command: &Command) -> Result<Command> {
+    let mut other = Command::new(node);
+    other.args(command.get_args());
+    other.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    if let Some(folder) = command.get_current_dir() {
+        other.current_dir(folder);
+    }
+    let path = env::var_os("PATH").unwrap_or_default();
+    let folders = node.parent().map(Path::to_owned).into_iter().chain(env::split_paths(&path));
+    other.env("PATH", env::join_paths(folders)?);
+    Ok(other)
 }
 
 pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
