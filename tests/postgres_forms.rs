@@ -119,10 +119,33 @@ fn a_spelling_with_another_meaning_is_told_and_its_advice_ends_that() {
         ("round(1250, -2)", "digits", "round(1250 / 100.0) * 100"),
         ("v::integer", "fraction", "round(v)::integer"),
         ("AVG(1)::int", "fraction", "CAST(AVG(1) AS INTEGER)"),
+        ("(v * 2)::int", "fraction", "round(v * 2)::int"),
     ] {
         assert!(told(spelling).contains(word), "{spelling}: {}", told(spelling));
         assert_eq!(told(mended), "", "{mended}");
     }
+}
+
+#[test]
+fn an_operator_that_sees_only_texts_is_named_and_ordinary_uses_are_not() {
+    let data = [r#"{"v":{"n":9,"at":"2026-01-05","tags":["a"]},"w":{"n":10}}"#];
+    let warnings = |views: &str| {
+        engine(views, &data).warnings().iter().map(ToString::to_string).collect::<String>()
+    };
+    let in_select = |rest: &str| warnings(&query("q", &format!("SELECT 1 FROM t {rest}")));
+    for (misread, word, fine) in [
+        ("WHERE v || w <> ''", "`||`", "WHERE 'tags: ' || v || '.' <> ''"),
+        ("WHERE v = w", "`=` compares JSON", "WHERE v <> '{}' AND v -> 'tags' <> '[]'"),
+        ("WHERE v -> 'n' < w -> 'n'", "`<` and ORDER BY", "WHERE v ->> 'n' < w ->> 'n'"),
+        ("ORDER BY v -> 'n'", "`<` and ORDER BY", "ORDER BY v ->> 'n'"),
+        ("WHERE v ->> 'n' = '9.0'", "without quotes", "WHERE v ->> 'n' IN ('9', '', 'none')"),
+        ("WHERE v ->> 'at' > 'Jan 1 2026'", "letter by letter", "WHERE v ->> 'at' > '2026-01'"),
+    ] {
+        assert!(in_select(misread).contains(word), "{misread}: {}", in_select(misread));
+        assert_eq!(in_select(fine), "", "{fine}");
+    }
+    let merging = "[views.m]\nkey = 'subject'\non.T.set.all = 'data.v || data.w'\n";
+    assert!(warnings(merging).contains("`||`"));
 }
 
 /// Resumes a snapshot that `fixtures/corrected/local/make.mjs` made before the corrections.

@@ -1,5 +1,7 @@
 //! Warnings about views whose rows are missing, or may not be what their author meant.
 
+mod operands;
+mod operators;
 mod spellings;
 mod text_numbers;
 

@@ -425,6 +425,6 @@ test("a query is told of spellings that mean something else in PostgreSQL", asyn
   await shop.query({ view: "orders", where: "cents = 'true'" });
   await shop.query(sql`SELECT * FROM (SELECT * FROM orders WHERE cents IN ('t'))`);
 
-  const told = (await shop.ignored()).map((text) => /^a query of `(\w+).*unlike in PostgreSQL, a boolean/.exec(text)?.[1]);
+  const told = (await shop.ignored()).map((text) => /^a query of `(\w+).*unlike in PostgreSQL.*boolean/.exec(text)?.[1]);
   assert.deepEqual(told, ["orders", "SELECT"]);
 });

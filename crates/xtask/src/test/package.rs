@@ -146,6 +146,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "import.test.mjs",
         "releases.test.mjs",
         "operate.test.mjs",
+        "operators.test.mjs",
         "pooler.test.mjs",
         "reactions.test.mjs",
         "recipes.test.mjs",

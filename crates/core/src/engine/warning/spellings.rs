@@ -3,14 +3,14 @@
 use alloc::vec::Vec;
 
 use super::Concern;
+use super::operands::{OperandKind, OperandSampler};
+use super::operators::{BOOLEAN_AS_TEXT, JSON_ORDER};
 use crate::engine::expressions::for_each_in_select;
 use crate::engine::{Engine, ViewState};
-use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, PathStep, Reads};
+use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, Reads};
 use crate::sql::{parse_expr, parse_select};
-use crate::{Selection, Value, query};
+use crate::{Selection, Value, ViewDefinition, query};
 
-const BOOLEAN_AS_TEXT: &str = "a boolean equals no text, and `->>` gives a boolean for true and \
-                               false; write TRUE or FALSE without quotes";
 const BACKSLASH: &str = "a backslash in LIKE is a character like any other; write ESCAPE '\\'";
 const NEGATIVE_LENGTH: &str = "left and right give an empty text for a negative length; write \
                                length(text) - n";
@@ -20,6 +20,8 @@ const NULL_DECIDES: &str = "greatest and least are NULL if an argument is; write
                             it, or max(a, b) or min(a, b) if NULL is meant";
 const FRACTION_IS_CUT: &str =
     "::INTEGER cuts off the fraction; write round(…) or trunc(…) before it";
+const PRECISION_IS_IGNORED: &str =
+    "::TIMESTAMP(0) keeps the fraction of a second; write date_trunc('second', …)";
 
 impl Engine {
     /// Returns a concern for each kind of such spellings in a view.
@@ -31,6 +33,11 @@ impl Engine {
                 self.advice(&views, node, text).map(|advice| Concern::OtherMeaning { advice });
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
         });
+        if let Some(ViewDefinition::Query(sql)) = self.definitions.view(&view.name) {
+            let concern =
+                self.order_advice(&views, sql).map(|advice| Concern::OtherMeaning { advice });
+            concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
+        }
         concerns
     }
 
@@ -63,18 +70,37 @@ impl Engine {
         {
             condition.for_each_node(&mut |node| see(node, text));
         }
+        all.extend(self.order_advice(&views, sql).filter(|advice| !all.contains(advice)));
         all
     }
 
+    /// Returns advice if a `SELECT` sorts by the result of `->`.
+    fn order_advice(&self, views: &[&ViewState], sql: &str) -> Option<&'static str> {
+        let sampler = OperandSampler { engine: self, views };
+        let selects = parse_select(sql).unwrap_or_default();
+        let mut terms = selects.iter().flat_map(|inner| {
+            let overs = inner.statement.selects.iter().flat_map(|select| &select.overs);
+            inner.statement.order.iter().chain(overs.flat_map(|over| &over.order))
+        });
+        terms
+            .any(|term| sampler.kind(&term.expr) == Some(OperandKind::JsonScalar))
+            .then_some(JSON_ORDER)
+    }
+
     fn advice(&self, views: &[&ViewState], node: &Expr<Leaf>, text: &str) -> Option<&'static str> {
+        let sampler = OperandSampler { engine: self, views };
+        if let Some(advice) = sampler.operator_advice(node) {
+            return Some(advice);
+        }
         let has = |expr: &Expr<Leaf>, is_it: fn(&Value) -> bool| {
-            let Expr::Leaf(Leaf::Name(name)) = expr else { return false };
-            let Some(PathStep::Field(column)) = name.steps.last() else { return false };
-            self.samples(views, column).any(|values| values.iter().any(is_it))
+            sampler.values(expr).any(|value| is_it(&value))
         };
         let may_be_boolean = |expr: &Expr<Leaf>| {
             matches!(expr, Expr::Call(Function::Member, _))
                 || has(expr, |value| matches!(value, Value::Bool(_)))
+        };
+        let may_be_negative = |expr: &Expr<Leaf>| {
+            matches!(expr, Expr::Negate(_)) || has(expr, |it| matches!(it, Value::Int(..0)))
         };
         // The tree is the same for the spellings of SQLite, which mean what they mean here.
         let is_spelt = |spelling| text.to_ascii_lowercase().contains(spelling);
@@ -86,16 +112,14 @@ impl Engine {
             Expr::In(first, rest) => {
                 (BOOLEAN_AS_TEXT, rest.iter().any(names_boolean) && may_be_boolean(first))
             }
-            Expr::Call(Function::Like | Function::LikeInAnyCase, arguments) => (
-                BACKSLASH,
-                matches!(&**arguments, [_, Expr::Literal(Value::Text(pattern))]
-                    if pattern.contains("\\%") || pattern.contains("\\_")),
-            ),
+            Expr::Call(Function::Like | Function::LikeInAnyCase, arguments) => {
+                (BACKSLASH, matches!(&**arguments, [_, pattern] if has(pattern, has_backslash)))
+            }
             Expr::Call(Function::Left | Function::Right, arguments) => {
-                (NEGATIVE_LENGTH, matches!(&**arguments, [_, Expr::Negate(_)]))
+                (NEGATIVE_LENGTH, matches!(&**arguments, [_, length] if may_be_negative(length)))
             }
             Expr::Call(Function::Round | Function::Truncate, arguments) => {
-                (NEGATIVE_DIGITS, matches!(&**arguments, [_, Expr::Negate(_)]))
+                (NEGATIVE_DIGITS, matches!(&**arguments, [_, digits] if may_be_negative(digits)))
             }
             Expr::Call(function @ (Function::Greatest | Function::Least), arguments) => (
                 NULL_DECIDES,
@@ -110,6 +134,9 @@ impl Engine {
                         Expr::Leaf(Leaf::Aggregate(Aggregation::Average, ..))
                     ) || has(&arguments[0], has_fraction)),
             ),
+            Expr::Call(Function::Cast(CastType::Moment | CastType::ZonedMoment), _) => {
+                (PRECISION_IS_IGNORED, is_spelt("timestamp(0)") || is_spelt("timestamptz(0)"))
+            }
             _ => return None,
         };
         applies.then_some(advice)
@@ -122,4 +149,8 @@ fn names_boolean(expr: &Expr<Leaf>) -> bool {
 
 fn has_fraction(value: &Value) -> bool {
     matches!(value, Value::Decimal(number) if number.trunc() != *number)
+}
+
+fn has_backslash(value: &Value) -> bool {
+    matches!(value, Value::Text(pattern) if pattern.contains('\\'))
 }
