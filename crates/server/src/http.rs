@@ -60,6 +60,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(slice::snapshot::slice_snapshot))
         .routes(routes!(erasure::erase))
         .routes(routes!(erasure::erase_all))
+        .routes(routes!(erasure::dry_run_erasure))
         .routes(routes!(commands::known, batch::dispatch))
         .routes(routes!(commands::dispatch))
         .routes(routes!(views::list))

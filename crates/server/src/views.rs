@@ -40,6 +40,7 @@ pub(crate) use budget::MemoryBudget;
 use dry_run::DryRunRequest;
 pub(crate) use dry_run::{DryRunError, ReactionForecast};
 use erasure::ErasureStep;
+pub(crate) use erasure::effects::ErasureEffect;
 pub(crate) use erasure::{ErasurePlan, Objection, Preparation};
 pub(crate) use far_past::PastError;
 use far_past::PastQuestion;

@@ -125,5 +125,6 @@ export const EXAMPLES = {
     ],
   },
   "DELETE /streams/{stream}": { stream: ["order-8"] },
+  "POST /erasures/dry-run": { body: [{ streams: ["order-1"] }] },
   "POST /erasures": { body: [{ streams: ["order-9"] }] },
 };

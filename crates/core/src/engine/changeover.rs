@@ -16,6 +16,8 @@ use crate::{Delta, Key, Row, Value};
 #[derive(Debug, Default)]
 pub struct Changeover {
     views: BTreeMap<String, ComparedView>,
+    /// True if views without subscribers are compared too.
+    compares_all: bool,
 }
 
 #[derive(Debug)]
@@ -55,13 +57,21 @@ impl<'a> ViewRows<'a> {
 }
 
 impl Changeover {
+    /// Creates a changeover that also compares the views without subscribers.
+    pub fn of_all_views() -> Self {
+        Self { compares_all: true, ..Self::default() }
+    }
+
     /// Compares the rows that have changed since the last step, and at most `most` others. Returns
     /// true if all views with subscribers are compared.
     pub fn step(&mut self, present: &Engine, next: &Engine, mut most: u32) -> bool {
         let mut known = core::mem::take(&mut self.views);
         for (number, view) in present.views.all.iter().enumerate() {
             // A view that has lost its subscribers may soon have others.
-            if !known.contains_key(&view.name) && !present.subscriptions.has_view(number) {
+            let is_wanted = self.compares_all && view.outer_view.is_none()
+                || known.contains_key(&view.name)
+                || present.subscriptions.has_view(number);
+            if !is_wanted {
                 continue;
             }
             let [Some(old), Some(new)] =

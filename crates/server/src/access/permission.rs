@@ -138,7 +138,7 @@ impl Need {
                 Err(_) => (Write, Target::Everything),
             },
             ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
-            ("POST", "/erasures") => (Erase, Target::Everything),
+            ("POST", "/erasures" | "/erasures/dry-run") => (Erase, Target::Everything),
             ("PUT", "/definitions" | "/app")
             | ("GET", "/metrics" | "/reactions" | "/reactions/secret" | "/application/commands")
             | (

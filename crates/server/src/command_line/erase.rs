@@ -19,6 +19,10 @@ pub(crate) struct EraseOptions {
     #[arg(required = true)]
     subject: Vec<String>,
 
+    /// Erase nothing, and show in which views rows would appear or rows of other streams would change
+    #[arg(long)]
+    dry_run: bool,
+
     /// The address of the running node
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4300")]
     node: String,
@@ -61,12 +65,12 @@ impl EraseOptions {
         let client = client::blocking(client::builder(tls), None).map_err(unreachable)?;
         let request = match &self.subject[..] {
             // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.
-            [subject] if !matches!(&**subject, "." | "..") => {
+            [subject] if !self.dry_run && !matches!(&**subject, "." | "..") => {
                 let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
                 client.delete(format!("{node}/streams/{subject}"))
             }
             subjects => client
-                .post(format!("{node}/erasures"))
+                .post(format!("{node}/erasures{}", if self.dry_run { "/dry-run" } else { "" }))
                 .header("content-type", "application/json")
                 .body(json!({ "streams": subjects }).to_string()),
         };
@@ -75,6 +79,9 @@ impl EraseOptions {
         let body = response.bytes().map_err(unreachable)?;
         let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
         let done = match (status, answer["events"].as_u64()) {
+            (200, _) if self.dry_run && answer["views"].is_array() => {
+                "this was a dry run, and nothing was erased".to_owned()
+            }
             (200, Some(0)) => "the subjects are erased already".to_owned(),
             (200, Some(1)) => "erased 1 event".to_owned(),
             (200, Some(events)) => format!("erased {events} events"),
@@ -83,7 +90,8 @@ impl EraseOptions {
             (status, _) => {
                 let detail = answer["detail"].as_str().unwrap_or("this is no Everview node");
                 let detail = printable(detail);
-                let is_refused = status < 500 || answer["code"] == "erasure-unchecked";
+                let is_refused =
+                    self.dry_run || status < 500 || answer["code"] == "erasure-unchecked";
                 return Err(if is_refused {
                     EraseError::Refused { status, detail }
                 } else {
@@ -92,6 +100,9 @@ impl EraseOptions {
             }
         };
         eprint_line(&format!("everview: {done}"));
+        for line in self.effects(&answer["views"]) {
+            eprint_line(&format!("everview: {line}"));
+        }
         for node in answer["unreached"].as_array().into_iter().flatten().filter_map(Value::as_str) {
             eprint_line(&format!(
                 "everview: the node {} could not be reached, and has the data until it reaches the shared log",
@@ -99,5 +110,25 @@ impl EraseOptions {
             ));
         }
         Ok(())
+    }
+
+    /// Returns a line for each view that the node names.
+    fn effects(&self, views: &Value) -> Vec<String> {
+        let Some(views) = views.as_array() else { return Vec::new() };
+        if self.dry_run && views.is_empty() {
+            return vec!["no row would appear, and no row of another stream would change".into()];
+        }
+        let kinds =
+            [("appeared", "would appear"), ("changed", "would change"), ("removed", "would go")];
+        let line = |view: &Value| {
+            let parts = kinds.iter().filter_map(|(done, planned)| {
+                let count = view[done].as_u64().filter(|count| 0 < *count)?;
+                let rows = if count == 1 { "row" } else { "rows" };
+                Some(format!("{count} {rows} {}", if self.dry_run { planned } else { done }))
+            });
+            let name = printable(view["view"].as_str().unwrap_or_default());
+            format!("in the view `{name}`, {}", parts.collect::<Vec<_>>().join(", "))
+        };
+        views.iter().map(line).collect()
     }
 }

@@ -13,6 +13,7 @@ use serde_json::json;
 
 use crate::clock;
 use crate::log::OWN_SOURCE;
+use crate::views::ErasureEffect;
 use crate::writer::{Append, Writer};
 
 /// The least time between two events for the same refusal, so that strangers cannot fill the log.
@@ -61,6 +62,8 @@ pub(crate) enum Action {
         by: Option<String>,
         stream: String,
         events: u64,
+        /// The effects of all streams that were erased together. None if they are unknown.
+        views: Option<Vec<ErasureEffect>>,
     },
     SubjectErasedAgain {
         stream: String,

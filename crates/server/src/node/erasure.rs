@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use super::{Action, Node};
 use crate::log::Erasure;
 use crate::slices::GainedRight;
-use crate::views::{ErasurePlan, Objection, Preparation};
+use crate::views::{ErasureEffect, ErasurePlan, Objection, Preparation};
 use crate::writer::{ClusterJob, WriteError, check_unreserved};
 use turn::ErasureTurn;
 
@@ -38,6 +38,8 @@ pub(crate) enum ErasureError {
     Widens(GainedRight),
     #[error("the rights after the erasure cannot be computed: {0}")]
     Unchecked(String),
+    #[error("the views after the erasure cannot be computed: {0}")]
+    NoPreview(String),
     #[error(
         "the node {0} cannot erase several streams together: update it, or erase them one by one"
     )]
@@ -53,6 +55,8 @@ pub(crate) struct ErasureReport {
     pub(crate) streams: Vec<Option<Erasure>>,
     /// The nodes that may still answer with the data, until they reach the shared log again.
     pub(crate) unreached: Vec<String>,
+    /// The effects of all streams that were erased together, if the views could be compared.
+    pub(crate) views: Option<Vec<ErasureEffect>>,
 }
 
 /// The requests that wait for the erasure before them.
@@ -117,10 +121,41 @@ impl Node {
         }
     }
 
+    /// Returns the effects that [`Node::erase`] would have now, or why it would be refused.
+    pub(crate) async fn preview_erasure(
+        &self,
+        streams: &[String],
+    ) -> Result<Vec<ErasureEffect>, ErasureError> {
+        streams.iter().try_for_each(|stream| check_unreserved(stream))?;
+        let _running = self.erasures.running.lock().await;
+        loop {
+            // The views prepare one erasure at a time, and a real one comes first.
+            turn::until(|| !self.is_erasing_elsewhere()).await;
+            let plan = self.plan_erasure(streams).await?;
+            if plan.slots.is_empty() {
+                return Ok(Vec::new());
+            }
+            let mut preparation = self.writer.prepare_erasure(&plan).await?;
+            while preparation.ready().await {
+                match preparation.preview().await {
+                    Ok(effects) => return Ok(effects),
+                    Err(Objection::Late) => {}
+                    Err(Objection::Outdated) => break,
+                    Err(Objection::Widens(right)) => return Err(ErasureError::Widens(right)),
+                    Err(Objection::Unchecked(why)) => return Err(ErasureError::NoPreview(why)),
+                }
+            }
+            self.views.run_on_latest(|_| ()).await.map_err(|_| WriteError::Stopped)?;
+        }
+    }
+
     /// Returns true while this node or another one prepares an erasure.
     pub(crate) fn is_erasing(&self) -> bool {
-        self.erasures.running.try_lock().is_err()
-            || self.cluster.iter().any(|it| it.members().first_ticket(Instant::now()).is_some())
+        self.erasures.running.try_lock().is_err() || self.is_erasing_elsewhere()
+    }
+
+    fn is_erasing_elsewhere(&self) -> bool {
+        self.cluster.iter().any(|it| it.members().first_ticket(Instant::now()).is_some())
     }
 
     async fn plan_erasure(&self, streams: &[String]) -> Result<Arc<ErasurePlan>, ErasureError> {
@@ -204,12 +239,17 @@ impl Node {
 
     /// Records an erasure in the audit, waits until it is done everywhere, and answers its requests.
     async fn report_erasure(&self, mut committed: CommittedErasure, batch: Vec<ErasureRequest>) {
+        let views = match &mut committed.preparation {
+            Some(preparation) => preparation.effects().await,
+            None => Some(Vec::new()),
+        };
         let mut actions = Vec::new();
         let mut answers = Vec::new();
         for ErasureRequest { streams, by, answer } in batch {
             let streams: Vec<_> = streams.iter().map(|it| committed.streams.remove(it)).collect();
             for Erasure { events, stream } in streams.iter().flatten().cloned() {
-                actions.push(Action::SubjectErased { by: by.clone(), stream, events });
+                let views = views.clone();
+                actions.push(Action::SubjectErased { by: by.clone(), stream, events, views });
             }
             answers.push((answer, streams));
         }
@@ -220,10 +260,8 @@ impl Node {
         }
         let unreached = self.wait_for_other_nodes().await.map_err(ErasureError::from);
         for (answer, streams) in answers {
-            drop(
-                answer
-                    .send(unreached.clone().map(|unreached| ErasureReport { streams, unreached })),
-            );
+            let report = |unreached| ErasureReport { streams, unreached, views: views.clone() };
+            drop(answer.send(unreached.clone().map(report)));
         }
     }
 }

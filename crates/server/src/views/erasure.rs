@@ -3,6 +3,7 @@
 //! A second engine folds the log as it will be afterwards, beside the one that answers. It shows which
 //! rights would change, and takes the other one's place at the commit.
 
+pub(super) mod effects;
 pub(super) mod erased_views;
 
 use std::collections::BTreeMap;
@@ -10,11 +11,12 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use everview_core::Position;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use super::{Message, Views};
 use crate::log::LogReader;
 use crate::slices::GainedRight;
+use effects::ErasureEffect;
 
 /// The streams that are to be erased together.
 #[derive(Debug, Default)]
@@ -37,8 +39,16 @@ pub(crate) enum Objection {
 
 /// A message to the thread of the views about a plan.
 pub(super) enum ErasureStep {
-    Prepare { log: Box<dyn LogReader>, is_ready: watch::Sender<bool> },
-    Check { head: Position, answer: mpsc::Sender<Result<(), Objection>> },
+    Prepare {
+        log: Box<dyn LogReader>,
+        is_ready: watch::Sender<bool>,
+        effects: oneshot::Sender<Vec<ErasureEffect>>,
+    },
+    Preview(oneshot::Sender<Result<Vec<ErasureEffect>, Objection>>),
+    Check {
+        head: Position,
+        answer: mpsc::Sender<Result<(), Objection>>,
+    },
     Abandon,
 }
 
@@ -47,12 +57,25 @@ pub(crate) struct Preparation {
     views: Views,
     plan: Arc<ErasurePlan>,
     is_ready: watch::Receiver<bool>,
+    effects: oneshot::Receiver<Vec<ErasureEffect>>,
 }
 
 impl Preparation {
     /// Waits until the erasure can be committed. Returns false if it has to be prepared again.
     pub(crate) async fn ready(&mut self) -> bool {
         self.is_ready.wait_for(|is_ready| *is_ready).await.is_ok()
+    }
+
+    /// Returns the effects that the erasure would have now, unless it would be refused.
+    pub(crate) async fn preview(&self) -> Result<Vec<ErasureEffect>, Objection> {
+        let (sender, preview) = oneshot::channel();
+        self.views.send_step(&self.plan, ErasureStep::Preview(sender));
+        preview.await.unwrap_or(Err(Objection::Outdated))
+    }
+
+    /// Returns the effects of the committed erasure, or none if the views could not be compared.
+    pub(crate) async fn effects(&mut self) -> Option<Vec<ErasureEffect>> {
+        (&mut self.effects).await.ok()
     }
 
     /// Waits until the work is used or outdated, and the files that it leaves are removed.
@@ -75,8 +98,9 @@ impl Views {
         log: Box<dyn LogReader>,
     ) -> Preparation {
         let (sender, is_ready) = watch::channel(false);
-        self.send_step(plan, ErasureStep::Prepare { log, is_ready: sender });
-        Preparation { views: self.clone(), plan: Arc::clone(plan), is_ready }
+        let (reporter, effects) = oneshot::channel();
+        self.send_step(plan, ErasureStep::Prepare { log, is_ready: sender, effects: reporter });
+        Preparation { views: self.clone(), plan: Arc::clone(plan), is_ready, effects }
     }
 
     /// Checks that an erasure is prepared, and widens no right in a log that ends at `head`. This

@@ -29,7 +29,7 @@ fn memo_name(id: u64) -> String {
     format!("erasure/{id:016x}")
 }
 
-async fn until(condition: impl Fn() -> bool) {
+pub(super) async fn until(condition: impl Fn() -> bool) {
     while !condition() {
         sleep(POLL).await;
     }

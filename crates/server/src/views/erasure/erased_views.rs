@@ -6,6 +6,7 @@ use std::sync::Arc;
 use everview_core::{Changeover, DefineError, Engine, EventParser, Position};
 
 use super::ErasurePlan;
+use super::effects::{ErasureEffect, effects};
 use crate::log::{LogError, LogReader, Record, erased_json};
 use crate::slices::closing::{Closed, has_rights};
 use crate::views::Archive;
@@ -40,7 +41,7 @@ impl ErasedViews {
             windowed: Windowed::new(original.blank()?, Some(CATCHING_UP))
                 .expecting(original.views_bytes()),
             archive,
-            changeover: Changeover::default(),
+            changeover: Changeover::of_all_views(),
             closed: Closed::default(),
         })
     }
@@ -86,6 +87,17 @@ impl ErasedViews {
             self.fold_step(original)?;
         }
         Ok(())
+    }
+
+    /// Returns the effects of the erasure. Both engines must have the same head.
+    pub(in crate::views) fn effects(
+        &mut self,
+        original: &Engine,
+        plan: &ErasurePlan,
+    ) -> Vec<ErasureEffect> {
+        // Usually only the rows of the last events are left to compare.
+        while !self.changeover.step(original, self.windowed.engine(), STEP_ROWS) {}
+        effects(original, &self.changeover, plan)
     }
 
     fn fold_step(&mut self, original: &Engine) -> Result<(), PrepareError> {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread;
 
 use everview_core::Position;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use super::Folding;
 use crate::log::erased_name;
@@ -15,7 +15,7 @@ use crate::slices::closing::{RELATIONS, has_rights};
 use crate::views::archive::remove_folder;
 use crate::views::erasure::erased_views::{ErasedLog, ErasedViews, PrepareError, STEP_EVENTS};
 use crate::views::erasure::{ErasurePlan, ErasureStep, Objection};
-use crate::views::{MAX_WAITING_EVENTS, Message};
+use crate::views::{ErasureEffect, MAX_WAITING_EVENTS, Message};
 
 /// An erasure that is being prepared.
 pub(super) struct PreparedErasure {
@@ -24,6 +24,8 @@ pub(super) struct PreparedErasure {
     /// The position up to which the commits have been paid for with steps.
     paced: u64,
     files: ErasureFiles,
+    /// Gets the effects when these views take over.
+    effects: oneshot::Sender<Vec<ErasureEffect>>,
 }
 
 /// The folder of an erasure. Large files take long to remove, so another thread does that.
@@ -52,15 +54,17 @@ impl Drop for ErasureFiles {
 impl Folding {
     pub(super) fn handle_erasure(&mut self, plan: Arc<ErasurePlan>, step: ErasureStep) {
         match step {
-            ErasureStep::Prepare { log, is_ready } => {
+            ErasureStep::Prepare { log, is_ready, effects } => {
                 self.erasures += 1;
                 let log = Box::new(ErasedLog { log, plan: Arc::clone(&plan) });
                 let archive = self.archive.for_erasure(log, self.erasures);
                 let files = ErasureFiles { folder: archive.folder(), is_ready };
                 let views = ErasedViews::new(self.current.engine(), archive);
                 let paced = self.current.engine().head().get();
-                self.erasing = Some(PreparedErasure { plan, views, paced, files });
+                self.erasing = Some(PreparedErasure { plan, views, paced, files, effects });
             }
+            // The client may have hung up.
+            ErasureStep::Preview(sender) => drop(sender.send(self.preview_erasure(&plan))),
             // The writer may have given up.
             ErasureStep::Check { head, answer } => {
                 drop(answer.send(self.check_erasure(&plan, head)));
@@ -113,6 +117,19 @@ impl Folding {
         }
     }
 
+    fn preview_erasure(
+        &mut self,
+        plan: &Arc<ErasurePlan>,
+    ) -> Result<Vec<ErasureEffect>, Objection> {
+        self.check_erasure(plan, self.current.engine().position())?;
+        let erasing = self.erasing.as_mut().ok_or(Objection::Outdated)?;
+        let views = erasing.views.as_mut().map_err(|it| Objection::Unchecked(it.to_string()))?;
+        if !*erasing.files.is_ready.borrow() {
+            return Err(Objection::Late);
+        }
+        Ok(views.effects(self.current.engine(), plan))
+    }
+
     fn check_erasure(&mut self, plan: &Arc<ErasurePlan>, head: Position) -> Result<(), Objection> {
         self.work_on_erasure();
         let erasing = self.erasing.as_ref().filter(|it| Arc::ptr_eq(&it.plan, plan));
@@ -141,7 +158,8 @@ impl Folding {
 
     /// Goes on without the streams that have these names now. Returns false if that was not prepared.
     pub(super) fn finish_erasure(&mut self, erased: &BTreeSet<String>, head: Position) -> bool {
-        let Some(PreparedErasure { plan, views: Ok(mut views), files, .. }) = self.erasing.take()
+        let Some(PreparedErasure { plan, views: Ok(mut views), files, effects, .. }) =
+            self.erasing.take()
         else {
             return false;
         };
@@ -156,6 +174,8 @@ impl Folding {
         if views.catch_up(engine).is_err() {
             return false;
         }
+        // Nobody waits for the effects if another node has erased.
+        drop(effects.send(views.effects(engine, &plan)));
         self.build = None;
         self.whole = None;
         let questions = self.past.clear();

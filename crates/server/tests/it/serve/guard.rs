@@ -97,7 +97,7 @@ fn every_address_needs_a_key_with_the_right_role() {
                 continue;
             }
             assert_eq!(status("none"), 401, "{method} {path}");
-            let erases = method == "DELETE" || path == "/erasures";
+            let erases = method == "DELETE" || path.starts_with("/erasures");
             let operates = erases
                 || method == "PUT"
                 || method == "POST" && path == "/boards"

@@ -63,7 +63,7 @@ fn every_example_of_the_openapi_document_gets_a_documented_status() {
             assert!(documented.contains_key(&status.to_string()), "{method} {path}: {status}");
             // This log is not encrypted.
             assert!(
-                status < 400 || (*path == "/erasures" && status == 409),
+                status < 400 || (path.starts_with("/erasures") && status == 409),
                 "{method} {path}: {status}"
             );
         }

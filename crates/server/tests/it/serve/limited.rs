@@ -1,6 +1,7 @@
 //! Keys and tokens that open only some streams and views.
 
 mod caused;
+mod effects;
 mod leaks;
 mod rules;
 mod slices;

@@ -1,0 +1,70 @@
+//! What an erasure does to the views, beyond taking the data out of the erased streams' own rows.
+//!
+//! An erased event keeps its type and loses its data. So a clause with `when = "data.status = 'cancelled'"`
+//! no longer deletes, and the row comes back. Nobody can prevent that for the operator, but the
+//! operator has to learn of it.
+
+use std::collections::BTreeMap;
+
+use everview_core::{Changeover, Delta, Engine, Value, View};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::ErasurePlan;
+use crate::log::erased_name;
+
+/// The rows of a view that an erasure changes. A row whose key is an erased stream counts only if it appears.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+pub(crate) struct ErasureEffect {
+    /// The name of the view.
+    view: String,
+    /// The number of rows that it did not have before.
+    appeared: u64,
+    /// The number of rows that have other values.
+    changed: u64,
+    /// The number of rows that it no longer has.
+    removed: u64,
+}
+
+/// Returns the effects on the views of an engine, which the changeover has compared to their ends.
+pub(in crate::views) fn effects(
+    engine: &Engine,
+    changeover: &Changeover,
+    plan: &ErasurePlan,
+) -> Vec<ErasureEffect> {
+    let mut slots = plan.slots.clone();
+    slots.extend(plan.slots.values().map(|slot| (erased_name(*slot), *slot)));
+    // A view that has failed has no rows to compare.
+    let views = engine.views().filter(|view| view.failure().is_none());
+    views.filter_map(|view| effect_on(view, changeover.deltas(view.name())?, &slots)).collect()
+}
+
+/// `slots` has the number of each erased stream, under its old name and its new one.
+fn effect_on<'a>(
+    view: View<'_>,
+    deltas: impl Iterator<Item = &'a Delta>,
+    slots: &BTreeMap<String, u32>,
+) -> Option<ErasureEffect> {
+    let mut effect =
+        ErasureEffect { view: view.name().into(), appeared: 0, changed: 0, removed: 0 };
+    // The later parts of a join's key name the rows that were joined to a row of another stream.
+    let owning_parts = if view.is_derived() { 1 } else { usize::MAX };
+    // The rows of a stream get a new key, so they are counted instead of matched.
+    let mut gained_rows = BTreeMap::<u32, i64>::new();
+    for Delta { key, before, after } in deltas {
+        let owner = key.iter().take(owning_parts).find_map(|part| match part {
+            Value::Text(text) => slots.get(&**text),
+            _ => None,
+        });
+        match (owner, before.is_some(), after.is_some()) {
+            (Some(slot), had, has) => {
+                *gained_rows.entry(*slot).or_default() += i64::from(has) - i64::from(had);
+            }
+            (None, false, _) => effect.appeared += 1,
+            (None, true, true) => effect.changed += 1,
+            (None, true, false) => effect.removed += 1,
+        }
+    }
+    effect.appeared += gained_rows.values().filter_map(|it| u64::try_from(*it).ok()).sum::<u64>();
+    (0 < effect.appeared + effect.changed + effect.removed).then_some(effect)
+}

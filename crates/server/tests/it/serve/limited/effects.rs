@@ -1,0 +1,126 @@
+//! An erasure names the views in which rows appear, or rows of other streams change.
+
+use std::collections::BTreeMap;
+
+use everview_core::Rng;
+use serde_json::{Value, json};
+
+use super::{Shop, admin, token};
+
+const VIEWS: &str = r#"
+[views.subscribers]
+key = "subject"
+on.Subscribed.set = { who = "subject", plan = "data.plan" }
+on.StatusChanged = { when = "data.status = 'cancelled'", delete = true }
+[views.invitations]
+key = "data.guest"
+on.Invited.add.count = "1"
+[views.active]
+sql = "SELECT COUNT(*) AS n FROM subscribers"
+"#;
+
+const JSON: &str = "content-type: application/json\r\n";
+
+fn append(shop: &Shop, events: &[(&str, &str, Value)]) {
+    let events = events.iter().enumerate().map(|(id, (stream, event_type, data))| {
+        json!({
+            "specversion": "1.0", "id": id.to_string(), "source": "/test",
+            "type": event_type, "subject": stream, "data": data,
+        })
+    });
+    let body = Value::from_iter(events).to_string();
+    assert_eq!(shop.json(&admin(), "POST /events", JSON, &body).0, 201);
+}
+
+fn views_named_by(shop: &Shop, request: &str, streams: &[&str]) -> Value {
+    let (status, body) =
+        shop.json(&admin(), request, JSON, &json!({ "streams": streams }).to_string());
+    assert_eq!(status, 200, "{body}");
+    body["views"].clone()
+}
+
+fn effect(view: &str, [appeared, changed, removed]: [usize; 3]) -> Value {
+    json!({ "view": view, "appeared": appeared, "changed": changed, "removed": removed })
+}
+
+fn rows(shop: &Shop, view: &str) -> Vec<Value> {
+    shop.json(&admin(), &format!("GET /views/{view}"), "", "").1["rows"].as_array().unwrap().clone()
+}
+
+fn with_a_cancelled_subscriber() -> Shop {
+    let shop = Shop::start("", VIEWS);
+    append(
+        &shop,
+        &[
+            ("p-1", "Subscribed", json!({ "plan": "pro" })),
+            ("p-2", "Subscribed", json!({ "plan": "pro" })),
+            ("p-1", "StatusChanged", json!({ "status": "cancelled" })),
+        ],
+    );
+    shop
+}
+
+#[test]
+fn a_row_that_comes_back_is_in_the_dry_run_the_response_and_the_audit() {
+    let shop = with_a_cancelled_subscriber();
+    let expected = json!([effect("subscribers", [1, 0, 0]), effect("active", [0, 1, 0])]);
+
+    assert_eq!(views_named_by(&shop, "POST /erasures/dry-run", &["p-1"]), expected);
+    assert_eq!(shop.json(&admin(), "DELETE /streams/p-1?dry_run=true", "", "").0, 400);
+    assert_eq!(rows(&shop, "active"), [json!({ "n": 1 })]);
+
+    assert_eq!(shop.json(&admin(), "DELETE /streams/p-1", "", "").1["views"], expected);
+    let audit = shop.ask(&admin(), "GET /streams/$audit/events", "", "");
+    assert!(audit.contains(&expected.to_string()), "{audit}");
+    assert_eq!(views_named_by(&shop, "POST /erasures", &["p-2"]), json!([]));
+}
+
+#[test]
+fn a_limited_admin_learns_nothing_of_the_views() {
+    let shop = with_a_cancelled_subscriber();
+    let limited = token(json!({ "streams": ["p-1"] }));
+
+    assert_eq!(
+        shop.json(&limited, "POST /erasures/dry-run", JSON, r#"{"streams":["p-1"]}"#).0,
+        403
+    );
+    let (status, body) = shop.json(&limited, "DELETE /streams/p-1", "", "");
+
+    assert_eq!((status, &body["views"]), (200, &Value::Null));
+}
+
+#[test]
+fn the_effects_are_the_differences_between_the_rows_before_and_after() {
+    let (shop, mut rng) = (Shop::start("", VIEWS), Rng::new(3));
+    let people: Vec<String> = (0..12).map(|number| format!("p-{number}")).collect();
+    let events = people.iter().cycle().take(48).map(|person| match rng.below(3) {
+        0 => (&**person, "Subscribed", json!({ "plan": "pro" })),
+        1 => (&**person, "StatusChanged", json!({ "status": "cancelled" })),
+        _ => (&**person, "Invited", json!({ "guest": rng.below(8) })),
+    });
+    append(&shop, &events.collect::<Vec<_>>());
+    let read = || {
+        let counts = rows(&shop, "invitations").into_iter();
+        let counts = counts.map(|row| (row["guest"].to_string(), row["count"].clone()));
+        (rows(&shop, "subscribers").len(), counts.collect::<BTreeMap<_, _>>())
+    };
+
+    for pair in people.chunks(2) {
+        let streams = [&*pair[0], &*pair[1]];
+        let (subscribers, guests) = read();
+        let preview = views_named_by(&shop, "POST /erasures/dry-run", &streams);
+        let reported = views_named_by(&shop, "POST /erasures", &streams);
+        let (subscribers_after, guests_after) = read();
+
+        let revived = subscribers_after - subscribers;
+        let changed = guests_after.iter().filter(|(guest, count)| guests[*guest] != **count);
+        let expected = [
+            ("subscribers", [revived, 0, 0]),
+            ("invitations", [0, changed.count(), guests.len() - guests_after.len()]),
+            ("active", [0, revived.min(1), 0]),
+        ];
+        let expected = expected.into_iter().filter(|(_, counts)| *counts != [0; 3]);
+        assert_eq!(reported, Value::from_iter(expected.map(|(view, counts)| effect(view, counts))));
+        assert_eq!(preview, reported);
+    }
+}
