@@ -1,6 +1,7 @@
 //! Commands: requests that may be refused, and the bus that decides them.
 
 pub(crate) mod aggregate;
+mod cached;
 mod context;
 mod decider;
 mod desk;
@@ -265,6 +266,11 @@ impl CommandBus {
     /// Returns true if commands of a type may [cross groups](AnyDecider::crosses_groups).
     pub fn crosses_groups(&self, command_type: &str) -> bool {
         self.deciders.get(command_type).is_some_and(|decider| decider.crosses_groups(command_type))
+    }
+
+    /// Has all deciders [drop the states](AnyDecider::forget_after) that have folded later events.
+    pub fn forget_after(&self, position: Position) {
+        self.deciders.values().for_each(|decider| decider.forget_after(position));
     }
 
     /// Adds a middleware. The first one added sees a command first and its outcome last.

@@ -81,6 +81,7 @@ pub use intake::Intake;
 use interpreter::{INTERPRETER, Interpreter};
 use kinds::Kinds;
 pub use late::{InsertError, Inserted};
+pub use lookup::RangeScan;
 pub use memory::{Checkpointed, Memory};
 use quarantine::Quarantine;
 pub use quarantine::Quarantined;

@@ -55,6 +55,8 @@ pub use definition::{
 };
 pub use digest::Digest;
 pub use domain::Domain;
+#[doc(hidden)]
+pub use engine::RangeScan;
 pub use engine::{
     Basis, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
     Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks, ImageReader, ImageWriter,

@@ -32,7 +32,7 @@ pub(crate) use index::Index;
 pub use index::Violation;
 pub(crate) use list::{ListState, SlotEdit};
 pub use plan::{Access, Explain};
-pub(crate) use run::{Compiled, FoundRows, ReadSource, ScanState, find};
+pub(crate) use run::{Compiled, FoundRows, ReadSource, ScanState, TrackedQuery, find};
 pub use selection::Selection;
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;

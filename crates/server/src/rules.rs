@@ -126,6 +126,8 @@ pub(crate) struct Rules {
     /// The lineage of the log that states were folded from, and its head when the group began.
     lineage: Option<Lineage>,
     head: Position,
+    /// States with later events may have those of a group that was not written.
+    written: Position,
 }
 
 impl Rules {
@@ -135,8 +137,17 @@ impl Rules {
         is_shared: bool,
         has_regions: bool,
     ) -> Self {
-        let (stage, head) = (Stage::Without, Position::START);
-        Self { hash: None, given, stage, status, is_shared, has_regions, lineage: None, head }
+        Self {
+            hash: None,
+            given,
+            stage: Stage::Without,
+            status,
+            is_shared,
+            has_regions,
+            lineage: None,
+            head: Position::START,
+            written: Position::START,
+        }
     }
 
     /// Ends the current module, unless it has this hash. [`Rules::advance`] loads the next one.
@@ -257,8 +268,9 @@ impl Rules {
         if let Stage::Ready(loaded) = &self.stage { Some(loaded) } else { None }
     }
 
-    /// Drops all kept states.
-    pub(crate) fn forget(&self) {
+    /// Drops all kept states, also those of deciders in Rust.
+    pub(crate) fn forget(&self, bus: &CommandBus) {
+        bus.forget_after(Position::START);
         if let Some(loaded) = self.loaded() {
             let Loaded { sandbox, kept, .. } = &mut *loaded.borrow_mut();
             sandbox.forget(kept.drop_all());
@@ -267,12 +279,13 @@ impl Rules {
 
     /// Begins a group after `head`. States go if they have events of a group that was not written, or
     /// if the log has another lineage, as after an erasure.
-    pub(crate) fn begin_group(&mut self, lineage: Lineage, head: Position) {
+    pub(crate) fn begin_group(&mut self, lineage: Lineage, head: Position, bus: &CommandBus) {
         if self.lineage.replace(lineage) != Some(lineage) {
-            self.forget();
+            self.forget(bus);
         }
+        self.forget_unwritten(bus);
         self.head = head;
-        self.forget_unwritten();
+        self.written = head;
         if let Some(loaded) = self.loaded() {
             let loaded = &mut *loaded.borrow_mut();
             (loaded.head, loaded.spent) = (head, Duration::ZERO);
@@ -280,15 +293,17 @@ impl Rules {
     }
 
     /// Drops the states that have events of the open group.
-    pub(crate) fn forget_unwritten(&self) {
+    pub(crate) fn forget_unwritten(&self, bus: &CommandBus) {
+        bus.forget_after(self.written);
         if let Some(loaded) = self.loaded() {
             let Loaded { sandbox, kept, .. } = &mut *loaded.borrow_mut();
             sandbox.forget(kept.drop_unwritten());
         }
     }
 
-    /// Notes that the group is in the log.
-    pub(crate) fn note_written(&self) {
+    /// Notes that the group is in the log, with so many events.
+    pub(crate) fn note_written(&mut self, events: usize) {
+        self.written = Position::new(self.head.get() + events as u64);
         if let Some(loaded) = self.loaded() {
             loaded.borrow_mut().kept.unwritten.clear();
         }

@@ -15,6 +15,7 @@ mod notices;
 mod outline;
 mod past;
 mod point;
+mod ranges;
 mod scans;
 mod second;
 mod snapshot;
@@ -49,6 +50,7 @@ pub(crate) use log_engine::LogEngine;
 pub(crate) use notices::notices;
 pub(crate) use past::Past;
 pub(crate) use point::{NotInLog, PointInTime};
+pub(crate) use ranges::RangeScans;
 use scans::LatestQuery;
 use spill::Spilling;
 pub(crate) use streams::LogStreams;
@@ -71,6 +73,7 @@ enum Message {
     /// A task that needs only the latest rows.
     RunOnLatest(Task),
     Query(LatestQuery),
+    Ranges(ranges::RangeTask),
     DryRun(DryRunRequest),
     /// A task that moves the views among the events that the engine has, and wants those after a position.
     RunInPast(Option<Position>, Box<dyn FnOnce(&mut Past<'_>) + Send>),

@@ -23,17 +23,17 @@ mod trial;
 mod user;
 
 use std::sync::mpsc::{Receiver, channel};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, OnceLock, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use everview_core::command::{CommandBus, Envelope, Need, Outcome};
 use everview_core::json::Json;
-use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason};
+use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason, Timestamp};
 use everview_protocol::definitions::sources::{self, SourceTable};
 use everview_protocol::wire::EventStamp;
 use opentelemetry::Context;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::{Semaphore, oneshot, watch};
 
 use crate::cluster::{Cluster, Replica};
 use crate::feed::{Hold, Publisher};
@@ -67,6 +67,11 @@ const VIEWS_PATIENCE: Duration = Duration::from_secs(10);
 /// How long a command waits for the rules of a module, as while they fold a very long stream.
 const RULES_PATIENCE: Duration = Duration::from_mins(1);
 
+/// The most commands whose long ranges are scanned at a time, and the most scans for one command.
+/// Each scan takes memory, so further commands wait.
+const MAX_SCANNING_COMMANDS: usize = 4;
+const MAX_RANGE_SCANS: usize = 32;
+
 /// A request to append events, all of them or none.
 #[derive(Debug, Clone)]
 pub(crate) struct Append {
@@ -89,6 +94,22 @@ pub(crate) struct Dispatch {
     pub(crate) slice: Option<Slice>,
     /// A row without which the command is refused with [`WriteError::Precondition`].
     pub(crate) row: Option<NeededRow>,
+    /// The time of the command, once it waits for a long range. The range may depend on that time.
+    pub(crate) time: OnceLock<Timestamp>,
+}
+
+impl Dispatch {
+    /// Creates a request without conditions, of a sender without limits.
+    pub(crate) fn new(envelope: Envelope) -> Self {
+        Self {
+            envelope,
+            precondition: Precondition::default(),
+            patterns: None,
+            slice: None,
+            row: None,
+            time: OnceLock::new(),
+        }
+    }
 }
 
 /// The answer to an [`Append`].
@@ -199,7 +220,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Decides the following commands with the definitions of this text.
     fn define(&mut self, text: &str) {
         if self.views.define(text) {
-            self.rules.forget();
+            self.rules.forget(&self.bus);
         }
         self.critical.define(text);
         if let Some(tables) = &mut self.tables {
@@ -239,6 +260,7 @@ pub(crate) struct Writer {
     cluster: Option<Arc<Cluster>>,
     views: Views,
     answers: Arc<AnswerTimes>,
+    scan_permits: Arc<Semaphore>,
     pub(crate) recent: Arc<RecentCommands>,
     pub(crate) rules: watch::Receiver<RulesStatus>,
     pub(crate) hold: watch::Receiver<Hold>,
@@ -286,6 +308,7 @@ impl Writer {
             cluster,
             views: views.clone(),
             answers,
+            scan_permits: Semaphore::new(MAX_SCANNING_COMMANDS).into(),
             recent,
             rules,
             hold: hold.clone(),
@@ -354,16 +377,14 @@ impl Writer {
         &self,
         command: impl Into<Envelope>,
     ) -> Result<Outcome, WriteError> {
-        let (envelope, precondition) = (command.into(), Precondition::default());
-        self.decide(Dispatch { envelope, precondition, patterns: None, slice: None, row: None })
-            .await
+        self.decide(Dispatch::new(command.into())).await
     }
 
     /// Decides the command of a client like [`Writer::dispatch`].
     pub(crate) async fn decide(&self, dispatch: Dispatch) -> Result<Outcome, WriteError> {
         let dispatch = Arc::new(dispatch);
         let erasures = self.recent.erasures();
-        let decided = self.decide_when_ready(&dispatch).await;
+        let decided = self.decide_with_scans(&dispatch).await;
         if let Some(entry) = recent::entry(&dispatch.envelope, &decided) {
             self.recent.add(entry, erasures);
         }
@@ -371,6 +392,24 @@ impl Writer {
             rules::log_outcome(&dispatch.envelope, &decided, &self.rules.borrow());
         }
         decided
+    }
+
+    /// Decides a command, and in between has the long ranges scanned that it reads.
+    async fn decide_with_scans(&self, dispatch: &Arc<Dispatch>) -> Result<Outcome, WriteError> {
+        let mut permit = None;
+        let mut scans = Vec::new();
+        loop {
+            match self.decide_when_ready(dispatch).await {
+                Err(WriteError::LongRange(range)) if scans.len() < MAX_RANGE_SCANS => {
+                    if permit.is_none() {
+                        permit = self.scan_permits.acquire().await.ok();
+                    }
+                    let scan = self.views.scan_range(*range).await;
+                    scans.push(scan.map_err(|_| WriteError::Stopped)?);
+                }
+                decided => return decided,
+            }
+        }
     }
 
     async fn decide_when_ready(&self, dispatch: &Arc<Dispatch>) -> Result<Outcome, WriteError> {

@@ -6,7 +6,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
-use super::decider::{read_command, read_event};
+use super::cached::{CachedDecider, TypedRules};
+use super::decider::read_event;
 use super::{
     AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
 };
@@ -56,6 +57,14 @@ pub trait Aggregate: Default {
     {
         AggregateDecider::<Self>(PhantomData)
     }
+
+    /// Returns a decider that [caches](super::Decider::cached) the states of its streams.
+    fn cached_decider() -> impl AnyDecider + Send + 'static
+    where
+        Self: Send + 'static,
+    {
+        CachedDecider::<_, Self>::new(AggregateDecider::<Self>(PhantomData))
+    }
 }
 
 /// The events that a command causes, or the reason for its refusal.
@@ -65,6 +74,31 @@ pub type Decided<E> = Result<Vec<E>, String>;
 pub(crate) const SOURCE: &str = "/commands";
 
 struct AggregateDecider<A>(PhantomData<fn() -> A>);
+
+impl<A: Aggregate> TypedRules for AggregateDecider<A> {
+    type State = A;
+    type Command = A::Command;
+
+    fn fold(
+        &self,
+        state: &mut A,
+        events: &[Event<'_>],
+        context: &Context<'_>,
+    ) -> Result<(), DispatchError> {
+        for event in events {
+            match read_event(event, context)? {
+                Some(event) => state.evolve(event),
+                None => check_foreign(event, A::Event::TYPES)?,
+            }
+        }
+        Ok(())
+    }
+
+    fn decide_from(&self, state: &A, command: A::Command, context: &Context<'_>) -> DecisionAcross {
+        let draft = |event: &A::Event| StreamDraft::new(A::stream_of(event), Draft::of(event));
+        state.decide(command, context).map(|events| events.iter().map(draft).collect())
+    }
+}
 
 impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
     fn command_types(&self) -> Vec<Cow<'static, str>> {
@@ -103,15 +137,7 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let (command, mut state) = (read_command(command_type, data)?, A::default());
-        for event in context.events {
-            match read_event(event, context)? {
-                Some(event) => state.evolve(event),
-                None => check_foreign(event, A::Event::TYPES)?,
-            }
-        }
-        let draft = |event: &A::Event| StreamDraft::new(A::stream_of(event), Draft::of(event));
-        Ok(state.decide(command, context).map(|events| events.iter().map(draft).collect()))
+        self.fold_and_decide(context, command_type, data)
     }
 
     fn critical_views(&self) -> Vec<&str> {

@@ -5,16 +5,17 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt::Display;
 
+use super::cached::{CachedDecider, TypedRules};
 use super::context::unreadable;
 use super::{Context, DispatchError, Message};
-use crate::Event;
 use crate::json::Json;
+use crate::{Event, Position};
 
 /// Decides commands. A decider is pure: the same events and the same command give the same
 /// decision.
 ///
-/// The state holds only what decisions need. It is folded from the stream for each command and
-/// never stored. `everview_core::testkit` (feature `testkit`) tests a decider with given, when and
+/// The state holds only what decisions need. It is folded from the stream for each command, unless
+/// it is [cached](Decider::cached), and never stored. `everview_core::testkit` (feature `testkit`) tests a decider with given, when and
 /// then.
 pub trait Decider {
     /// The state that decisions depend on. Its default is that of a stream without events.
@@ -69,6 +70,24 @@ pub trait Decider {
     /// streams are written together or not at all.
     fn stream_of(&self, _event: &Self::Event) -> Option<String> {
         None
+    }
+
+    /// Returns a decider that caches the states of up to 10,000 streams. On a node, a command then
+    /// costs no more on a long stream than on a short one. [`Context::events`] has only the latest events.
+    ///
+    /// ```
+    /// use everview_core::command::{CommandBus, Decider as _};
+    /// use everview_core::orders::Orders;
+    ///
+    /// CommandBus::new().register(Orders.cached())?;
+    /// # Ok::<(), everview_core::command::RegisterError>(())
+    /// ```
+    fn cached(self) -> impl AnyDecider + Send + 'static
+    where
+        Self: Sized + Send + 'static,
+        Self::State: Send,
+    {
+        CachedDecider::<Self, Self::State>::new(self)
     }
 }
 
@@ -205,10 +224,46 @@ pub trait AnyDecider {
 
     /// Returns the version of a stream whose state the decider keeps. The next
     /// [`Context::events`] may then begin with the event of that version, so that long streams cost
-    /// no more than short ones. Whoever lets a log lose or change events must have the decider drop its states.
+    /// no more than short ones. Whoever lets a log lose or change events must have the decider
+    /// [drop its states](AnyDecider::forget_after).
     fn folded(&self, stream: &str) -> u64 {
         let _ = stream;
         0
+    }
+
+    /// Drops the states that have folded events after a position. A node calls this when such events
+    /// were not written after all, are erased, or get other upcasters.
+    fn forget_after(&self, _position: Position) {}
+}
+
+impl<D: Decider> TypedRules for D {
+    type State = <D as Decider>::State;
+    type Command = <D as Decider>::Command;
+
+    fn fold(
+        &self,
+        state: &mut Self::State,
+        events: &[Event<'_>],
+        context: &Context<'_>,
+    ) -> Result<(), DispatchError> {
+        for event in events {
+            if let Some(event) = read_event::<D::Event>(event, context)? {
+                self.evolve(state, &event);
+            }
+        }
+        Ok(())
+    }
+
+    fn decide_from(
+        &self,
+        state: &Self::State,
+        command: Self::Command,
+        context: &Context<'_>,
+    ) -> DecisionAcross {
+        let decided =
+            self.decide_with(state, command, context).map_err(|reason| reason.to_string());
+        let draft = |event: &D::Event| StreamDraft::new(self.stream_of(event), Draft::of(event));
+        decided.map(|events| events.iter().map(draft).collect())
     }
 }
 
@@ -249,17 +304,7 @@ impl<D: Decider> AnyDecider for D {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let command = read_command(command_type, data)?;
-        let mut state = D::State::default();
-        for event in context.events {
-            if let Some(event) = read_event::<D::Event>(event, context)? {
-                self.evolve(&mut state, &event);
-            }
-        }
-        let decided =
-            self.decide_with(&state, command, context).map_err(|reason| reason.to_string());
-        let draft = |event: &D::Event| StreamDraft::new(self.stream_of(event), Draft::of(event));
-        Ok(decided.map(|events| events.iter().map(draft).collect()))
+        self.fold_and_decide(context, command_type, data)
     }
 
     fn critical_views(&self) -> Vec<&str> {

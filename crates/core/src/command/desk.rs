@@ -54,8 +54,15 @@ impl Desk<'_> {
             (Err(_), Ok(KeyUse::Receipt(receipt))) => return Ok(receipt.outcome),
             (decider, known) => (decider?, known?),
         };
+        let version = self.log.version(&command.stream);
+        // In a log that can leave out the beginning of a stream, no event moves. So its receipts hold.
+        if let KeyUse::Receipt(receipt) = &known
+            && self.log.stream_after(&command.stream, version, None).is_some()
+        {
+            return Ok(receipt.outcome.clone());
+        }
         let (skipped, stream) = self.events(decider, command, &known);
-        let (version, questions) = (self.log.version(&command.stream), Questions::default());
+        let questions = Questions::default();
         let thread = CurrentThread::default();
         let context = Context {
             stream: &command.stream,

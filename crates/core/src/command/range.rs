@@ -32,8 +32,17 @@ pub struct RowRange {
     pub(super) scan: fn(&Engine, &Self) -> Result<Vec<FoundRow>, LookupError>,
 }
 
+impl PartialEq for RowRange {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.view, &self.bounds, &self.order, self.limit)
+            == (&other.view, &other.bounds, &other.order, other.limit)
+    }
+}
+
+impl Eq for RowRange {}
+
 /// A comparison of a column with a value.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ColumnBound {
     pub(crate) column: String,
     pub(crate) operator: &'static str,

@@ -1,5 +1,6 @@
 //! Answers the questions of deciders: for the row with a key, and for the rows of a range.
 
+use alloc::rc::Rc;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec;
@@ -9,8 +10,17 @@ use super::Engine;
 use crate::cell::Dictionary;
 use crate::command::range::{ColumnBound, MAX_ROWS, is_word};
 use crate::command::{FoundRow, LookupError, RowRange};
-use crate::reading::{FoundRows, ReadSource, find};
-use crate::{ColumnType, Key, ReadError, Value};
+use crate::reading::{Compiled, ReadSource, TrackedQuery, find};
+use crate::table::Slot;
+use crate::{ColumnType, EvaluateError, Key, ReadError, Value};
+
+/// The progress of [`Engine::rows_in_steps`] through one range.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct RangeScan {
+    /// The query, and the identity of the views that its slots belong to.
+    begun: Option<(TrackedQuery, Rc<()>)>,
+}
 
 impl Engine {
     /// Returns the row with a key at the playhead. If there is none, it looks for a key that `=`
@@ -53,7 +63,50 @@ impl Engine {
         let (.., found) = self.views.with_source(view, |source, dictionary| {
             find(&range.read().into(), source, dictionary)
         })?;
-        self.checked_rows(view, range, &found)
+        self.checked_rows(view, range, &found.slots, found.errors.first().map(|it| &it.1))
+    }
+
+    /// Returns true if [`Engine::rows_in`] would look at more than `max_rows` rows.
+    #[doc(hidden)]
+    pub fn is_long_range(&mut self, range: &RowRange, max_rows: usize) -> bool {
+        let Ok(view) = self.views.number(range.view()) else { return false };
+        if self.views.all[view].table.len() <= max_rows {
+            return false;
+        }
+        let Ok(range) = self.typed(range) else { return false };
+        self.views.with_source(view, |source, dictionary| {
+            Compiled::new(&range.read().into(), source, dictionary)
+                .is_ok_and(|query| query.needs_steps(source, max_rows, dictionary))
+        })
+    }
+
+    /// Looks at up to `max_rows` more rows of a range, and returns none if further steps are needed.
+    /// Events may be appended between the steps. The result is that of [`Engine::rows_in`] now, and a
+    /// later call with the same scan costs only as much as the rows that have changed.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::rows_in`].
+    #[doc(hidden)]
+    pub fn rows_in_steps(
+        &mut self,
+        range: &RowRange,
+        scan: &mut RangeScan,
+        max_rows: usize,
+    ) -> Result<Option<Vec<FoundRow>>, LookupError> {
+        let range = &self.typed(range)?;
+        let view = self.views.number(range.view())?;
+        let identity = Rc::clone(&self.views.identity);
+        let begun = scan.begun.take().filter(|(_, of)| Rc::ptr_eq(of, &identity));
+        let (query, slots) = self.views.with_source(view, |source, dictionary| {
+            // The constants of a query leave the dictionary after each step.
+            let compiled = Compiled::new(&range.read().into(), source, dictionary)?;
+            let mut query = begun.map_or_else(|| compiled.track(source, dictionary), |it| it.0);
+            let slots = compiled.advance(&mut query, source, max_rows.max(1), dictionary);
+            Ok::<_, ReadError>((query, slots.map_err(ReadError::Evaluate)?))
+        })?;
+        scan.begun = Some((query, identity));
+        slots.map(|slots| self.checked_rows(view, range, &slots, None)).transpose()
     }
 
     /// Returns the same without changing the engine, and reads the whole view for that.
@@ -70,7 +123,7 @@ impl Engine {
         };
         let (.., found) =
             find(&range.read().into(), &mut source, &mut self.views.dictionary.clone())?;
-        self.checked_rows(view, range, &found)
+        self.checked_rows(view, range, &found.slots, found.errors.first().map(|it| &it.1))
     }
 
     /// Returns a range with its bounds as their columns would store them.
@@ -102,7 +155,8 @@ impl Engine {
         &self,
         view: usize,
         range: &RowRange,
-        found: &FoundRows,
+        slots: &[Slot],
+        error: Option<&EvaluateError>,
     ) -> Result<Vec<FoundRow>, LookupError> {
         let state = &self.views.all[view];
         let name = range.view();
@@ -118,15 +172,15 @@ impl Engine {
         if let Some(cause) = self.stale_range(range) {
             return Err(LookupError::Stale { view: name.into(), cause: cause.into() });
         }
-        if let Some((_, error)) = found.errors.first() {
+        if let Some(error) = error {
             return Err(ReadError::Evaluate(error.clone()).into());
         }
-        if MAX_ROWS < found.slots.len() {
+        if MAX_ROWS < slots.len() {
             return Err(LookupError::TooManyRows(name.into()));
         }
         let nested = self.view(name).map(super::View::nested_columns).unwrap_or_default();
         let mut rows = Vec::new();
-        for cells in found.slots.iter().filter_map(|slot| state.table.row(*slot)) {
+        for cells in slots.iter().filter_map(|slot| state.table.row(*slot)) {
             let cells = self.views.dictionary.values(cells);
             let row = FoundRow { columns: Arc::clone(columns), cells, nested: nested.clone() };
             if let Some(bound) = range.bounds.iter().find(|bound| bound.is_mixed_in(&row)) {

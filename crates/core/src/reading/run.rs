@@ -1,6 +1,7 @@
 //! Runs a query on a view.
 
 mod scan;
+mod tracked;
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -20,6 +21,7 @@ use crate::table::{Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position};
 pub(crate) use scan::ScanState;
 pub(super) use scan::compare;
+pub(crate) use tracked::TrackedQuery;
 
 /// The parts of a view that a query uses.
 #[derive(Debug)]

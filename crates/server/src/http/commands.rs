@@ -138,7 +138,7 @@ pub(super) async fn dispatch(
         expected_version: precondition.version(),
     };
     let envelope = sender.envelope(command);
-    let dispatch = Dispatch { envelope, precondition, patterns, slice, row: None };
+    let dispatch = Dispatch { precondition, patterns, slice, ..Dispatch::new(envelope) };
     let as_sent = |mut error| {
         // The writer knows the key only with the tag of its user.
         if let WriteError::Command(DispatchError::KeyReused { key: tagged }) = &mut error {

@@ -244,7 +244,7 @@ impl From<WriteError> for Problem {
             WriteError::Rules(_) => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "rules-unavailable", detail)
             }
-            WriteError::ViewsLate | WriteError::RulesLate => {
+            WriteError::ViewsLate | WriteError::RulesLate | WriteError::LongRange(_) => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", detail).for_limited(None)
             }
             WriteError::RowStale(stale) => {

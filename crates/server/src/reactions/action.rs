@@ -141,7 +141,7 @@ impl DueWork {
         let envelope =
             command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
         let precondition = Precondition::default();
-        let dispatch = Dispatch { envelope, precondition, patterns: None, slice: None, row };
+        let dispatch = Dispatch { precondition, row, ..Dispatch::new(envelope) };
         match node.writer.decide(dispatch).await {
             Ok(Outcome::Accepted { .. }) => Ending::Done,
             Ok(Outcome::Rejected(reason)) => Ending::Rejected(reason),
@@ -233,6 +233,7 @@ impl From<WriteError> for Ending {
             WriteError::Precondition { .. }
             | WriteError::ViewsLate
             | WriteError::RulesLate
+            | WriteError::LongRange(_)
             | WriteError::Rules(_)
             | WriteError::Elsewhere(_)
             | WriteError::Stopped => Self::Postponed,

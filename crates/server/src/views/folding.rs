@@ -22,7 +22,7 @@ use super::scans::Scans;
 use super::second::{CATCHING_UP, SecondEngine};
 use super::snapshot;
 use super::windowed::Windowed;
-use super::{Archive, Message, Past, ViewsState, WholeTask};
+use super::{Archive, Message, Past, RangeScans, ViewsState, WholeTask};
 use crate::log::ERASED_STREAM;
 use crate::logging;
 use crate::slices::Relations;
@@ -75,6 +75,7 @@ pub(super) struct Folding {
     state: watch::Sender<ViewsState>,
     relations: Relations,
     scans: Scans,
+    ranges: RangeScans,
     dry_runs: DryRuns,
     /// The time at which the views noticed that the node has stopped.
     stopped: OnceCell<Instant>,
@@ -120,6 +121,7 @@ impl Folding {
             state,
             relations,
             scans: Scans::default(),
+            ranges: RangeScans::default(),
             dry_runs: DryRuns::default(),
             stopped: OnceCell::new(),
         };
@@ -245,6 +247,10 @@ impl Folding {
             Message::Query(query) => {
                 self.update_slices();
                 self.scans.begin(&mut self.current.folded.engine, query);
+            }
+            Message::Ranges(task) => {
+                self.update_slices();
+                task(&mut self.current.folded.engine, &mut self.ranges);
             }
             Message::DryRun(request) => {
                 self.dry_runs.begin(request, &mut self.current.folded.engine);

@@ -15,7 +15,7 @@ use everview_core::command::{
     RowAnswer, RowRange, StoreError,
 };
 use everview_core::json::Json;
-use everview_core::{AppendError, Epoch, Event, NewEvent, Position, UpcastError, Value};
+use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, UpcastError, Value};
 use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
@@ -48,7 +48,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut Group,
         dispatch: &Dispatch,
     ) -> Option<Result<Outcome, WriteError>> {
-        match self.try_decide(group, dispatch) {
+        let now = dispatch.time.get().copied().unwrap_or_else(clock::now);
+        match self.try_decide(group, dispatch, now) {
             Ok(outcome) => Some(Ok(outcome)),
             Err(Halt::Error(error)) => Some(Err(error)),
             Err(Halt::Forbidden(error)) => {
@@ -57,11 +58,20 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             }
             Err(Halt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
             Err(Halt::NotYet(NotYet::Stale(stale))) => Some(Err(WriteError::RowStale(stale))),
+            Err(Halt::NotYet(NotYet::LongRange(range))) => {
+                dispatch.time.get_or_init(|| now);
+                Some(Err(WriteError::LongRange(range)))
+            }
             Err(Halt::NotYet(NotYet::OpenGroup)) => None,
         }
     }
 
-    fn try_decide(&mut self, group: &mut Group, dispatch: &Dispatch) -> Result<Outcome, Halt> {
+    fn try_decide(
+        &mut self,
+        group: &mut Group,
+        dispatch: &Dispatch,
+        now: Timestamp,
+    ) -> Result<Outcome, Halt> {
         let Dispatch { envelope, precondition, slice, row, .. } = dispatch;
         let command = &envelope.command;
         let crosses_groups = slice.is_some() && self.bus.crosses_groups(&command.command_type);
@@ -73,7 +83,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             let found = group.version(&command.stream, self.log.as_mut())?;
             return Err(WriteError::Precondition { stream: command.stream.clone(), found }.into());
         }
-        self.fold_ahead(group, command)?;
+        self.fold_ahead(group, dispatch)?;
         let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);
         if command.expected_version.is_none() && !precondition.is_empty() {
             let found = group.version(&command.stream, self.log.as_mut())?;
@@ -88,7 +98,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let start = group.savepoint();
         let epoch = self.log.as_mut().history().epoch();
         let (bus, mut store) = self.bus_and_store(group, right);
-        let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), &envelope);
+        let outcome = bus.dispatch_envelope(&mut store, epoch, now, &envelope);
         let failure = store.failure.take();
         self.close_transaction(group, start)?;
         match failure {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use everview_core::command::DispatchError;
+use everview_core::command::{DispatchError, RowRange};
 use everview_core::{Position, RefuseReason};
 
 use super::BrokenView;
@@ -83,6 +83,13 @@ pub enum WriteError {
     /// the rows that a decider reads.
     #[error("the views do not have the latest events yet: send the same again")]
     ViewsLate,
+    /// The decider reads a long range. The node scans that outside the writer, and decides again.
+    #[doc(hidden)]
+    #[error(
+        "the rules keep reading further long ranges of `{}`: give it an index that narrows them",
+        .0.view()
+    )]
+    LongRange(Box<RowRange>),
     /// The decider has read a row that a quarantined event makes stale. No answer is stored.
     #[error("the rules read a stale row, since {0}: send the same again once the view is repaired")]
     RowStale(everview_core::Stale),

@@ -124,7 +124,7 @@ impl WriterThread<OwnLog> {
         // An erasure may count although its last step has failed.
         if erased.is_ok() || lineage != log.history().lineage() {
             publisher.rewritten(&mut **log, erased.iter().flatten().map(|it| it.stream.clone()));
-            self.rules.forget();
+            self.rules.forget(&self.bus);
         }
         Ok(Ok(erased?))
     }
@@ -159,7 +159,7 @@ impl WriterThread<OwnLog> {
             self.trouble.send_replace(Some(error.to_string()));
             return replies.answer(&Err(error.into()));
         }
-        self.rules.note_written();
+        self.rules.note_written(events.len());
         self.metrics.committed(events.len(), took);
         self.trouble.send_if_modified(|trouble| trouble.take().is_some());
         self.log.publisher.appended(&mut *self.log.log, events, spans);

@@ -12,7 +12,7 @@ use everview_core::{Definitions, Engine, Key, Stale, Value};
 use everview_protocol::definitions;
 
 use super::group::Group;
-use crate::views::Views;
+use crate::views::{RangeScans, Views};
 
 /// How long the writer waits for a row. It also renews the lease, so it cannot wait long.
 const PATIENCE: Duration = Duration::from_millis(100);
@@ -26,6 +26,8 @@ pub(super) enum NotYet {
     LateViews,
     /// A quarantined event may change a row that it reads.
     Stale(Stale),
+    /// It reads a range that has to be scanned first.
+    LongRange(Box<RowRange>),
 }
 
 /// A row that must be in its view, with these values in some of its columns.
@@ -67,7 +69,7 @@ impl WriterViews {
     pub(super) fn has(&mut self, group: &Group, needed: &NeededRow) -> Result<bool, NotYet> {
         let name = needed.view.clone();
         let key = needed.key.clone();
-        let found = self.read(group, &needed.view, move |engine| {
+        let found = self.read(group, &needed.view, move |engine, _| {
             let row = wait_if_quarantined(engine.row_with(&name, &key))?.ok().flatten();
             // A row whose key is spelt otherwise has work of its own.
             Ok(row.filter(|_| engine.view(&name).is_some_and(|view| view.get(&key).is_some())))
@@ -85,7 +87,7 @@ impl WriterViews {
     ) -> Result<RowAnswer, NotYet> {
         let name = view.to_owned();
         let key = key.to_vec();
-        self.read(group, view, move |engine| {
+        self.read(group, view, move |engine, _| {
             Ok(wait_if_quarantined(engine.row_with(&name, &key))?.map_err(|it| it.to_string()))
         })
     }
@@ -97,20 +99,23 @@ impl WriterViews {
         range: &RowRange,
     ) -> Result<Result<Vec<FoundRow>, LookupError>, NotYet> {
         let own = range.clone();
-        self.read(group, range.view(), move |engine| wait_if_quarantined(engine.rows_in(&own)))
+        self.read(group, range.view(), move |engine, scans| {
+            let rows = scans.rows(engine, &own).transpose();
+            wait_if_quarantined(rows.ok_or_else(|| NotYet::LongRange(own.into()))?)
+        })
     }
 
     fn read<T: Send + 'static>(
         &mut self,
         group: &Group,
         view: &str,
-        read: impl FnOnce(&mut Engine) -> Result<T, NotYet> + Send + 'static,
+        read: impl FnOnce(&mut Engine, &mut RangeScans) -> Result<T, NotYet> + Send + 'static,
     ) -> Result<T, NotYet> {
         let after = group.after;
         let types: Vec<_> = group.types().map(str::to_owned).collect();
         let view = view.to_owned();
         let is_defined = self.names.contains(&view);
-        self.ask(PATIENCE, move |engine| {
+        self.ask(PATIENCE, move |engine, scans| {
             let basis = engine.basis(&[&view]);
             let is_coming =
                 (is_defined || engine.building().is_some()) && engine.view(&view).is_none();
@@ -119,7 +124,7 @@ impl WriterViews {
             } else if types.iter().any(|event_type| basis.reads(event_type)) {
                 Err(NotYet::OpenGroup)
             } else {
-                read(engine)
+                read(engine, scans)
             }
         })?
     }
@@ -128,7 +133,7 @@ impl WriterViews {
     pub(super) fn ask<T: Send + 'static>(
         &mut self,
         more: Duration,
-        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+        task: impl FnOnce(&mut Engine, &mut RangeScans) -> T + Send + 'static,
     ) -> Result<T, NotYet> {
         if 0 < self.missed.strong_count() {
             return Err(NotYet::LateViews);
@@ -136,10 +141,10 @@ impl WriterViews {
         let (answer, answered) = channel();
         let queued = Arc::new(());
         self.missed = Arc::downgrade(&queued);
-        self.views.run_detached_on_latest(move |engine| {
+        self.views.run_detached_with_ranges(move |engine, scans| {
             drop(queued);
             // The writer may have given up.
-            let _ = answer.send(task(engine));
+            let _ = answer.send(task(engine, scans));
         });
         let has_begun = || self.missed.strong_count() == 0;
         let later = || has_begun().then(|| answered.recv_timeout(more).ok())?;

@@ -8,7 +8,7 @@ use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome}
 use super::command::StreamEvent;
 use super::group::Group;
 use super::trial::UntriedCommand;
-use super::{CommandJob, WriteError, WriterThread, memo};
+use super::{CommandJob, Dispatch, WriteError, WriterThread, memo};
 use crate::log::{EventLog, LogError};
 use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesStatus, development};
 use crate::{clock, logging};
@@ -43,7 +43,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     pub(super) fn new_group(&mut self) -> Group {
         let log = self.log.as_mut();
         let head = log.head();
-        self.rules.begin_group(log.history().lineage(), head);
+        self.rules.begin_group(log.history().lineage(), head, &self.bus);
         Group::new(head)
     }
 
@@ -116,12 +116,15 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     pub(super) fn fold_ahead(
         &mut self,
         group: &mut Group,
-        Command { command_type, stream, .. }: &Command,
+        dispatch: &Dispatch,
     ) -> Result<(), WriteError> {
+        let Command { command_type, stream, .. } = &dispatch.envelope.command;
         let start = Instant::now();
         while let Some(folded) = self.rules.folded(command_type, stream)
             // The bus tells of a stream that cannot be read, unless it has a receipt.
             && group.version(stream, self.log.as_mut()).is_ok_and(|it| folded.version + FEW_EVENTS < it)
+            // A repeated command needs no state.
+            && self.first_answer(group, dispatch).is_none()
         {
             if GROUP_TIME < start.elapsed() {
                 self.rules.end_group();

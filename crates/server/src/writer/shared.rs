@@ -141,7 +141,7 @@ impl WriterThread<Replica> {
             }
         }
         self.advance_rules();
-        self.rules.begin_group(self.log.copy.history().lineage(), self.log.copy.head());
+        self.rules.begin_group(self.log.copy.history().lineage(), self.log.copy.head(), &self.bus);
     }
 
     fn takes_writes(&self) -> bool {
@@ -248,7 +248,7 @@ impl WriterThread<Replica> {
                 return self.write_group(&jobs[..results.len() / 2]);
             }
             Ok(true) => {
-                self.rules.note_written();
+                self.rules.note_written(events);
                 self.metrics.committed(events, start.elapsed());
             }
             Ok(false) => drop(self.metrics.retries.inc()),

@@ -1,5 +1,7 @@
 //! Tests of the writer on a simulated disk.
 
+mod states;
+
 use std::path::Path;
 use std::sync::Mutex;
 
@@ -94,6 +96,13 @@ struct TestWriter {
 }
 
 fn start(folder: &Path) -> TestWriter {
+    start_with(folder, |bus| bus.register(Orders).unwrap())
+}
+
+fn start_with(
+    folder: &Path,
+    register: impl FnOnce(&mut CommandBus) + Send + 'static,
+) -> TestWriter {
     let mut log = SqliteLog::open(folder).unwrap();
     log.lead().unwrap();
     let disk = Arc::new(Mutex::new(Disk::Sound));
@@ -117,7 +126,6 @@ fn start(folder: &Path) -> TestWriter {
         guards_tables: true,
     };
     let log = Box::new(FaultyLog { log, disk: Arc::clone(&disk) });
-    let register = |bus: &mut CommandBus| bus.register(Orders).unwrap();
     let (writer, thread) = Writer::start(NodeLog::Own(log), setup, register, feed).unwrap();
     TestWriter { writer, disk, published, thread }
 }

@@ -93,7 +93,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let mut refusals = self.refusals(group, &commands, time);
         let Some(&first) = refusals.keys().next() else { return BTreeMap::new() };
         group.roll_back(commands[first].start);
-        self.rules.forget_unwritten();
+        self.rules.forget_unwritten(&self.bus);
         let mut errors = BTreeMap::new();
         for (index, UntriedCommand { request, dispatch, .. }) in
             commands.iter().enumerate().skip(first)
@@ -137,7 +137,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             definitions: Arc::clone(&self.critical.definitions),
             commands: tried.collect(),
         };
-        let verdict = self.views.ask(time, move |engine| case.judge(engine)).ok().flatten();
+        let verdict = self.views.ask(time, move |engine, _| case.judge(engine)).ok().flatten();
         let Some(Verdict { refusals, unread_types }) = verdict else {
             return [(first_read, WriteError::ViewsLate)].into();
         };

@@ -5,9 +5,11 @@ use alloc::string::ToString as _;
 use alloc::vec;
 
 use super::stale::append;
-use super::{definitions, table};
+use super::{definitions, query, table};
 use crate::command::{LookupError, RowRange};
-use crate::{ColumnDefinition, ColumnType, Engine, Value, ViewDefinition};
+use crate::{
+    ColumnDefinition, ColumnType, Engine, IndexDefinition, RangeScan, Rng, Value, ViewDefinition,
+};
 
 /// Returns an engine with a row for each key and value, which are given as JSON.
 fn engine(rows: &[(&str, &str)]) -> Engine {
@@ -94,4 +96,71 @@ fn a_bound_is_read_as_its_column_reads_values() {
         let range = RowRange::new("t").eq("k", 1).gt("v", bound);
         assert_eq!(engine.rows_in(&range).map(|rows| rows.len()), expected, "{range:?}");
     }
+}
+
+/// Returns an engine whose view `t` has an index of `room` and `v`, and is sorted in `sorted`.
+fn indexed_engine() -> Engine {
+    let clauses: &[(&str, &[&str])] = &[
+        ("Set", &["set room = data.room", "set v = data.v", "set w = data.w"]),
+        ("Remove", &["delete"]),
+    ];
+    let sorted = query("SELECT k, room, v FROM t ORDER BY w DESC");
+    let mut engine = Engine::default();
+    engine.define(&definitions(&[("t", table("data.k", clauses)), ("sorted", sorted)])).unwrap();
+    for view in ["t", "sorted"] {
+        let columns = vec!["room".into(), "v".into()];
+        engine
+            .add_index(&IndexDefinition { view: view.into(), columns, is_unique: false })
+            .unwrap();
+    }
+    engine
+}
+
+#[test]
+fn a_range_in_steps_has_the_latest_rows_whatever_changes_between_the_steps() {
+    let ranges = [
+        RowRange::new("t").eq("room", 1).gt("w", 40).limit(1),
+        RowRange::new("t").eq("room", 0).lt("v", 90).order("w DESC").limit(3),
+        RowRange::new("t").gte("room", 0).gt("w", 95),
+        RowRange::new("sorted").eq("room", 1).gt("v", 10).limit(2),
+    ];
+    for seed in 0..6 {
+        let mut rng = Rng::new(seed);
+        let mut engine = indexed_engine();
+        let mut change = |engine: &mut Engine, removals: u64| {
+            let [k, room, v, w] = [600, 2, 100, 100].map(|bound| rng.below(bound));
+            let event_type = if rng.below(100) < removals { "Remove" } else { "Set" };
+            append(engine, event_type, "s", &format!(r#""k":{k},"room":{room},"v":{v},"w":{w}"#));
+        };
+        (0..1_000).for_each(|_| change(&mut engine, 0));
+        let mut scans = ranges.each_ref().map(|_| RangeScan::default());
+        let mut compared = [0; 4];
+        for round in 0..150 {
+            // Later, most rows go, and with them all that a scan has retained.
+            (0..12).for_each(|_| change(&mut engine, if round < 40 { 10 } else { 95 }));
+            for ((range, scan), count) in ranges.iter().zip(&mut scans).zip(&mut compared) {
+                if let Some(rows) = engine.rows_in_steps(range, scan, 50).unwrap() {
+                    assert_eq!(rows, engine.scan_range(range).unwrap(), "seed {seed}: {range:?}");
+                    *count += 1;
+                }
+            }
+        }
+        assert!(compared.iter().all(|count| (100..150).contains(count)), "{compared:?}");
+    }
+}
+
+#[test]
+fn the_next_booking_is_found_in_the_index_however_many_there_are() {
+    let mut engine = indexed_engine();
+    for hour in 0..500 {
+        append(&mut engine, "Set", "s", &format!(r#""k":{hour},"room":"attic","v":{hour},"w":0"#));
+    }
+    let room = || RowRange::new("t").eq("room", "attic");
+
+    for hour in [0, 250, 900] {
+        let next = room().gt("v", hour).order("v").limit(1);
+        assert!(engine.query(&next.read(), None).unwrap().explain.examined <= 2);
+        assert!(!engine.is_long_range(&next, 100));
+    }
+    assert!(engine.is_long_range(&room().lt("v", 900).gt("w", 900).limit(1), 100));
 }

@@ -17,6 +17,7 @@ impl Folding {
         self.whole_failed = self.whole_failed.filter(is_recent);
         self.run_waiting();
         self.drop_outdated_erasure();
+        self.ranges.drop_unused();
         if self.whole_needed.take_if(|time| !is_recent(time)).is_some()
             | self.cursor.take_if(|(_, time)| !is_recent(time)).is_some()
         {

@@ -1,6 +1,7 @@
 //! The module of an application: how it comes to a node, and what its deciders get.
 
 mod limits;
+mod ranges;
 mod states;
 
 use std::time::{Duration, Instant};

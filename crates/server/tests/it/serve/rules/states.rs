@@ -72,3 +72,20 @@ fn other_upcasters_make_other_states() {
     assert_eq!(node.put("/definitions", &format!("app = {hash}\n{doubling}")).0, 202);
     assert_eq!(node.reason("Tell"), "100 50 100 true");
 }
+
+#[test]
+fn a_repeated_command_folds_nothing_also_after_a_restart() {
+    let mut node = Node::with_app(COUNTING);
+    append(&node, 1..=500);
+    let add = |node: &Node| {
+        node.post_with("/commands/Add?stream=o-1", "{}", |it| it.header("idempotency-key", "k"))
+    };
+    let first = add(&node);
+    node.restart();
+
+    assert_eq!(add(&node), first);
+
+    let other = event("other", "Added", r#"{"n":1}"#).replace("o-1", "o-2");
+    assert_eq!(node.post("/events", &other).0, 201);
+    assert_eq!(node.post("/commands/Tell?stream=o-2", "{}").1["reason"], "1 1 1 true");
+}

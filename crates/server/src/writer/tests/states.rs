@@ -1,0 +1,140 @@
+//! Cached states and stored receipts spare the writer the events of long streams, and change no outcome.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use everview_core::Rng;
+use everview_core::command::{Context, Decider, Message, MessageError};
+
+use super::*;
+
+struct Amount(i64);
+
+impl Message for Amount {
+    const TYPES: &'static [&'static str] = &["Amount"];
+
+    fn type_name(&self) -> &'static str {
+        "Amount"
+    }
+
+    fn data(&self) -> String {
+        self.0.to_string()
+    }
+
+    fn read(_: &str, data: Json<'_>) -> Result<Self, MessageError> {
+        Ok(Self(data.as_i64().unwrap_or_default()))
+    }
+}
+
+/// An account that names its balance when it refuses. It counts the events that it was given.
+#[derive(Default)]
+struct Account(Arc<AtomicU64>);
+
+impl Decider for Account {
+    type State = i64;
+    type Event = Amount;
+    type Command = Amount;
+    type Rejection = i64;
+
+    const SOURCE: &'static str = "/bank";
+
+    fn evolve(&self, balance: &mut i64, event: &Amount) {
+        *balance += event.0;
+    }
+
+    fn decide(&self, balance: &i64, command: Amount) -> Result<Vec<Amount>, i64> {
+        if balance + command.0 < 0 { Err(*balance) } else { Ok(vec![command]) }
+    }
+
+    fn decide_with(
+        &self,
+        balance: &i64,
+        command: Amount,
+        context: &Context<'_>,
+    ) -> Result<Vec<Amount>, i64> {
+        self.0.fetch_add(context.events.len() as u64, Ordering::Relaxed);
+        Decider::decide(self, balance, command)
+    }
+}
+
+fn deposits(first: u64, count: u64, stream: &str, event_type: &str) -> Append {
+    let event = |id: u64| NewEvent {
+        id: id.to_string(),
+        source: "/import".into(),
+        event_type: event_type.into(),
+        subject: stream.into(),
+        time: None,
+        data: "7".into(),
+    };
+    let events = (first..first + count).map(|id| as_line(&event(id)).unwrap());
+    Append { events: events.collect(), expected: None }
+}
+
+#[tokio::test]
+async fn a_cached_decider_gets_only_the_new_events_of_a_long_stream() {
+    let folder = tempfile::tempdir().unwrap();
+    let account = Account::default();
+    let given = Arc::clone(&account.0);
+    let test = start_with(folder.path(), |bus| bus.register(account.cached()).unwrap());
+    test.writer.append(deposits(0, 1_000, "a", "Amount")).await.unwrap();
+
+    for number in 0..10 {
+        test.writer.dispatch(command("Amount", "a", "-1", &number.to_string())).await.unwrap();
+    }
+
+    assert_eq!(given.load(Ordering::Relaxed), 1_000 + 9 * 2);
+}
+
+/// Returns the outcomes of seeded commands, while groups fail and upcasters come and go.
+async fn outcomes(seed: u64, is_cached: bool) -> Vec<Option<Outcome>> {
+    let folder = tempfile::tempdir().unwrap();
+    let TestWriter { writer, disk, published: _published, .. } =
+        start_with(folder.path(), move |bus| match is_cached {
+            true => bus.register(Account::default().cached()).unwrap(),
+            false => bus.register(Account::default()).unwrap(),
+        });
+    let mut rng = Rng::new(seed);
+    let mut outcomes = Vec::new();
+    for round in 0..60 {
+        let stream = format!("a-{}", rng.below(2));
+        *disk.lock().unwrap() = if rng.below(4) == 0 { Disk::Failing } else { Disk::Sound };
+        if rng.below(6) == 0 {
+            drop(writer.append(deposits(round * 3, 3, &stream, "Earlier")).await);
+            let upcaster = if rng.below(2) == 0 { "upcasters.Earlier.to = 'Amount'" } else { "" };
+            writer
+                .in_cluster(ClusterJob::Define(format!("views = {{}}\n{upcaster}")))
+                .await
+                .unwrap();
+        }
+        let mut send = |name: &str| {
+            let amount = i64::try_from(rng.below(100)).unwrap() - 60;
+            writer.dispatch(command(
+                "Amount",
+                &stream,
+                &amount.to_string(),
+                &format!("{round}{name}"),
+            ))
+        };
+        // The writer is held up, so that one group gets all three: the later ones fold unwritten events.
+        let (release, released) = channel::<()>();
+        let (_, first, second, third, ()) = tokio::join!(
+            biased;
+            writer.with_bus(move |_| released.recv()),
+            send("a"),
+            send("b"),
+            send("c"),
+            async move { drop(release) },
+        );
+        outcomes.extend([first.ok(), second.ok(), third.ok()]);
+    }
+    outcomes
+}
+
+#[tokio::test]
+async fn a_cached_decider_gives_the_outcomes_of_one_that_folds_everything() {
+    for seed in 0..3 {
+        let expected = outcomes(seed, false).await;
+        assert!(expected.contains(&None));
+        assert!(expected.iter().any(|it| matches!(it, Some(Outcome::Rejected(_)))));
+        assert_eq!(outcomes(seed, true).await, expected, "seed {seed}");
+    }
+}
