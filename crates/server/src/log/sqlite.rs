@@ -179,9 +179,9 @@ impl SqliteLog {
         };
         let (history, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, keys);
-        let indexed = start::read_latest((&file, &connection), &shared)?;
+        let indexer = start::read_latest((&file, &connection), &shared)?;
         start::check_answers(&connection)?;
-        start::check_index(&connection, &shared, indexed)?;
+        start::check_index(&connection, &shared, indexer.indexed)?;
         Ok(Self {
             checkpointer: Checkpointer::new(&file),
             file,
@@ -191,7 +191,7 @@ impl SqliteLog {
             term: None,
             end,
             shared: Arc::new(shared),
-            indexer: Indexer::new(indexed),
+            indexer,
             lookups: RefCell::default(),
             wear: KeyWear::default(),
             erasing: Erasing::default(),

@@ -89,6 +89,11 @@ impl StoredEvent {
         keys.zip(self.slot()).map_or(Ok(false), |(keys, slot)| keys.subjects.is_erased(slot))
     }
 
+    /// Returns the bytes of its JSON, which it may have only in encrypted form.
+    pub(super) fn bytes(&self) -> usize {
+        self.sealed.as_ref().map_or(self.record.json.len(), |(_, sealed)| sealed.bytes.len())
+    }
+
     /// Returns its entries of the index.
     pub(super) fn entries(&self) -> [IndexEntry; 2] {
         let position = self.record.position.get().cast_signed();
@@ -238,7 +243,7 @@ fn read_rows(
             Err(LogError::Damaged { .. }) if !events.is_empty() => break,
             event => event?,
         };
-        bytes += event.record.json.len();
+        bytes += event.bytes();
         if PAGE_BYTES < bytes && !events.is_empty() {
             break;
         }

@@ -21,13 +21,23 @@ const PERIOD_DIVISOR: u64 = 8;
 /// The entries that are written with each event. An event adds two, so a sweep takes 0.4 periods.
 const ENTRIES_PER_EVENT: usize = 5;
 
+/// The bytes of events after which a sweep begins however few they are, unless it would write more.
+pub(super) const PERIOD_BYTES: u64 = if cfg!(test) { 1 << 20 } else { 32 << 20 };
+
+/// A sweep writes at most a page for each entry, and at most the whole index, which has about so many
+/// bytes for each event.
+const PAGE_BYTES: u64 = 4_096;
+const INDEX_BYTES_PER_EVENT: u64 = 40;
+
 /// The progress of the file's index.
 #[derive(Debug)]
 pub(super) struct Indexer {
     /// The fewest events from one sweep to the next.
     pub(super) fewest: u64,
     /// The position up to which the file has all entries.
-    indexed: Position,
+    pub(super) indexed: Position,
+    /// The bytes of the events after that position.
+    lag_bytes: u64,
     sweep: Option<Sweep>,
 }
 
@@ -37,6 +47,8 @@ struct Sweep {
     bucket: usize,
     /// The end of the log when the sweep began.
     end: End,
+    /// The bytes of the events up to there that the file's index lacked.
+    lag_bytes: u64,
 }
 
 /// The part of a sweep that one transaction writes.
@@ -50,7 +62,17 @@ pub(super) struct Step {
 impl Indexer {
     /// Creates the indexer of a file that has all entries up to a position.
     pub(super) const fn new(indexed: Position) -> Self {
-        Self { fewest: SHORTEST_PERIOD, indexed, sweep: None }
+        Self { fewest: SHORTEST_PERIOD, indexed, lag_bytes: 0, sweep: None }
+    }
+
+    /// Counts the bytes of events whose entries were added to memory.
+    pub(super) const fn add_bytes(&mut self, bytes: u64) {
+        self.lag_bytes += bytes;
+    }
+
+    fn period_bytes(&self, end: End) -> u64 {
+        let whole_index = end.position.get() * INDEX_BYTES_PER_EVENT;
+        PERIOD_BYTES.max(whole_index.min(2 * self.lag(end) * PAGE_BYTES))
     }
 
     /// Returns the number of events whose entries a start would have to build.
@@ -58,10 +80,14 @@ impl Indexer {
         end.position.get() - self.indexed.get()
     }
 
-    /// Returns the number of entries to write with so many events. A restart begins its sweep anew,
-    /// so a sweep that is late gets quicker. Otherwise frequent restarts would let none end.
-    pub(super) fn pace(&self, events: usize, end: End) -> usize {
-        match 2 * self.lag(end) / LONGEST_PERIOD {
+    /// Returns the number of entries to write with so many events of so many bytes. A restart begins its
+    /// sweep anew, so a sweep that is late gets quicker. Otherwise frequent restarts would let none end.
+    pub(super) fn pace(&self, events: usize, bytes: u64, end: End) -> usize {
+        let period_bytes = self.period_bytes(end);
+        // Large events count as the share of a period that their bytes are.
+        let by_bytes = bytes.saturating_mul(self.lag(end)) / period_bytes;
+        let events = events.max(usize::try_from(by_bytes).unwrap_or(events));
+        match (2 * self.lag(end) / LONGEST_PERIOD).max(2 * self.lag_bytes / period_bytes) {
             ..3 => ENTRIES_PER_EVENT * events,
             3 => 3 * ENTRIES_PER_EVENT * events,
             _ => 3 * ENTRIES_PER_EVENT * events.max(1_000),
@@ -75,7 +101,7 @@ impl Indexer {
         recent: &RecentEntries,
         most: usize,
     ) -> rusqlite::Result<Step> {
-        let Some(Sweep { bucket, end }) = self.sweep else { return Ok(Step::default()) };
+        let Some(Sweep { bucket, end, .. }) = self.sweep else { return Ok(Step::default()) };
         let (entries, next) = recent.first_from(bucket, most);
         // The file may have some of them since an earlier start.
         let insert = statements!("INSERT OR IGNORE INTO entries", "(?,?)");
@@ -93,19 +119,20 @@ impl Indexer {
 
     /// Removes the entries of a step from memory, after its transaction and before others are added.
     pub(super) fn wrote(&mut self, step: &Step, recent: &RecentEntries) {
-        let Some(Sweep { end, .. }) = self.sweep else { return };
+        let Some(sweep) = self.sweep else { return };
         recent.remove_first(&step.entries);
-        self.sweep = step.next.map(|bucket| Sweep { bucket, end });
+        self.sweep = step.next.map(|bucket| Sweep { bucket, ..sweep });
         if self.sweep.is_none() {
-            self.indexed = end.position;
+            self.indexed = sweep.end.position;
+            self.lag_bytes -= sweep.lag_bytes;
         }
     }
 
     /// Begins a sweep if one is due. Memory must have the entries of the events up to `end`.
     pub(super) fn begin_if_due(&mut self, end: End) {
         let period = (end.position.get() / PERIOD_DIVISOR).min(LONGEST_PERIOD).max(self.fewest);
-        if period <= self.lag(end) {
-            self.sweep.get_or_insert(Sweep { bucket: 0, end });
+        if period <= self.lag(end) || self.period_bytes(end) <= self.lag_bytes {
+            self.sweep.get_or_insert(Sweep { bucket: 0, end, lag_bytes: self.lag_bytes });
         }
     }
 
@@ -116,7 +143,7 @@ impl Indexer {
         recent: &RecentEntries,
         end: End,
     ) -> rusqlite::Result<()> {
-        self.sweep = Some(Sweep { bucket: 0, end });
+        self.sweep = Some(Sweep { bucket: 0, end, lag_bytes: self.lag_bytes });
         let step = self.write(connection, recent, usize::MAX)?;
         self.wrote(&step, recent);
         Ok(())

@@ -74,6 +74,10 @@ impl GroupRows {
     }
 }
 
+fn bytes_of(events: &[StoredEvent]) -> u64 {
+    events.iter().map(|event| event.bytes() as u64).sum()
+}
+
 impl SqliteLog {
     /// Returns the rows of a group that follows the head.
     pub(super) fn rows(
@@ -139,6 +143,7 @@ impl SqliteLog {
         // The entries come first: readers expect them for every event up to the head.
         self.shared.recent.add(&events);
         self.shared.set_head(end.position);
+        self.indexer.add_bytes(bytes_of(&events));
         self.indexer.begin_if_due(end);
         self.keep_up_erasures(before);
         if let Some(connection) = &self.connection {
@@ -181,7 +186,7 @@ impl SqliteLog {
         for (count, answer) in rows.appended {
             answer.at(Position::new(self.end.position.get() + count)).insert(&transaction)?;
         }
-        let most = self.indexer.pace(events.len(), end);
+        let most = self.indexer.pace(events.len(), bytes_of(&events), end);
         let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
         transaction.commit()?;
         Ok(Written { events, end, step, answer: last_answer })

@@ -8,12 +8,15 @@ use everview_core::Position;
 use rusqlite::Connection;
 
 use super::index::{self, IndexEntry};
+use super::indexer::Indexer;
 use super::reader::{PAGE, Shared};
 use super::{event, file, salvage};
 use crate::log::LogError;
 
-/// How many of the last events are always checked, and also decrypted.
+/// How many of the last events are always checked, and also decrypted, as far as they have at most so
+/// many bytes together. The very last one is checked in any case.
 const ALWAYS_CHECKED: u64 = 4_096;
+const MAX_CHECKED_BYTES: u64 = 16 << 20;
 
 /// The fewest earlier events that two threads read.
 const FEWEST_SHARED: u64 = 4_096;
@@ -21,18 +24,47 @@ const FEWEST_SHARED: u64 = 4_096;
 /// The most pages of a log whose table of answers is checked: 16 MB.
 const MOST_CHECKED_PAGES: i64 = 4_096;
 
-/// Reads the last events, and returns the position up to which the file has all entries.
+/// Returns the position after which the events are always checked.
+fn checked_after(connection: &Connection, head: Position) -> Position {
+    let first = head.get().saturating_sub(ALWAYS_CHECKED);
+    let mut bytes = 0;
+    // The check itself reports a page that cannot be read.
+    let sizes = sizes(connection, (Position::new(first), head)).unwrap_or_default();
+    let beyond = sizes.into_iter().rev().find(|(_, size)| {
+        bytes += size;
+        MAX_CHECKED_BYTES < bytes
+    });
+    beyond.map_or(Position::new(first), |(position, _)| position.min(head.previous()))
+}
+
+/// Returns the position and the bytes of each event after a position up to another. SQLite finds
+/// these in the heads of the rows, without reading long events.
+fn sizes(
+    connection: &Connection,
+    (after, until): (Position, Position),
+) -> rusqlite::Result<Vec<(Position, u64)>> {
+    let select = "SELECT position, octet_length(record) FROM events \
+                  WHERE ?1 < position AND position <= ?2 ORDER BY position";
+    let mut statement = connection.prepare(select)?;
+    let rows = statement.query_map([after, until].map(|it| it.get().cast_signed()), |row| {
+        let number = |column| row.get(column).map(i64::cast_unsigned);
+        Ok((Position::new(number(0)?), number(1)?))
+    })?;
+    rows.collect()
+}
+
+/// Reads the last events, and returns the state of the file's index.
 pub(super) fn read_latest(
     (file, connection): (&Path, &Connection),
     shared: &Shared,
-) -> Result<Position, LogError> {
+) -> Result<Indexer, LogError> {
     // The event at which the index ends may be damaged. Then all entries are built anew.
     let indexed = salvage::unless_damaged(index::indexed(connection).map_err(LogError::from))?;
     let indexed = indexed.unwrap_or_default();
     let head = shared.head();
     // Another process may have written since the head was read.
     let indexed = indexed.min(head);
-    let checked = Position::new(head.get().saturating_sub(ALWAYS_CHECKED));
+    let checked = checked_after(connection, head);
     let first = indexed.min(checked);
     let middle = Position::new(first.get().midpoint(checked.get()));
     let (earlier, later) = if checked.get() - first.get() < FEWEST_SHARED {
@@ -47,9 +79,14 @@ pub(super) fn read_latest(
         })?
     };
     let last = entries(connection, shared, (checked, head), true)?;
+    let mut indexer = Indexer::new(indexed);
     let all = [earlier, later, last].into_iter().flatten();
-    shared.recent.add_all(all.filter(|(_, position)| indexed.get() < position.cast_unsigned()));
-    Ok(indexed)
+    let lacking = all.filter(|([(_, position), _], _)| indexed.get() < position.cast_unsigned());
+    shared.recent.add_all(lacking.flat_map(|(entries, bytes)| {
+        indexer.add_bytes(bytes);
+        entries
+    }));
+    Ok(indexer)
 }
 
 /// Checks the pages with answers and memos, if that takes only a moment. No checksum shows a row that
@@ -71,9 +108,10 @@ pub(super) fn check_index(
     shared: &Shared,
     indexed: Position,
 ) -> Result<(), LogError> {
-    let checked = Position::new(shared.head().get().saturating_sub(ALWAYS_CHECKED));
+    let checked = checked_after(connection, shared.head());
     let _transaction = connection.unchecked_transaction()?;
-    for (half, position) in entries(connection, shared, (checked, indexed), false)? {
+    let events = entries(connection, shared, (checked, indexed), false)?;
+    for (half, position) in events.into_iter().flat_map(|(entries, _)| entries) {
         if shared.recent.last_entry(connection, half, position + 1)? != Some(position) {
             return Err(index::lacks(&format!("event {position}")));
         }
@@ -81,13 +119,13 @@ pub(super) fn check_index(
     Ok(())
 }
 
-/// Checks the events after a position up to another, and returns their entries.
+/// Checks the events after a position up to another, and returns the entries and the bytes of each.
 fn entries(
     connection: &Connection,
     shared: &Shared,
     (mut after, until): (Position, Position),
     decrypts: bool,
-) -> Result<Vec<IndexEntry>, LogError> {
+) -> Result<Vec<([IndexEntry; 2], u64)>, LogError> {
     let (keys, mut entries, mut highest_slot) = (shared.keys.as_deref(), Vec::new(), None);
     while after < until {
         match event::read(connection, after, until, PAGE, keys.filter(|_| decrypts)) {
@@ -99,7 +137,7 @@ fn entries(
                         shared.note_damage(event.record.position);
                     } else {
                         highest_slot = highest_slot.max(event.slot());
-                        entries.extend(event.entries());
+                        entries.push((event.entries(), event.bytes() as u64));
                     }
                 }
             }

@@ -7,7 +7,7 @@ use everview_core::{Position, Rng};
 use rusqlite::Connection;
 
 use super::{append, draft, filled, open};
-use crate::log::sqlite::indexer::LONGEST_PERIOD;
+use crate::log::sqlite::indexer::{LONGEST_PERIOD, PERIOD_BYTES};
 use crate::log::sqlite::{SqliteLog, index};
 use crate::log::{Draft, EventLog as _, LogError};
 
@@ -65,6 +65,41 @@ fn frequent_restarts_do_not_make_a_start_longer_and_longer() {
             append_group(&mut log, &mut versions, events, &mut rng);
         }
         assert!(lag(&mut log) < 2 * LONGEST_PERIOD);
+    }
+}
+
+#[test]
+fn large_events_are_indexed_after_their_bytes_also_with_frequent_restarts() {
+    let (folder, log) = filled(50);
+    drop(log);
+    let mut version = 0;
+    for _ in 0..12 {
+        let mut log = open(folder.path());
+        for _ in 0..7 {
+            version += 1;
+            let mut large = draft("large", version);
+            large.json.push_str(&" ".repeat(usize::try_from(PERIOD_BYTES / 10).unwrap()));
+            log.append(&[large], &[]).unwrap();
+        }
+        assert!(version < 20 || lag(&mut log) < 25, "{} after {version}", lag(&mut log));
+    }
+    open(folder.path()).reader().unwrap().verify().unwrap();
+}
+
+#[test]
+fn a_start_checks_only_the_last_16_mib_of_the_events_that_are_indexed() {
+    let (folder, mut log) = filled(0);
+    for version in 1..=8 {
+        let mut large = draft("large", version);
+        large.json.push_str(&" ".repeat(3 << 20));
+        log.append(&[large], &[]).unwrap();
+    }
+    drop(log);
+
+    for (damaged, is_noticed) in [(2, false), (4, true)] {
+        let file = Connection::open(folder.path().join("log/log.sqlite")).unwrap();
+        file.execute("UPDATE events SET version = 0 WHERE position = ?1", [damaged]).unwrap();
+        assert_eq!(open(folder.path()).can_append().is_err(), is_noticed, "event {damaged}");
     }
 }
 
