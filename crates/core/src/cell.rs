@@ -173,6 +173,8 @@ pub(crate) struct Dictionary {
     last_moment: Cell,
     number_codes: HashMap<NumberName, usize, FixedState>,
     computed: u64,
+    /// The bytes by which the constants of subscriptions and lists have made it grow.
+    pub(crate) constants_bytes: usize,
 }
 
 /// The bytes that an entry takes beside its text, roughly.

@@ -202,9 +202,14 @@ impl Layer {
             let last = code(places.len() - 1);
             let hash_of = |code: u32| hash_at(chunks, places[code as usize]);
             codes.remove((hash_of(last), last), hash_of);
-            if let Some(TextSpan { chunk, start, .. }) = places.pop() {
-                chunks.truncate(chunk as usize + 1);
-                chunks[chunk as usize].truncate(start.into());
+            match places.pop() {
+                // The next long text would get another chunk, and this one would stay for ever.
+                Some(TextSpan { chunk, len: WHOLE, .. }) => chunks.truncate(chunk as usize),
+                Some(TextSpan { chunk, start, .. }) => {
+                    chunks.truncate(chunk as usize + 1);
+                    chunks[chunk as usize].truncate(start.into());
+                }
+                None => {}
             }
         }
     }
@@ -324,6 +329,17 @@ mod tests {
             }
             assert!(texts.iter().eq(all.iter().map(String::as_str)));
         }
+    }
+
+    #[test]
+    fn a_long_text_that_is_removed_leaves_no_memory_behind() {
+        let mut texts = Texts::default();
+        texts.add("stays");
+        for length in 100_000..100_020 {
+            texts.add(&"x".repeat(length));
+            texts.truncate(1);
+        }
+        assert!(texts.memory() < 100_000, "{}", texts.memory());
     }
 
     #[test]

@@ -72,10 +72,18 @@ impl Engine {
         (self.log.window_memory() + histories.sum::<usize>()) as u64
     }
 
-    /// Returns the bytes that stay when all events are forgotten, roughly.
+    /// Returns the bytes that stay when all events are forgotten, roughly. It leaves out
+    /// [`Engine::constants_bytes`], so that no reader makes the views seem larger.
     pub fn views_bytes(&self) -> u64 {
         let shared = self.views.dictionary.memory() + self.log.sources_memory();
-        shared as u64 + self.all_views().map(ViewState::kept_bytes).sum::<u64>()
+        let of_views = self.all_views().map(ViewState::kept_bytes).sum::<u64>();
+        (shared as u64).saturating_sub(self.constants_bytes()) + of_views
+    }
+
+    /// Returns the bytes that the constants of subscriptions and lists have added to the texts of the
+    /// views, roughly. They stay after these have ended, until the engine is made anew from an image.
+    pub const fn constants_bytes(&self) -> u64 {
+        self.views.dictionary.constants_bytes as u64
     }
 
     /// Returns the bytes of the present rows of the table views, with their texts. It reads them all.
@@ -100,10 +108,18 @@ impl Engine {
 
     /// Makes the view with the most memory fail. New views that are being built fail first.
     pub fn fail_largest(&mut self) {
+        self.fail_largest_with(&|_| 0);
+    }
+
+    /// Does the same if the host holds further bytes for some views, which it returns by their names.
+    pub fn fail_largest_with(&mut self, host_bytes: &dyn Fn(&str) -> u64) {
         let reason = OverBudget::Together { bytes: self.memory_budget().unwrap_or(u64::MAX) };
         let fail = |views: &mut Views| {
             let rows = views.rows_bytes();
-            let bytes = |view: &usize| rows[*view].max(views.all[*view].kept_bytes());
+            let bytes = |view: &usize| {
+                let state = &views.all[*view];
+                rows[*view].max(state.kept_bytes()) + host_bytes(&state.name)
+            };
             let is_own =
                 |view: &usize| !views.all[*view].is_elsewhere && views.all[*view].failure.is_none();
             let largest = (0..rows.len()).filter(is_own).max_by_key(bytes);

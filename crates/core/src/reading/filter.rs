@@ -151,7 +151,16 @@ impl Filter {
 impl RowTest {
     fn holds(&self, scope: &mut RowScope<'_>) -> Result<bool, EvaluateError> {
         Ok(match self {
-            Self::Sql(expr) => expr.is_true("WHERE", scope)?,
+            Self::Sql(expr) => {
+                // The texts that a condition computes would otherwise add up over all rows.
+                let mark = scope.dictionary.mark();
+                let computed = scope.dictionary.computed();
+                let holds = expr.is_true("WHERE", scope);
+                if computed != scope.dictionary.computed() {
+                    scope.dictionary.forget_since(mark);
+                }
+                holds?
+            }
             Self::Among(column, bits) => {
                 bits.binary_search(&scope.dictionary.canonical(scope.row[*column]).bits()).is_ok()
             }

@@ -109,6 +109,9 @@ impl Views {
         view: usize,
         selection: &Selection,
     ) -> Result<Compiled, ReadError> {
-        Compiled::new(selection, &self.all[view].source(), &mut self.dictionary)
+        let before = self.dictionary.memory();
+        let compiled = Compiled::new(selection, &self.all[view].source(), &mut self.dictionary);
+        self.dictionary.constants_bytes += self.dictionary.memory().saturating_sub(before);
+        compiled
     }
 }
