@@ -20,7 +20,7 @@ use crate::node::{DefinitionsText, Node, NodeSetup, Publication, Threads};
 use crate::reactions::ReactionSettings;
 use crate::reads;
 use crate::server::{Running, ServeError, Server, new_engine, open_log};
-use crate::views::PointInTime;
+use crate::views::{PastEngine, PointInTime};
 use crate::writer::{Append, NodeLog, as_line};
 pub use error::{Error, Result};
 pub use view::NamedView;
@@ -203,7 +203,13 @@ impl Everview {
     ///
     /// When the read is invalid, or a row is no `T`.
     pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
-        let found = wait(reads::find(&self.node().views, read.into(), self.point(), None));
+        let found = wait(reads::find(
+            &self.node().views,
+            read.into(),
+            self.point(),
+            None,
+            PastEngine::Shared,
+        ));
         let (Found { columns, rows, .. }, _) = self.unless_failed(found)??;
         Ok(rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?)
     }
@@ -268,7 +274,12 @@ impl Everview {
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
-        self.unless_failed(wait(reads::run(&self.node().views, self.point(), task))?)
+        self.unless_failed(wait(reads::run(
+            &self.node().views,
+            self.point(),
+            PastEngine::Shared,
+            task,
+        ))?)
     }
 
     fn point(&self) -> Option<PointInTime> {

@@ -24,8 +24,11 @@ use crate::traces::Spans;
 pub(crate) use publisher::{Hold, LogChange, Publisher};
 pub(crate) use uniform::{for_followers, uniform};
 
-/// The most text that is kept, in bytes.
+/// The most memory of the commits that are kept, in bytes.
 const MAX_RECENT_BYTES: usize = 16 << 20;
+
+/// The bytes of a server-sent event beside its JSON.
+const FRAME_BYTES: usize = 70;
 
 /// The fewest events that a follower has to lack to get a piece from memory, and the bytes after which
 /// that ends. Fewer events are sent as the text that all followers share.
@@ -42,6 +45,8 @@ pub(crate) struct Commit {
     term: Term,
     /// All events as server-sent events.
     frames: Bytes,
+    /// Its memory, roughly. That of small events is a multiple of their text.
+    bytes: usize,
     /// The trace spans of the requests that sent the events.
     pub(crate) spans: Spans,
     /// The time at which this node had the events.
@@ -86,10 +91,17 @@ impl EventFilter {
 }
 
 impl Commit {
+    /// Returns true if a commit of these events would fit into the memory of the feed.
+    fn fits(drafts: &[Draft]) -> bool {
+        let bytes = |draft: &Draft| draft.json.len() + FRAME_BYTES + size_of::<CommittedEvent>();
+        drafts.iter().map(bytes).sum::<usize>() <= MAX_RECENT_BYTES
+    }
+
     /// Creates a commit of the events that were appended after a position.
     pub(crate) fn new(after: Position, term: Term, drafts: Vec<Draft>, spans: Spans) -> Self {
-        let length = drafts.iter().map(|draft| draft.json.len() + 70).sum();
-        let (mut frames, mut events) = (String::with_capacity(length), Vec::new());
+        let length = drafts.iter().map(|draft| draft.json.len() + FRAME_BYTES).sum();
+        let (mut frames, mut events) =
+            (String::with_capacity(length), Vec::with_capacity(drafts.len()));
         for (position, Draft { event, json, version }) in (after.get() + 1..).zip(drafts) {
             let (begin, position) = (frames.len(), Position::new(position));
             let json = for_followers(position, &json);
@@ -100,7 +112,13 @@ impl Commit {
             let json = end - json.len()..end;
             events.push(CommittedEvent { stream, event_type, version, frame, json });
         }
-        Self { after, events, term, frames: frames.into(), spans, at: Instant::now() }
+        let names: usize = events.iter().map(|it| it.stream.len() + it.event_type.len()).sum();
+        let bytes = frames.len() + names + size_of_val(&events[..]);
+        Self { after, events, term, frames: frames.into(), bytes, spans, at: Instant::now() }
+    }
+
+    pub(crate) const fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// Returns how many of the events are at or before a position.
@@ -111,8 +129,9 @@ impl Commit {
 
     /// Returns the JSON of the events after a position, one event a line.
     pub(crate) fn lines_after(&self, position: Position) -> Vec<u8> {
-        let mut lines = Vec::new();
-        for event in &self.events[self.known(position)..] {
+        let events = &self.events[self.known(position)..];
+        let mut lines = Vec::with_capacity(events.iter().map(|event| event.json.len() + 1).sum());
+        for event in events {
             lines.extend_from_slice(&self.frames[event.json.clone()]);
             lines.push(b'\n');
         }
@@ -270,11 +289,11 @@ impl Feed {
     pub(crate) fn publish(&self, commit: &Arc<Commit>, queue_for_views: impl FnOnce()) {
         {
             let mut recent = self.recent.write().unwrap_or_else(PoisonError::into_inner);
-            recent.bytes += commit.frames.len();
+            recent.bytes += commit.bytes;
             recent.commits.push_back(Arc::clone(commit));
             while recent.bytes > MAX_RECENT_BYTES && recent.commits.len() > 1 {
                 let oldest = recent.commits.pop_front();
-                recent.bytes -= oldest.map_or(0, |oldest| oldest.frames.len());
+                recent.bytes -= oldest.map_or(0, |oldest| oldest.bytes);
             }
             self.head.send_modify(|head| {
                 *head = commit.last();

@@ -10,7 +10,7 @@ mod shared;
 use everview_core::{AtTime, Engine, Found, ReadError, Selection};
 
 use crate::slices::Slice;
-use crate::views::{PastError, PointInTime, Stopped, Views};
+use crate::views::{PastEngine, PastError, PointInTime, Stopped, Views};
 pub(crate) use keyed::{KeyedChanges, KeyedFollower};
 pub(crate) use rights::group_column;
 use rights::narrow;
@@ -40,6 +40,7 @@ pub(crate) async fn find(
     selection: Selection,
     at: Option<PointInTime>,
     slice: Option<Slice>,
+    past_engine: PastEngine,
 ) -> Result<(Found, Option<AtTime>), RowsError> {
     let has_slice = slice.is_some();
     // The rights are those of the head, also for the past.
@@ -55,7 +56,7 @@ pub(crate) async fn find(
         let ask = move |engine: &mut Engine, at_time| {
             Ok::<_, RowsError>((engine.find(&narrowed(engine)?, None)?, at_time))
         };
-        views.run_at(at, ask).await??
+        views.run_at_in(past_engine, at, ask).await??
     } else {
         let found = views.find(Box::new(move |engine| narrowed(engine).ok())).await?;
         (found.ok_or(RowsError::Closed)??, None)
@@ -71,10 +72,11 @@ pub(crate) async fn find(
 pub(crate) async fn run<T: Send + 'static>(
     views: &Views,
     at: Option<PointInTime>,
+    past_engine: PastEngine,
     task: impl FnOnce(&mut Engine) -> T + Send + 'static,
 ) -> Result<T, PastError> {
     match at {
-        Some(at) => views.run_at(at, |engine, _| task(engine)).await,
+        Some(at) => views.run_at_in(past_engine, at, |engine, _| task(engine)).await,
         None => views.run_on_latest(task).await.map_err(PastError::Stopped),
     }
 }

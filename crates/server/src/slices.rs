@@ -21,10 +21,11 @@ use std::time::Duration;
 use everview_core::Position;
 use tokio::sync::Notify;
 
+use crate::views::Views;
 use closing::name_of;
-pub(crate) use closing::values_of;
+pub(crate) use closing::{ClosingCause, values_of};
 use index::Index;
-pub(crate) use index::{GainedRight, Held, Missing, SliceChange};
+pub(crate) use index::{GainedRight, Held, Missing, PatternError, PatternLease, SliceChange};
 use preview::Logins;
 pub(crate) use preview::preview;
 pub(crate) use relations::Relations;
@@ -195,7 +196,30 @@ impl Slice {
             || own.any(|it| effect(it).is_none_or(|effect| effect.on_streams))
     }
 
-    /// Begins to follow the slice. Returns the first change, or none without an index.
+    /// Makes the index have the streams of its patterns, until the lease is dropped. Only following and
+    /// counting a slice need that; questions about one stream do not.
+    pub(crate) async fn load_patterns(&self, views: &Views) -> Result<PatternLease, PatternError> {
+        self.load(self.reach.streams.clone(), views).await
+    }
+
+    async fn load(
+        &self,
+        patterns: Vec<String>,
+        views: &Views,
+    ) -> Result<PatternLease, PatternError> {
+        let loaded = self.slices.state().index.as_mut().and_then(|it| it.lease_loaded(&patterns));
+        if let Some(lease) = loaded {
+            return Ok(lease);
+        }
+        // The task wakes the thread of the views, which then loads them.
+        let slices = Arc::clone(&self.slices);
+        let begin = move |_: &mut _| slices.state().index.as_mut().map(|it| it.lease(&patterns));
+        let lease = views.run_on_latest(begin).await.ok().flatten();
+        lease.ok_or(PatternError::NotReady)?.loaded().await
+    }
+
+    /// Begins to follow the slice. Returns the first change, or none without an index that has
+    /// [loaded](Self::load_patterns) its patterns.
     pub(crate) fn follow(&self, held: &Held) -> Option<(Following, SliceChange)> {
         if self.reach.user.is_some() {
             self.slices.state().samples.add(&self.reach);
@@ -209,8 +233,13 @@ impl Slice {
         state.followers += 1;
         let number = state.followers;
         let follower = (number, Arc::clone(&self.reach), Arc::clone(&signal));
-        let change = state.index.as_mut()?.follow(follower, held);
-        Some((Following { slices: Arc::clone(&self.slices), number, signal }, change))
+        let index = state.index.as_mut()?;
+        let lease = index.lease_loaded(&self.reach.streams)?;
+        let change = index.follow(follower, held);
+        Some((
+            Following { slices: Arc::clone(&self.slices), number, signal, _lease: lease },
+            change,
+        ))
     }
 }
 
@@ -228,6 +257,7 @@ pub(crate) struct Following {
     slices: Arc<Slices>,
     number: usize,
     signal: Arc<Signal>,
+    _lease: PatternLease,
 }
 
 impl Following {

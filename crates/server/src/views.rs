@@ -31,20 +31,20 @@ use std::time::Duration;
 use everview_cluster::History;
 use everview_core::{AtTime, Engine, Found, Position, Progress, ReadError};
 use everview_protocol::release::DryRun;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 
 use crate::feed::Commit;
 use crate::log::LogError;
-use crate::slices::{Relations, Slices};
+use crate::slices::{ClosingCause, Relations, Slices};
 pub(crate) use archive::Archive;
-pub(crate) use budget::MemoryBudget;
+pub(crate) use budget::{MemoryBudget, ReactionMemory};
 use dry_run::DryRunRequest;
 pub(crate) use dry_run::{DryRunError, ReactionForecast};
 use erasure::ErasureStep;
 pub(crate) use erasure::effects::ErasureEffect;
 pub(crate) use erasure::{ErasurePlan, Objection, Preparation};
-pub(crate) use far_past::PastError;
 use far_past::PastQuestion;
+pub(crate) use far_past::{PastEngine, PastError};
 use folding::Folding;
 pub(crate) use log_engine::LogEngine;
 pub(crate) use notices::notices;
@@ -58,8 +58,9 @@ pub(crate) use streams::LogStreams;
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The most events that wait in memory for the views.
+/// The most events that wait in memory for the views, and their most bytes.
 const MAX_WAITING_EVENTS: u64 = 20_000;
+const MAX_WAITING_BYTES: usize = 8 << 20;
 
 /// A closure to run on the engine.
 type Task = Box<dyn FnOnce(&mut Engine, &mut Archive) + Send>;
@@ -77,7 +78,8 @@ enum Message {
     DryRun(DryRunRequest),
     /// A task that moves the views among the events that the engine has, and wants those after a position.
     RunInPast(Option<Position>, Box<dyn FnOnce(&mut Past<'_>) + Send>),
-    Commit(Arc<Commit>),
+    /// A commit with its share of [`MAX_WAITING_BYTES`].
+    Commit(Arc<Commit>, OwnedSemaphorePermit),
     /// Commits that were not sent, because the views are far behind. The log has their events, up to
     /// this position.
     MoreInLog(Position),
@@ -92,6 +94,7 @@ enum Message {
     Term(History),
     /// The views may be others now, at the same position.
     Defined,
+    ReactionMemory(ReactionMemory),
 }
 
 /// The progress of the views.
@@ -107,6 +110,8 @@ pub(crate) struct ViewsState {
     pub(crate) quarantined: u64,
     /// The number of views that have outgrown their budget.
     pub(crate) failed: u64,
+    /// Why all slices are closed, if they are.
+    pub(crate) closing_cause: Option<ClosingCause>,
     /// Why the views cannot go on, if so.
     pub(crate) failure: Option<String>,
 }
@@ -121,6 +126,8 @@ pub(crate) struct Stopped;
 pub(crate) struct Views {
     messages: mpsc::Sender<Message>,
     state: watch::Receiver<ViewsState>,
+    /// A permit for each byte that further commits may take in the queue.
+    queue_bytes: Arc<Semaphore>,
     pub(crate) slices: Arc<Slices>,
 }
 
@@ -157,7 +164,8 @@ impl Views {
         }
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
-        Ok((Self { messages, state, slices }, thread))
+        let queue_bytes = Arc::new(Semaphore::new(MAX_WAITING_BYTES));
+        Ok((Self { messages, state, queue_bytes, slices }, thread))
     }
 
     /// Runs a closure on an engine with all events, which must end with its playhead at the head.
@@ -177,12 +185,22 @@ impl Views {
         point: PointInTime,
         task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
     ) -> Result<T, PastError> {
+        self.run_at_in(PastEngine::Shared, point, task).await
+    }
+
+    /// Does the same with a choice of the engine.
+    pub(crate) async fn run_at_in<T: Send + 'static>(
+        &self,
+        engine: PastEngine,
+        point: PointInTime,
+        task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
+    ) -> Result<T, PastError> {
         let waiting = Arc::new(());
         let asker = Arc::downgrade(&waiting);
         let found = self.ask(|answer| {
             let task: far_past::PastTask =
                 Box::new(|found| drop(answer.send(found.map(|(engine, at)| task(engine, at)))));
-            Message::RunAt(PastQuestion { point, task, asker })
+            Message::RunAt(PastQuestion { point, engine, task, asker })
         });
         found.await?
     }
@@ -271,13 +289,20 @@ impl Views {
         self.run_on_latest(|_| ()).await.is_ok() && self.state.borrow().failure.is_none()
     }
 
+    /// Waits until the views have folded the commits so far, and returns freed memory to the system.
+    pub(crate) async fn release_memory(&self) -> Result<(), Stopped> {
+        self.run_on_latest(|_| folding::give_back_memory()).await
+    }
+
     /// Queues a commit to be folded.
     pub(crate) fn fold(&self, commit: &Arc<Commit>) {
         let waiting = commit.last().get().saturating_sub(self.state.borrow().position.get());
-        let message = if waiting <= MAX_WAITING_EVENTS {
-            Message::Commit(Arc::clone(commit))
-        } else {
-            Message::MoreInLog(commit.last())
+        let bytes = u32::try_from(commit.bytes()).unwrap_or(u32::MAX);
+        let message = match Arc::clone(&self.queue_bytes).try_acquire_many_owned(bytes) {
+            Ok(permit) if waiting <= MAX_WAITING_EVENTS => {
+                Message::Commit(Arc::clone(commit), permit)
+            }
+            _ => Message::MoreInLog(commit.last()),
         };
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(message);
@@ -306,6 +331,12 @@ impl Views {
     pub(crate) fn note_definitions(&self) {
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(Message::Defined);
+    }
+
+    /// Counts the open work of reactions against the budget of the views.
+    pub(crate) fn count_reactions(&self, memory: ReactionMemory) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::ReactionMemory(memory));
     }
 
     /// Returns the current progress.

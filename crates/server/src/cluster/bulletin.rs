@@ -14,6 +14,8 @@ pub(crate) struct Bulletin {
     pub(crate) position: u64,
     pub(crate) write_trouble: Option<String>,
     pub(crate) trouble: Option<String>,
+    /// True if all its slices are closed, or its views are not current.
+    pub(crate) has_no_slices: bool,
     /// The number of its followers, and as many of them as fit, those furthest behind first.
     pub(crate) connected: u64,
     pub(crate) followers: Vec<FollowerStatus>,

@@ -19,7 +19,8 @@ use crate::traces::Spans;
 /// A change of the log.
 pub(crate) enum LogChange {
     Appended(Arc<Commit>),
-    /// The events that were held back count now, up to this position.
+    /// Events up to this position count now, and have to be read from the log. They were held back, or
+    /// are too large to keep in memory.
     Released(Position),
     /// A term has begun, and the log has these histories now.
     Term(Histories),
@@ -100,6 +101,9 @@ impl Publisher {
                 (self.send)(LogChange::Released(log.head()));
             }
             self.hold.send_replace(hold);
+        } else if !before.is_on() && !Commit::fits(&events) {
+            drop(events);
+            (self.send)(LogChange::Released(log.head()));
         } else if !before.is_on()
             && !events.is_empty()
             && let Some(term) = log.history().last()

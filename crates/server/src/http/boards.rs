@@ -24,7 +24,7 @@ use super::{Problem, to_its_end};
 use crate::log::LogError;
 use crate::log::memo::BOARDS;
 use crate::node::Node;
-use crate::views::PointInTime;
+use crate::views::{PastEngine, PointInTime};
 use crate::writer::Writer;
 use crate::{clock, reads};
 
@@ -202,7 +202,8 @@ async fn in_turns<A: Send + 'static>(
     loop {
         let at = at.map(|at| PointInTime::Position(Position::new(at)));
         let (answer, next) =
-            reads::run(&node.views, at, move |engine| (turn(engine), turn)).await?;
+            reads::run(&node.views, at, PastEngine::Shared, move |engine| (turn(engine), turn))
+                .await?;
         if is_complete(&answer) || TIMEOUT < begun.elapsed() {
             return Ok(Json(answer));
         }

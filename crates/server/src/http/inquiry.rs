@@ -27,7 +27,7 @@ use super::guard::Within;
 use crate::node::Node;
 use crate::reads;
 use crate::slices::matches;
-use crate::views::PointInTime;
+use crate::views::{PastEngine, PointInTime};
 
 /// How long a question for the head waits for new events. After a second, the node would warn of a slow
 /// request whenever a dashboard watches a quiet log.
@@ -69,7 +69,8 @@ pub(super) async fn inquire(
         let detail = format!("expected a question of this version's dashboard: {error}");
         Problem::bad_request("question-invalid", detail)
     })?;
-    let asked = Inquired { node, at: at.map(|at| PointInTime::Position(Position::new(at))) };
+    let at = at.map(|at| PointInTime::Position(Position::new(at)));
+    let asked = Inquired { node, at, past_engine: PastEngine::for_caller(reach.is_some()) };
     Ok(Json(match reach {
         Some(reach) => asked.answer_within(question, &reach.views).await?,
         None => asked.answer(question).await?,
@@ -80,6 +81,7 @@ pub(super) async fn inquire(
 struct Inquired {
     node: Arc<Node>,
     at: Option<PointInTime>,
+    past_engine: PastEngine,
 }
 
 impl Inquired {
@@ -157,7 +159,7 @@ impl Inquired {
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        Ok(reads::run(&self.node.views, self.at, task).await?)
+        Ok(reads::run(&self.node.views, self.at, self.past_engine, task).await?)
     }
 
     async fn head(&self, after: Option<u64>) -> Result<LogHead, Problem> {

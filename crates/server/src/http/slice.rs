@@ -19,7 +19,7 @@ use super::gzip::Dense;
 use super::{Problem, event_stream, events};
 use crate::feed::Followed;
 use crate::node::Node;
-use crate::slices::{Held, Reach, Slice};
+use crate::slices::{Held, PatternError, Reach, Slice};
 use crate::status::Visitor;
 use sending::Sending;
 
@@ -109,6 +109,7 @@ async fn answer(
         Some(counts) => (Held::Listed(counts), None),
         None => (Held::UpTo(shared), Some(sum)),
     };
+    let _lease = slice.load_patterns(&node.views).await?;
     let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
     let pause = events::heartbeat_pause(query.heartbeat);
     let mut sending = Sending::new(node, (history, shared, claim), followed, pause, visitor);
@@ -146,6 +147,20 @@ pub(super) async fn check(node: &Node, slice: &Slice, stream: &str) -> Result<()
     wait_for_rights(node).await?;
     let outside = || crate::writer::WriteError::OutsideSlice(stream.into()).into();
     slice.has(stream).then_some(()).ok_or_else(outside)
+}
+
+impl From<PatternError> for Problem {
+    fn from(error: PatternError) -> Self {
+        let detail = error.to_string();
+        match error {
+            PatternError::TooLarge { .. } => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "slice-too-large", detail).for_limited(
+                    Some("the node lacks the memory to list the streams of this login"),
+                )
+            }
+            PatternError::Unreadable(_) | PatternError::NotReady => not_ready(&detail),
+        }
+    }
 }
 
 fn not_ready(reason: &str) -> Problem {

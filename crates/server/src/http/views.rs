@@ -15,13 +15,13 @@ use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 
 use super::Problem;
-use super::guard::Within;
+use super::guard::{Limited, Within};
 use crate::node::Node;
 use crate::output::csv_header;
 use crate::output::json::quoted;
 use crate::reads::{self, RowsError, group_column};
-use crate::slices::{Slice, matches};
-use crate::views::{NotInLog, PastError, PointInTime, notices};
+use crate::slices::matches;
+use crate::views::{NotInLog, PastEngine, PastError, PointInTime, notices};
 
 /// The number of rows that are returned without `limit`.
 const DEFAULT_ROWS: usize = 1_000;
@@ -157,7 +157,7 @@ pub(super) async fn list(
     let source = node.source_status().unwrap_or_default();
     let of_source = source.problem.into_iter().chain(source.notices);
     let slices = Arc::clone(&node.views.slices);
-    // Asking for a slice makes the node index all streams, which a key for views alone does not need.
+    // Asking for a slice makes the node keep an index, which a key for views alone does not need.
     let with_streams = reach.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
     let slice = with_streams.filter(|_| node.region.is_none()).map(|reach| slices.of(reach));
     let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
@@ -191,7 +191,12 @@ pub(super) async fn list(
         }
     });
     let views = axum::Json(views.await?);
-    let advice = slice.filter(Slice::gains_from_snapshot).map(|_| [("everview-start", "snapshot")]);
+    let advice = match slice {
+        Some(slice) if slice.gains_from_snapshot(&node.views).await => {
+            Some([("everview-start", "snapshot")])
+        }
+        _ => None,
+    };
     Ok((advice, views).into_response())
 }
 
@@ -254,6 +259,7 @@ pub(super) async fn read(
     Path(view): Path<String>,
     Query(query): Query<RowsQuery>,
     (headers, within): (HeaderMap, Within),
+    Limited(is_limited): Limited,
 ) -> Result<Response, Problem> {
     let slice = within.slice(&node)?;
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
@@ -269,7 +275,9 @@ pub(super) async fn read(
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
-    let found = reads::find(&node.views, paged(read, query.offset, query.count), at, slice).await;
+    let selection = paged(read, query.offset, query.count);
+    let past_engine = PastEngine::for_caller(is_limited);
+    let found = reads::find(&node.views, selection, at, slice, past_engine).await;
     // These would pass for the latest rows.
     if let Some(failure) = node.views.state().failure.filter(|_| at.is_none()) {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));

@@ -1,8 +1,13 @@
 //! The health of a node. `/readyz`, `/status`, the metrics and its followers all read it.
 
+use std::time::Instant;
+
 use everview_core::Position;
+use everview_protocol::wire::Liveness;
 
 use super::Node;
+use crate::cluster::Heard;
+use crate::slices::ClosingCause;
 
 /// A reason why a node is not ready.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -20,6 +25,12 @@ pub(crate) enum NodeTrouble {
     /// The views cannot go on.
     #[error("{0}")]
     Views(String),
+    /// Users get nothing from this node, and would from one with more memory.
+    #[error(
+        "all slices are closed, since the views that give rights have outgrown this node's \
+         budget or cannot be read: /views names them. Raise --memory or --view-budget"
+    )]
+    SlicesClosed,
     #[error("the views are at event {position} of {head}")]
     Folding { position: Position, head: Position },
 }
@@ -31,6 +42,11 @@ pub(crate) struct Health(Vec<NodeTrouble>);
 impl Health {
     pub(crate) const fn is_ready(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Returns true if reactions may do their work, which needs no slices.
+    pub(crate) fn allows_reactions(&self) -> bool {
+        self.0.iter().all(|trouble| *trouble == NodeTrouble::SlicesClosed)
     }
 
     /// Returns why the node is not ready.
@@ -55,14 +71,28 @@ impl Node {
     pub(crate) fn health(&self) -> Health {
         let views = self.views.state();
         let folding = || NodeTrouble::Folding { position: views.position, head: self.feed.head() };
+        let closes_alone =
+            views.closing_cause == Some(ClosingCause::Resources) && !self.others_close_slices();
         let troubles = [
             self.writer.trouble().map(NodeTrouble::Writes),
             (!self.is_in_touch()).then_some(NodeTrouble::OutOfTouch),
             self.writer.rules.borrow().trouble.clone().map(NodeTrouble::Rules),
             self.readers.damage().map(NodeTrouble::Damage),
             views.failure.clone().map(NodeTrouble::Views),
+            closes_alone.then_some(NodeTrouble::SlicesClosed),
             (!views.is_current).then(folding),
         ];
         Health(troubles.into_iter().flatten().collect())
+    }
+
+    /// Returns true if no other node of the cluster has open slices either. If all of them left the
+    /// balancer then, nobody could send the definitions that repair them.
+    fn others_close_slices(&self) -> bool {
+        let Some(cluster) = &self.cluster else { return false };
+        let others = cluster.members().heard_nodes(Instant::now());
+        let closes =
+            |other: &Heard| other.bulletin.as_ref().is_some_and(|(it, _)| it.has_no_slices);
+        others.iter().any(closes)
+            && others.iter().all(|it| closes(it) || it.state == Liveness::Down)
     }
 }

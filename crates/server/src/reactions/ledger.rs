@@ -17,6 +17,10 @@ const REASON_CHARS: usize = 240;
 /// The most keys in a change, which is then about as long as one with work.
 const CHANGE_KEYS: usize = 32;
 
+/// The bytes of a piece of open work with its place in the worker's plan, and of a known row, roughly.
+const WORK_BYTES: u64 = 1_200;
+const KNOWN_ROW_BYTES: u64 = 20;
+
 /// A piece of work that has no outcome yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Work {
@@ -195,6 +199,11 @@ impl Ledger {
     /// Returns the number of rows that have got no work.
     pub(super) fn skipped(&self) -> u64 {
         self.cursor.and(self.census).map_or(0, |census| census.skipped)
+    }
+
+    /// Returns the memory that it takes on the node that does the work. Any node may come to do so.
+    pub(super) fn bytes(&self) -> u64 {
+        self.open.len() as u64 * WORK_BYTES + self.known.len() as u64 * KNOWN_ROW_BYTES
     }
 
     /// Returns about the number of changes that restate it.

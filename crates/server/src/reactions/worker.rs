@@ -23,7 +23,7 @@ use super::chain::ChainCounts;
 use super::id::Id;
 use super::journal::Journal;
 use super::lanes::Lanes;
-use super::ledger::LedgerChange;
+use super::ledger::{Ledger, LedgerChange};
 use super::look::{Look, Subscriptions};
 use super::receiver::receiver_of;
 use super::settings::key_of;
@@ -33,6 +33,7 @@ use crate::clock;
 use crate::logging;
 use crate::logging::printable;
 use crate::node::Node;
+use crate::views::ReactionMemory;
 use crate::writer::WriteError;
 
 /// How often the journal and the other nodes are looked at while nothing happens.
@@ -46,6 +47,9 @@ const CURSOR_PAUSE: Duration = Duration::from_secs(10);
 
 /// How long a stop waits for work that is under way, and as long again for the journal.
 const STOP_TIME: Duration = Duration::from_secs(1);
+
+/// The bytes by which the memory of a reaction's work has to change before the views are told.
+const MEMORY_STEP: u64 = 256 << 10;
 
 /// The worker of a node that listens.
 pub(crate) struct Working {
@@ -103,6 +107,8 @@ struct Worker {
     took: Duration,
     /// The names of the notices that hold, which were printed.
     printed: BTreeSet<String>,
+    /// The memory of the work as the views were last told it.
+    memory: ReactionMemory,
 }
 
 impl Drop for Worker {
@@ -130,6 +136,7 @@ impl Worker {
             saved: None,
             took: Duration::ZERO,
             printed: BTreeSet::new(),
+            memory: ReactionMemory::new(),
             node,
         }
     }
@@ -184,7 +191,7 @@ impl Worker {
 
     /// Returns the time until the next work is due, or until the next tick.
     fn pause(&self) -> Duration {
-        let wake = self.next_turn.filter(|_| self.node.health().is_ready());
+        let wake = self.next_turn.filter(|_| self.node.health().allows_reactions());
         let millis = wake.map(|wake| wake.saturating_sub(clock::now().millis()).max(0));
         millis.map_or(TICK, |millis| Duration::from_millis(millis.unsigned_abs()).min(TICK))
     }
@@ -203,6 +210,7 @@ impl Worker {
             return false;
         }
         self.next_turn = self.next_turn(&journal, clock::now().millis());
+        self.report_memory(&journal);
         let problem = |name: &str| self.agendas.get(name)?.problem.clone();
         let summary = Summary::new(&node, &journal, self.is_working, problem);
         let mut notices = summary.notices();
@@ -217,6 +225,20 @@ impl Worker {
         self.printed = notices.into_iter().map(|(name, _)| name).collect();
         *node.reactions.summary() = summary;
         matches!(result, Ok(true))
+    }
+
+    /// Lets the open work count against the budget of the views, if it has changed by a step.
+    fn report_memory(&mut self, journal: &Journal) {
+        let mut memory = ReactionMemory::new();
+        for reaction in &self.declared.reactions {
+            let bytes = journal.ledgers.get(&reaction.name).map_or(0, Ledger::bytes);
+            *memory.entry(reaction.view.clone()).or_default() += bytes / MEMORY_STEP * MEMORY_STEP;
+        }
+        memory.retain(|_, bytes| 0 < *bytes);
+        if memory != self.memory {
+            self.memory.clone_from(&memory);
+            self.node.views.count_reactions(memory);
+        }
     }
 
     async fn try_turn(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
@@ -245,7 +267,7 @@ impl Worker {
             return Ok(false);
         }
         self.is_working = true;
-        self.work(journal, may_act && node.health().is_ready()).await
+        self.work(journal, may_act && node.health().allows_reactions()).await
     }
 
     /// Learns which commands the rules take. A module may be loaded, or a decider registered, at any time.

@@ -20,9 +20,20 @@ const MAX_NOTICES: usize = 20;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Closed {
     pub(crate) is_all: bool,
+    /// True if all are closed because of the node's budgets or its disk, which other nodes do not share.
+    pub(super) is_own_fault: bool,
     pub(super) rights: BTreeSet<StaleRight>,
     /// Sentences for operators.
     pub(crate) notices: Vec<String>,
+}
+
+/// The reason why a node has closed all slices.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ClosingCause {
+    /// The definitions are wrong, so every node closes them.
+    Definitions,
+    /// The node lacks memory or disk, which another node may have.
+    Resources,
 }
 
 /// A row that a relation may have wrongly, or may lack. An unknown name or group stands for any.
@@ -75,6 +86,7 @@ impl Closed {
         let wrong = wrong_columns(engine).map(|(name, problem)| {
             format!("no user has a group, since {name} is wrong: {problem}")
         });
+        let is_own_fault = failure.is_some();
         let mut notices: Vec<_> = failure.into_iter().chain(wrong).collect();
         let is_all = !notices.is_empty();
         let mut rights = BTreeSet::new();
@@ -93,7 +105,14 @@ impl Closed {
         if notices.len() == MAX_NOTICES {
             notices.push(format!("{} rights are closed in all", rights.len()));
         }
-        Self { is_all, rights, notices }
+        Self { is_all, is_own_fault, rights, notices }
+    }
+
+    /// Returns why all rights are closed, if they are.
+    pub(super) fn cause(&self) -> Option<ClosingCause> {
+        let cause =
+            if self.is_own_fault { ClosingCause::Resources } else { ClosingCause::Definitions };
+        self.is_all.then_some(cause)
     }
 
     /// Returns true if a user's place in a group is closed.

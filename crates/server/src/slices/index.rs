@@ -3,16 +3,20 @@
 //! Before a stream or a right changes, the followers that it concerns note how many events they have
 //! of it. Only when one takes its change are the rights looked at. So a slow follower costs no more
 //! than its slice, and never gets a stream that it has had a right to only in between.
+//!
+//! The index has only the streams that are in some slice: see [`retention`].
 
 mod catalogue;
 mod closed;
 mod erasure;
+mod patterns;
 mod readers;
 mod reasons;
+mod retention;
+mod table;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem::take;
-use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -26,6 +30,9 @@ use crate::log::is_reserved;
 use catalogue::Catalogue;
 pub(crate) use erasure::GainedRight;
 pub(super) use erasure::RightsAfter;
+use patterns::Patterns;
+pub(crate) use patterns::{PatternError, PatternLease};
+use table::StreamTable;
 
 /// The most positions that a follower notes for a stream. With more, it asks the log.
 const MAX_NOTED: usize = 256;
@@ -71,9 +78,17 @@ pub(super) struct Index {
     pub(super) position: Position,
     /// True if the definitions say which group a stream has.
     pub(super) has_groups: bool,
-    streams: Vec<Stream>,
-    /// The place of each stream in that list, in the order in which patterns find them.
+    streams: StreamTable,
+    /// The place of each stream in that table, in the order in which patterns find them.
     numbers: BTreeMap<Arc<str>, usize>,
+    /// The streams that have got rows while they lacked their versions.
+    entering: BTreeSet<usize>,
+    streams_with_rows: usize,
+    /// The number of streams that have left so far.
+    removed: usize,
+    patterns: Patterns,
+    /// The memory of the streams without rows, which only patterns need.
+    pub(super) pattern_bytes: u64,
     /// The streams whose rows have changed since they were last given their group.
     unsettled: Vec<usize>,
     /// The streams that have several groups.
@@ -104,6 +119,10 @@ pub(super) struct Index {
 struct Stream {
     name: Arc<str>,
     version: u64,
+    /// True until `version` counts all of its events. No follower has the stream meanwhile.
+    lacks_version: bool,
+    /// True if a relation had a row for it when it was last settled.
+    has_rows: bool,
     /// The position of its last event, or a later one.
     last: Position,
     rows: Rows,
@@ -123,7 +142,7 @@ struct Follower {
     reach: Arc<Reach>,
     groups: BTreeSet<String>,
     /// The streams that may have changed.
-    noted: BTreeMap<usize, Noted>,
+    noted: BTreeMap<Arc<str>, Noted>,
     /// The number of the catalogue's changes that it has noted.
     journaled: u64,
     sum: SliceSum,
@@ -164,15 +183,20 @@ impl Follower {
     }
 
     /// Notes a stream that is about to change, or whose right is.
-    fn note(&mut self, number: usize, stream: &Stream) -> &mut Noted {
+    fn note(&mut self, stream: &Stream) -> &mut Noted {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
         let new = Noted { had, journaled: stream.journaled, positions: Vec::new() };
-        self.noted.entry(number).or_insert(new)
+        self.noted.entry(Arc::clone(&stream.name)).or_insert(new)
     }
 
     fn lose(&self) {
         self.signal.has_lost.store(true, Ordering::Release);
+    }
+
+    fn end(&self) {
+        self.lose();
+        self.signal.news.notify_one();
     }
 }
 
@@ -202,30 +226,15 @@ fn pattern_followers(by_start: &Lists, name: &str) -> impl Iterator<Item = usize
 
 /// Changes by the thread of the views.
 impl Index {
-    /// Returns its memory in bytes, roughly.
+    /// Returns the memory that the rows of the relations take here, roughly in bytes.
     pub(super) fn bytes(&self) -> u64 {
-        (self.streams.len() + self.members.len()) as u64 * ENTRY_BYTES
+        (self.streams_with_rows + self.members.len()) as u64 * ENTRY_BYTES
             + self.reader_pairs as u64 * READER_BYTES
     }
 
-    /// Returns the number of a stream. The node's own streams are in no slice, and have none.
-    fn number(&mut self, name: &str) -> Option<usize> {
-        if let Some(number) = self.numbers.get(name) {
-            return Some(*number);
-        }
-        if is_reserved(name) {
-            return None;
-        }
-        let (name, number) = (Arc::<str>::from(name), self.streams.len());
-        self.numbers.insert(Arc::clone(&name), number);
-        self.streams.push(Stream { name, ..Stream::default() });
-        Some(number)
-    }
-
-    /// Adds events of a stream, the last of them at or before a position. [`Index::announce`] must
-    /// follow.
-    pub(super) fn add_events(&mut self, name: &str, events: u64, position: Position) {
-        let Some(number) = self.number(name) else { return };
+    /// Adds an event to its stream, if the index has that. [`Index::announce`] must follow.
+    pub(super) fn add_event(&mut self, name: &str, position: Position) {
+        let Some(&number) = self.numbers.get(name) else { return };
         let stream = &mut self.streams[number];
         let groups = stream.group.iter().chain(&stream.readers);
         let of_groups = groups.flat_map(|group| self.by_group.get(group));
@@ -234,11 +243,11 @@ impl Index {
                 && !follower.has_by_catalogue(stream)
                 && follower.has(stream)
             {
-                follower.note(number, stream).add(position);
+                follower.note(stream).add(position);
             }
         }
         self.catalogue.edit(number, stream, |stream| {
-            stream.version += events;
+            stream.version += 1;
             stream.last = position;
         });
     }
@@ -250,7 +259,7 @@ impl Index {
 
     /// Adds or removes a row that gives a stream a group. [`Index::settle`] must follow.
     pub(super) fn count_stream(&mut self, name: &str, group: &str, is_added: bool) {
-        if let Some(number) = self.number(name) {
+        if let Some(number) = self.enter_with_row(name) {
             count(&mut self.streams[number].rows, group, is_added);
             self.unsettled.push(number);
         }
@@ -268,8 +277,10 @@ impl Index {
 
     /// Removes the rows of the relation of streams. [`Index::settle`] must follow.
     pub(super) fn clear_streams(&mut self) {
-        self.streams.iter_mut().for_each(|stream| stream.rows = Rows::new());
-        self.unsettled.extend(0..self.streams.len());
+        for &number in self.numbers.values() {
+            self.streams[number].rows = Rows::new();
+            self.unsettled.push(number);
+        }
     }
 
     /// Removes the rows of the relation of members. [`Index::settle`] must follow.
@@ -286,14 +297,19 @@ impl Index {
             self.unsettled.extend(self.streams_closed_otherwise(&closed));
             (followers, self.closed) = (self.followers.keys().copied().collect(), closed);
         }
-        for number in take(&mut self.unsettled) {
+        let mut streams = take(&mut self.unsettled);
+        for &number in &streams {
             self.settle_stream(number);
         }
         for number in take(&mut self.unsettled_readers) {
             self.settle_readers(number);
+            streams.push(number);
         }
         for number in followers {
             self.settle_follower(number);
+        }
+        for number in streams {
+            self.retain_if_needed(number);
         }
         self.closed_groups = self.find_closed_groups();
     }
@@ -314,7 +330,7 @@ impl Index {
         }
         for concerned in group.iter().chain(&stream.group).flat_map(|it| self.by_group.get(it)) {
             let Some(follower) = self.followers.get_mut(&concerned) else { continue };
-            follower.note(number, stream);
+            follower.note(stream);
             if group.as_ref().is_none_or(|group| !follower.groups.contains(&**group)) {
                 follower.lose();
             }
@@ -336,7 +352,7 @@ impl Index {
         let changed: Vec<String> = groups.symmetric_difference(&follower.groups).cloned().collect();
         for group in &changed {
             for stream in self.in_group.get(group).chain(self.read_by.get(group)) {
-                follower.note(stream, &self.streams[stream]);
+                follower.note(&self.streams[stream]);
             }
             if groups.contains(group) {
                 self.by_group.add(group, number);
@@ -370,7 +386,7 @@ impl Index {
     }
 
     /// Returns the streams of a slice, some of them twice. Those of the catalogue may be left out
-    /// unless they have events after a position.
+    /// unless they have events after a position. The patterns of the slice must be loaded.
     fn streams_of(
         &self,
         reach: &Reach,
@@ -379,12 +395,7 @@ impl Index {
     ) -> impl Iterator<Item = usize> {
         let of_groups =
             groups.iter().flat_map(|it| self.in_group.get(it).chain(self.read_by.get(it)));
-        let of_patterns = reach.streams.iter().flat_map(|pattern| {
-            let range = (Bound::Included(start_of(pattern)), Bound::Unbounded);
-            let later = self.numbers.range::<str, _>(range);
-            let pattern = std::slice::from_ref(pattern);
-            later.take_while(|(name, _)| matches(pattern, name)).map(|(_, number)| *number)
-        });
+        let of_patterns = reach.streams.iter().flat_map(|pattern| self.matching(pattern));
         of_groups
             .chain(of_patterns)
             .chain(reach.user.iter().flat_map(move |_| self.catalogue.after(after)))
@@ -436,7 +447,7 @@ impl Index {
 
 /// Followers.
 impl Index {
-    /// Adds a follower, and returns its first change.
+    /// Adds a follower whose patterns are loaded, and returns its first change.
     pub(super) fn follow(
         &mut self,
         (number, reach, signal): (usize, Arc<Reach>, Arc<Signal>),
@@ -492,14 +503,15 @@ impl Index {
         }
         follower.signal.has_lost.store(false, Ordering::Release);
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
-        for (stream, Noted { had, positions, .. }) in take(&mut follower.noted) {
-            let stream = &self.streams[stream];
-            let name = Arc::clone(&stream.name);
+        for (name, Noted { had, positions, .. }) in take(&mut follower.noted) {
+            let stream = self.numbers.get(&name).map(|number| &self.streams[*number]);
             // Only an erased stream loses events.
-            if !follower.has(stream) || stream.version < had {
+            let Some(stream) = stream.filter(|it| follower.has(it) && had <= it.version) else {
                 follower.sum.remove(&name, had);
                 change.left.extend((had > 0).then_some(name));
-            } else if had < stream.version {
+                continue;
+            };
+            if had < stream.version {
                 follower.sum.add(&name, stream.version - had);
                 let are_all = had + positions.len() as u64 == stream.version;
                 let positions = are_all.then_some(positions);
@@ -508,6 +520,14 @@ impl Index {
         }
         change.sum = follower.sum;
         Some(change)
+    }
+
+    /// Removes a follower, and wakes it so that its connection ends.
+    fn end_follower(&mut self, number: usize) {
+        if let Some(follower) = self.followers.get(&number) {
+            follower.end();
+        }
+        self.unfollow(number);
     }
 
     pub(super) fn unfollow(&mut self, number: usize) {
@@ -522,10 +542,7 @@ impl Index {
 
 impl Drop for Index {
     fn drop(&mut self) {
-        for follower in self.followers.values() {
-            follower.lose();
-            follower.signal.news.notify_one();
-        }
+        self.followers.values().for_each(Follower::end);
     }
 }
 

@@ -58,13 +58,19 @@ pub(crate) async fn preview(
     slice: Slice,
     stream: Option<String>,
 ) -> Result<UserView, Stopped> {
+    // The index must also have the stream that is asked about, to tell whether that has events.
+    let patterns = slice.reach.streams.iter().chain(&stream).cloned().collect();
+    let lease = slice.load(patterns, views).await;
+    let failure =
+        lease.as_ref().err().map(|error| format!("Their streams are not listed: {error}."));
     // On the thread of the views, the rights stay as they are meanwhile.
     let look = move |engine: &mut Engine| {
         let mut view = UserView::default();
+        view.caveats.extend(failure);
         view.groups = slice.groups().into_iter().collect();
         view.sees_stream = stream.as_ref().map(|stream| slice.has(stream));
         let mut is_small = false;
-        if let Some(index) = &slice.slices.state().index {
+        if let (Some(index), Ok(_)) = (&slice.slices.state().index, &lease) {
             view.reasons = stream.map(|it| index.reasons(&slice.reach, &it)).unwrap_or_default();
             view.streams = Some(index.count_streams(&slice.reach));
             is_small = !index.exceeds(&slice.reach, MAX_EVENTS);

@@ -2,14 +2,19 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
 
-use everview_core::{Changeover, Definitions, Delta, Engine, Position, Read, Row};
+use everview_core::{Changeover, Definitions, Delta, Engine, Log, Position, Read, Row};
 use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
-use super::closing::{Closed, RELATIONS, has_rights, pair_of};
-use super::index::{GainedRight, Index, RightsAfter};
+use super::closing::{Closed, ClosingCause, RELATIONS, has_rights, pair_of};
+use super::index::{GainedRight, Index, PatternError, RightsAfter};
 use super::{ALL_USERS, Slices, State, TypeEffect};
+use crate::logging;
 use crate::views::{Archive, ErasurePlan};
+
+/// The time between two searches for patterns that nobody uses.
+const UNUSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The part of the slices that lives on the thread of the views.
 #[derive(Default)]
@@ -21,7 +26,11 @@ pub(crate) struct Relations {
     subscriptions: [Option<u64>; RELATIONS.len()],
     /// True if the engine may know more now, at the same position.
     is_stale: bool,
+    /// The number of failed views at the last update. A view can fail between two events.
+    failed_views: usize,
     bytes: u64,
+    closing_cause: Option<ClosingCause>,
+    unused_checked: Option<Instant>,
 }
 
 impl Relations {
@@ -38,9 +47,14 @@ impl Relations {
         self.is_stale = true;
     }
 
-    /// Returns the memory of the index in bytes, roughly.
+    /// Returns the memory that the rows of the relations take in the index, roughly in bytes.
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// Returns why all slices are closed, if they are.
+    pub(crate) const fn closing_cause(&self) -> Option<ClosingCause> {
+        self.closing_cause
     }
 
     /// Drops the index, which ends its followers. The next update builds another one.
@@ -50,6 +64,7 @@ impl Relations {
             engine.unsubscribe(number);
         }
         (self.seen, self.bytes) = (None, 0);
+        self.closing_cause = None;
     }
 
     /// Returns a right that an erasure would add. The changeover has compared all relations.
@@ -95,6 +110,8 @@ impl Relations {
         if !is_wanted && !has_rights(engine) || engine.position() != head {
             return Ok(());
         }
+        let failed_views = engine.views().filter(|view| view.failure().is_some()).count();
+        self.is_stale |= std::mem::replace(&mut self.failed_views, failed_views) != failed_views;
         let after = self.seen.as_ref().map(|(position, _)| *position);
         match &mut self.seen {
             Some((position, definitions)) if definitions == engine.definitions() => {
@@ -113,6 +130,7 @@ impl Relations {
         let readers = poll(engine, READERS, readers);
         let everyone = poll(engine, EVERYONE, everyone);
         let closed = Closed::of(engine);
+        self.closing_cause = closed.cause();
 
         let mut state = self.slices.state();
         let State { index, effects, .. } = &mut *state;
@@ -133,10 +151,11 @@ impl Relations {
             Some(deltas) => count(index, &deltas, Index::count_reader),
             None => index.clear_readers(|group| group == ALL_USERS),
         }
+        give_versions(index, engine.log(), after.unwrap_or(head), archive)?;
         index.settle(closed);
         if let Some(after) = after {
             for event in engine.log().after(after) {
-                index.add_events(event.subject, 1, event.position);
+                index.add_event(event.subject, event.position);
                 if !effects.contains_key(event.event_type) {
                     let reads = |view| engine.basis(&[view]).reads(event.event_type);
                     let effect =
@@ -144,10 +163,6 @@ impl Relations {
                     effects.insert(event.event_type.into(), effect);
                 }
             }
-        } else {
-            // The archive tells no more than this of earlier events.
-            archive
-                .count_streams(engine.log(), |name, events| index.add_events(name, events, head))?;
         }
         (index.position, index.has_groups) = (head, has_groups);
         index.announce();
@@ -155,6 +170,96 @@ impl Relations {
         self.slices.moved.notify_all();
         Ok(())
     }
+}
+
+/// The patterns of keys and tokens.
+impl Relations {
+    fn with_index<T: Default>(&self, task: impl FnOnce(&mut Index) -> T) -> T {
+        self.slices.state().index.as_mut().map(task).unwrap_or_default()
+    }
+
+    pub(crate) fn has_patterns(&self) -> bool {
+        self.with_index(|index| index.has_patterns())
+    }
+
+    /// Returns the memory of the streams that only patterns need, roughly in bytes.
+    pub(crate) fn pattern_bytes(&self) -> u64 {
+        self.with_index(|index| index.pattern_bytes)
+    }
+
+    pub(crate) fn is_loading(&self) -> bool {
+        self.with_index(|index| index.is_loading())
+    }
+
+    /// Takes a step towards the streams of the waiting patterns. A failure concerns only their users.
+    pub(crate) fn load_patterns(&self, window: &Log, archive: &mut Archive) {
+        let is_current = self.with_index(|index| index.position == window.head());
+        let loaded = if is_current {
+            self.load_step(window, archive).map_err(PatternError::Unreadable)
+        } else {
+            Err(PatternError::NotReady)
+        };
+        if let Err(error) = loaded {
+            self.with_index(|index| index.cancel_loading(&error));
+        }
+    }
+
+    /// Reads the disk without the lock of the index, which requests and the writer need.
+    fn load_step(&self, window: &Log, archive: &mut Archive) -> Result<(), String> {
+        let names = self.with_index(|index| index.waiting_names());
+        let versions = archive.versions(window, &names)?;
+        let next_block = self.with_index(|index| {
+            for (name, (version, last)) in names.iter().zip(versions) {
+                index.load_name(name, version, last);
+            }
+            index.next_block()
+        });
+        let Some(number) = next_block else { return Ok(()) };
+        let block = archive.stream_block(window, number)?;
+        self.with_index(|index| {
+            index.scan_block(&block.streams, block.last);
+            if window.head() <= block.last {
+                index.finish_scan();
+            }
+        });
+        Ok(())
+    }
+
+    /// Unloads the patterns that nobody uses, and those that do not fit into so many bytes.
+    pub(crate) fn limit_patterns(&mut self, free_bytes: u64) {
+        let now = Instant::now();
+        if self.unused_checked.is_none_or(|checked| checked + UNUSED_CHECK_INTERVAL <= now) {
+            self.unused_checked = Some(now);
+            self.with_index(|index| index.unload_unused(now));
+        }
+        let patterns = self.with_index(|index| index.limit_patterns(free_bytes));
+        if 0 < patterns {
+            logging::warn!(
+                patterns,
+                "slices are refused, since the streams of their patterns do not fit: raise --memory"
+            );
+        }
+    }
+}
+
+/// Gives the streams that enter the index the versions that they had at its position, `after`.
+fn give_versions(
+    index: &mut Index,
+    window: &Log,
+    after: Position,
+    archive: &mut Archive,
+) -> Result<(), String> {
+    if index.wants_versions() {
+        for event in window.after(after) {
+            index.set_version(event.subject, event.version.saturating_sub(1), after);
+        }
+    }
+    // The other streams have had no event since.
+    let names = index.take_entering();
+    for (name, (version, last)) in names.iter().zip(archive.versions(window, &names)?) {
+        index.set_version(name, version, last);
+    }
+    Ok(())
 }
 
 /// Returns the changes of a relation, or none if it is gone or has failed since the last call.

@@ -49,6 +49,10 @@ impl Samples {
         self.found.values().map(|(notice, _)| notice.clone()).collect()
     }
 
+    fn has_notice(&self, reach: &Reach) -> bool {
+        self.found.values().any(|(_, known)| known.user == reach.user)
+    }
+
     fn round(&self) -> VecDeque<Arc<Reach>> {
         let mut users = self.users.clone();
         for (_, reach) in self.found.values() {
@@ -144,6 +148,9 @@ async fn compare(
     readers: &Readers,
     slice: Slice,
 ) -> Option<BTreeMap<String, String>> {
+    // The patterns of a user who has left are loaded again only to learn whether a notice still holds.
+    let has_notice = slice.slices.state().samples.has_notice(&slice.reach);
+    let _lease = if has_notice { Some(slice.load_patterns(views).await.ok()?) } else { None };
     let sampled = slice.clone();
     let sample = views.run_on_latest(move |engine| Sample::take(engine, &sampled));
     let Some(sample) = sample.await.ok()? else { return Some(BTreeMap::new()) };

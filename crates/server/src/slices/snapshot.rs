@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::closing::fold;
 use super::sampling::events_of;
-use super::{Held, Slice};
+use super::{Held, PatternError, Slice};
 use crate::log::{LogError, Readers, Record};
 use crate::views::{Stopped, Views};
 
@@ -61,6 +61,8 @@ pub(crate) enum NoSnapshot {
     #[error("the events of the slice do not go into the views")]
     Unfolded,
     #[error(transparent)]
+    Patterns(#[from] PatternError),
+    #[error(transparent)]
     Log(#[from] LogError),
     #[error(transparent)]
     Stopped(#[from] Stopped),
@@ -68,8 +70,9 @@ pub(crate) enum NoSnapshot {
 
 impl Slice {
     /// Returns true if a page without events would have its rows sooner with a snapshot.
-    pub(crate) fn gains_from_snapshot(&self) -> bool {
-        self.exceeds(WORTHWHILE_EVENTS) && !self.exceeds(MAX_EVENTS)
+    pub(crate) async fn gains_from_snapshot(&self, views: &Views) -> bool {
+        let lease = self.load_patterns(views).await;
+        lease.is_ok() && self.exceeds(WORTHWHILE_EVENTS) && !self.exceeds(MAX_EVENTS)
     }
 
     fn exceeds(&self, events: u64) -> bool {
@@ -83,6 +86,7 @@ impl Slice {
         views: &Views,
         readers: &Readers,
     ) -> Result<SliceSnapshot, NoSnapshot> {
+        let _lease = self.load_patterns(views).await?;
         let turn = timeout(PATIENCE, self.slices.snapshot_turns.0.acquire()).await;
         let _turn = turn.map_err(|_| NoSnapshot::Busy)?;
         if self.exceeds(MAX_EVENTS) {

@@ -22,7 +22,7 @@ const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
 pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
     // The state includes all answered writes once the views get to this, unless they are busy.
     let _ = tokio::time::timeout(VIEWS_TIMEOUT, node.views.run_on_latest(|_| ())).await;
-    let ViewsState { position, quarantined, failed, .. } = node.views.state();
+    let ViewsState { position, quarantined, failed, closing_cause, .. } = node.views.state();
     let position = position.get();
     let head = node.feed.head().get();
     let Metrics { commits, events, retries, left_out, followers, shared_rates, .. } =
@@ -62,6 +62,7 @@ pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
             "1 while errors close streams or groups",
             u64::from(!node.views.slices.notices().is_empty()),
         ),
+        ("all_slices_closed", "1 while no user gets any stream", closing_cause.is_some().into()),
         ("failed_views", "Views that have outgrown their budget", failed),
         ("ready", "1 if the log accepts events and the views are current", is_ready),
     ] {

@@ -196,11 +196,13 @@ impl Observer {
         let short = |trouble: &Option<String>| trouble.as_deref().map(|it| shortened(it, 200));
         let down = peers.iter().filter(|peer| peer.status.state == Liveness::Down);
         let arrived = |it: &Peer| (it.status.node.clone(), status.followers.come_after(it.heard));
+        let views = self.node.views.state();
         let mut bulletin = Bulletin {
             node: own.node.clone(),
             position: own.position,
             write_trouble: short(&own.write_trouble),
             trouble: short(&own.trouble),
+            has_no_slices: views.closing_cause.is_some() || !views.is_current,
             connected: own.followers,
             followers: Vec::new(),
             arrived: down.map(arrived).take(8).collect(),

@@ -1,5 +1,6 @@
 //! All that the views have on disk: the log, its outline, and snapshots.
 
+use std::collections::HashMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,9 +10,9 @@ use everview_core::{AtTime, Engine, Log, Position, Rng};
 use everview_protocol::wire::Merger;
 
 use super::cache::CacheFolder;
-use super::outline::{self, Outline};
-use super::{MemoryBudget, PastError, PointInTime, Spilling};
-use crate::log::{LogKeys, LogReader};
+use super::outline::{self, Outline, StreamBlock};
+use super::{MemoryBudget, PastError, PointInTime, ReactionMemory, Spilling};
+use crate::log::{LogError, LogKeys, LogReader};
 
 /// The folders in the data folder, and the one snapshot of earlier releases.
 const SNAPSHOTS: &str = "views.snapshots";
@@ -24,6 +25,9 @@ const ERASURES: &str = "views.erasures";
 /// A sample of the log has this many runs of so many events.
 const SAMPLE: (u64, usize) = (1_000, 16);
 
+/// The number of events that are counted in the outline in the time of one lookup in the log, roughly.
+const LOOKUP_COST: u64 = 200;
+
 /// The past of the views, as far as their engine has forgotten it.
 #[derive(Debug)]
 pub(crate) struct Archive {
@@ -35,6 +39,7 @@ pub(crate) struct Archive {
     pub(super) snapshots: CacheFolder,
     outline: Outline,
     pub(super) budget: MemoryBudget,
+    pub(super) reaction_memory: ReactionMemory,
     pub(super) spilling: Spilling,
     /// True if the engine never forgets, and there are no snapshots.
     pub(super) keeps_all: bool,
@@ -65,7 +70,18 @@ impl Archive {
         outline.folder.retain(&[outline::LABEL], head);
         let spilling = Spilling { folder: snapshots.path.clone(), bytes: budget.whole() };
         let keeps_all = folder.is_none();
-        Self { log, ahead: None, head, snapshots, outline, budget, spilling, keeps_all }
+        let reaction_memory = ReactionMemory::new();
+        Self {
+            log,
+            ahead: None,
+            head,
+            snapshots,
+            outline,
+            budget,
+            reaction_memory,
+            spilling,
+            keeps_all,
+        }
     }
 
     /// Returns an empty archive for the log as it will be after an erasure, in a folder of its own.
@@ -110,6 +126,12 @@ impl Archive {
         self.outline.begin_at(position);
     }
 
+    /// Stores the latest events of the outline if they end at the position of a new snapshot, so that
+    /// a start from there need not read them.
+    pub(super) fn save_outline(&self, position: Position) {
+        self.outline.save_open_block(position);
+    }
+
     /// Labels later files with this history.
     pub(super) fn set_history(&mut self, history: History) {
         (self.snapshots.history, self.outline.folder.history) = (history.clone(), history);
@@ -133,21 +155,57 @@ impl Archive {
         at.map(|at| (at.position, Some(at))).map_err(PastError::Unreachable)
     }
 
-    /// Calls `each` with all streams and numbers of their events. A stream may come several times.
-    pub(crate) fn count_streams(
+    /// Returns a block of the streams of the whole log. The blocks are numbered from 0, and the last one
+    /// ends at the head of the window. A stream may be in several.
+    pub(crate) fn stream_block(
         &mut self,
         window: &Log,
-        mut each: impl FnMut(&str, u64),
-    ) -> Result<(), String> {
-        if !window.is_window() {
-            window.streams().for_each(|(name, events)| each(name, events));
-            return Ok(());
+        number: usize,
+    ) -> Result<StreamBlock, String> {
+        if self.keeps_all {
+            if 0 < number {
+                return Err("the outline of the log was removed meanwhile".into());
+            }
+            let streams = window.streams().map(|(name, events)| (name.into(), events)).collect();
+            return Ok(StreamBlock { streams, last: window.head() });
         }
         self.follow(window)?;
-        for block in self.outline.streams(&mut *self.log) {
-            block?.iter().for_each(|(name, events)| each(name, *events));
+        self.outline.stream_block(number, &mut *self.log)
+    }
+
+    /// Returns for each stream its version at the head of a window, and the position of its last event
+    /// or a later one.
+    pub(crate) fn versions(
+        &mut self,
+        window: &Log,
+        names: &[Arc<str>],
+    ) -> Result<Vec<(u64, Position)>, String> {
+        let head = window.head();
+        let mut versions: Vec<_> = names.iter().map(|name| (window.version(name), head)).collect();
+        let is_forgotten = |at: &usize| window.is_window() && versions[*at].0 == 0;
+        let mut forgotten: Vec<usize> = (0..names.len()).filter(is_forgotten).collect();
+        if forgotten.len() as u64 * LOOKUP_COST <= head.get() {
+            // The outline can still count a stream whose last event is damaged.
+            forgotten.retain(|&at| {
+                look_up(&mut *self.log, &names[at], head).map(|found| versions[at] = found).is_err()
+            });
         }
-        Ok(())
+        if forgotten.is_empty() {
+            return Ok(versions);
+        }
+        let places: HashMap<&str, usize> = forgotten.iter().map(|&at| (&*names[at], at)).collect();
+        for number in 0.. {
+            let StreamBlock { streams, last } = self.stream_block(window, number)?;
+            for (name, events) in streams {
+                if let Some(&at) = places.get(&*name) {
+                    versions[at] = (versions[at].0 + events, last);
+                }
+            }
+            if head <= last {
+                break;
+            }
+        }
+        Ok(versions)
     }
 
     /// Returns a snapshot for clients, or no bytes if a table view has failed.
@@ -178,6 +236,25 @@ impl Archive {
         }
         Some(engine)
     }
+}
+
+/// Returns the version that a stream had at a position, and the position of its last event up to there
+/// or a later one. The log may have more events than the views.
+fn look_up(
+    log: &mut dyn LogReader,
+    stream: &str,
+    position: Position,
+) -> Result<(u64, Position), LogError> {
+    let Some(last) = log.last_of_stream(stream)? else { return Ok((0, position)) };
+    // The log's index finds the events of an erased stream by its earlier name.
+    if last.stored_event()?.subject != stream {
+        return Ok((0, position));
+    }
+    if last.position <= position {
+        return Ok((last.version, last.position));
+    }
+    let next = log.stream(stream, position, 1)?.pop().unwrap_or(last);
+    Ok((next.version.saturating_sub(1), position))
 }
 
 /// Removes a folder whose files may have the data of erased streams.

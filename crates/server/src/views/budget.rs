@@ -1,5 +1,6 @@
 //! How a node divides its memory.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -8,6 +9,12 @@ const WINDOW_BYTES: u64 = 16 << 20;
 
 /// The bytes that are left for the log, the feed and requests, within an eighth and a half of all.
 const OWN_BYTES: u64 = 128 << 20;
+
+/// The least memory within which a node handles each request that it accepts.
+const MIN_BOUNDED_BYTES: u64 = 384 << 20;
+
+/// The bytes of the open work of reactions, by the view that they read.
+pub(crate) type ReactionMemory = BTreeMap<String, u64>;
 
 /// The memory of a node.
 #[derive(Debug, Clone, Copy)]
@@ -29,9 +36,20 @@ impl MemoryBudget {
         Some(self.bytes).filter(|bytes| *bytes < u64::MAX)
     }
 
+    /// Returns the bytes that no engine gets, from which requests take theirs.
+    pub(crate) fn requests(self) -> u64 {
+        OWN_BYTES.clamp(self.bytes / 8, self.bytes / 2)
+    }
+
+    /// Returns the most bytes that one request may need. A small node takes as much as a larger one,
+    /// since each must accept the largest event.
+    pub(crate) fn max_request(self) -> u64 {
+        self.bytes.max(MIN_BOUNDED_BYTES)
+    }
+
     /// Returns the bytes of all engines together.
     fn engines(self) -> u64 {
-        self.bytes - OWN_BYTES.clamp(self.bytes / 8, self.bytes / 2)
+        self.bytes - self.requests()
     }
 
     /// Returns the bytes of the views that answer. They leave room for a renewal.
@@ -58,6 +76,12 @@ impl MemoryBudget {
     /// the usual window. Writing a snapshot then takes about as long as folding those events.
     pub(super) fn interval(self, views: u64) -> u64 {
         (self.window / 160).max(views / 1024).max(1)
+    }
+
+    /// Returns the bytes of events after which a snapshot is due however few they are: 32 MiB with the
+    /// usual window, unless the snapshot would be larger.
+    pub(super) fn interval_bytes(self, views: u64) -> u64 {
+        (2 * self.window).max(views)
     }
 }
 

@@ -23,18 +23,52 @@ pub(crate) enum PastError {
     Unreachable(String),
 }
 
+/// The engine that shows a position within the window.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PastEngine {
+    /// The engine that serves the latest rows goes there and back, and keeps the indexes that it builds.
+    Shared,
+    /// A fork goes there, and is dropped. A derived view that outgrows its budget in the past then
+    /// fails only for this read.
+    Fork,
+}
+
+impl PastEngine {
+    /// Returns the engine for a caller who has limited rights or not.
+    pub(crate) const fn for_caller(is_limited: bool) -> Self {
+        if is_limited { Self::Fork } else { Self::Shared }
+    }
+}
+
 /// A closure that gets an engine at the wanted position, and for a time what was found there.
 pub(super) type PastTask = Box<dyn FnOnce(Result<(&mut Engine, Option<AtTime>), PastError>) + Send>;
 
 /// A task, and its position or time.
 pub(super) struct PastQuestion {
     pub(super) point: PointInTime,
+    pub(super) engine: PastEngine,
     pub(super) task: PastTask,
     /// Gone if nobody waits for the answer any more.
     pub(super) asker: Weak<()>,
 }
 
 impl PastQuestion {
+    /// Answers from the engine that serves the latest rows, which has the position.
+    fn answer_in_window(self, latest: &mut Engine, found: (Position, Option<AtTime>)) {
+        // Table views do not grow by going back.
+        let may_grow = found.0 != latest.position() && latest.views().any(|it| it.is_derived());
+        if self.engine == PastEngine::Shared || !may_grow {
+            return self.answer(latest, found);
+        }
+        match latest.fork(&[]) {
+            Ok(mut fork) => {
+                fork.seek(found.0);
+                self.answer(&mut fork, found);
+            }
+            Err(error) => (self.task)(Err(PastError::Unreachable(error.to_string()))),
+        }
+    }
+
     fn answer(self, engine: &mut Engine, (position, at): (Position, Option<AtTime>)) {
         let playhead = engine.position();
         engine.seek(position);
@@ -65,7 +99,7 @@ impl FarPast {
     ) {
         match archive.find(question.point, latest.log()) {
             Err(error) => (question.task)(Err(error)),
-            Ok(found) if latest.log().base() <= found.0 => question.answer(latest, found),
+            Ok(found) if latest.log().base() <= found.0 => question.answer_in_window(latest, found),
             Ok(found) => self.waiting.push_back((question, found)),
         }
     }
@@ -107,7 +141,7 @@ impl FarPast {
             return;
         }
         if latest.log().base() <= found.0 {
-            return question.answer(latest, found);
+            return question.answer_in_window(latest, found);
         }
         let stepped = self.choose(latest, (found.0, bytes), archive).and_then(|mut second| {
             second.limit(bytes);

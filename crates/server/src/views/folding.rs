@@ -142,6 +142,8 @@ impl Folding {
         self.fold_while_reading(head);
         self.read_log(head);
         (self.current.spacing, self.current.folded.unchecked) = (Some(1), u64::MAX);
+        // The node must not be ready before it knows whether its slices are closed.
+        self.update_slices();
         self.publish_state();
     }
 
@@ -178,8 +180,11 @@ impl Folding {
         }
         if self.relations.has_index() {
             self.update_slices();
+        } else {
+            self.count_beside();
         }
         self.archive.follow(self.current.engine().log()).unwrap_or_else(|it| self.fail(it));
+        self.limit_patterns();
         self.current.tend(&self.archive);
         self.owed += 2.0 * start.elapsed().as_secs_f64();
         while 0.0 < self.owed && self.current.has_chore() && self.goes_on() {
@@ -199,6 +204,8 @@ impl Folding {
         loop {
             self.update_slices();
             self.plan();
+            // The plan may have made a view fail that rights rest on.
+            self.update_slices();
             self.publish_state();
             let message = if self.has_work() || !self.scans.is_empty() {
                 let is_turn = turn.elapsed() < MAX_TASK_TIME;
@@ -206,6 +213,7 @@ impl Folding {
             } else if self.past.has_engine()
                 || self.current.kept_after.is_some()
                 || self.last_events.is_some()
+                || self.relations.has_patterns()
             {
                 messages.recv_timeout(IDLE_TIME)
             } else {
@@ -255,7 +263,7 @@ impl Folding {
             Message::DryRun(request) => {
                 self.dry_runs.begin(request, &mut self.current.folded.engine);
             }
-            Message::Commit(commit) if self.goes_on() => {
+            Message::Commit(commit, _permit) if self.goes_on() => {
                 let (start, spans) = (Instant::now(), commit.spans.begin_below("fold"));
                 let goes_on = || !must_stop(&self.state, &self.stopped);
                 let taken = self.current.folded.take(&commit, &goes_on);
@@ -265,10 +273,14 @@ impl Folding {
                     Err(problem) => self.fail(problem),
                 }
             }
-            Message::Commit(_) => {}
+            Message::Commit(..) => {}
             Message::MoreInLog(last) => self.read_log(last),
             Message::Term(history) => self.archive.set_history(history),
             Message::Defined => self.state.send_modify(|_| {}),
+            Message::ReactionMemory(memory) => {
+                self.archive.reaction_memory = memory;
+                self.current.folded.unchecked = u64::MAX;
+            }
             Message::Erasure(plan, step) => self.handle_erasure(plan, step),
             Message::Rewritten { history, head, erased } => {
                 self.archive.set_history(history);
@@ -331,7 +343,16 @@ impl Folding {
             self.relations.forget(engine);
             self.fail(problem);
         }
-        self.current.beside = self.relations.bytes();
+        self.count_beside();
+    }
+
+    /// Counts what the views take outside of their engine. The work of a failed view no longer grows,
+    /// and must not make further views fail.
+    fn count_beside(&mut self) {
+        let engine = self.current.engine();
+        let is_sound = |view: &str| engine.view(view).is_some_and(|it| it.failure().is_none());
+        let work = self.archive.reaction_memory.iter().filter(|(view, _)| is_sound(view));
+        self.current.beside = self.relations.bytes() + work.map(|(_, bytes)| bytes).sum::<u64>();
     }
 
     fn fail(&mut self, problem: String) {
@@ -347,13 +368,14 @@ impl Folding {
             let now = (engine.position(), building, quarantined, failed);
             let before = (state.position, state.building, state.quarantined, state.failed);
             (state.position, state.building, state.quarantined, state.failed) = now;
-            before != now
+            let cause = self.relations.closing_cause();
+            std::mem::replace(&mut state.closing_cause, cause) != cause || before != now
         });
     }
 }
 
 /// Returns freed memory to the system. The allocator would wait until it is used again.
-fn give_back_memory() {
+pub(super) fn give_back_memory() {
     #[cfg(not(feature = "demo"))]
     mimalloc::collect(true);
 }

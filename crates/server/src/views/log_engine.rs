@@ -25,13 +25,15 @@ pub(crate) struct LogEngine {
     pace: usize,
     /// The bytes of the events since its memory was last looked at.
     pub(super) unchecked: u64,
+    /// The bytes of the events since its last snapshot.
+    pub(super) unsaved_bytes: u64,
 }
 
 impl LogEngine {
     /// Creates a wrapper around an engine.
     pub(crate) fn new(engine: Engine) -> Self {
         let merger = Merger::new(engine.limits());
-        Self { merger, engine, pace: FIRST_STEP, unchecked: 0 }
+        Self { merger, engine, pace: FIRST_STEP, unchecked: 0, unsaved_bytes: 0 }
     }
 
     /// Begins again, after the engine has lost all events.
@@ -59,6 +61,7 @@ impl LogEngine {
     fn receive(&mut self, epoch: Epoch, lines: &str, versions: impl Iterator<Item = u64>) {
         let head = self.engine.head();
         self.unchecked = self.unchecked.saturating_add(lines.len() as u64);
+        self.unsaved_bytes += lines.len() as u64;
         self.merger.receive(&mut self.engine, epoch, lines);
         self.engine.set_versions(head, versions);
     }
@@ -89,9 +92,11 @@ impl LogEngine {
     pub(super) fn take_records(&mut self, records: &[Record]) -> Result<bool, String> {
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
-            let lines = stretch.iter().flat_map(|record| [uniform(&record.json), "\n".into()]);
+            // A text that grows would take three times the size of a large event meanwhile.
+            let mut lines = String::with_capacity(stretch.iter().map(|it| it.json.len() + 1).sum());
+            lines.extend(stretch.iter().flat_map(|record| [uniform(&record.json), "\n".into()]));
             let versions = stretch.iter().map(|record| record.version);
-            self.receive(stretch[0].epoch, &lines.collect::<String>(), versions);
+            self.receive(stretch[0].epoch, &lines, versions);
         }
         self.arrive(last, &|| true).map(|()| true)
     }

@@ -2,6 +2,7 @@
 //!
 //! An engine that has forgotten events cannot tell which position a time has, or which streams there
 //! are. The outline can, from a few bytes for each event. A block that is missing is made from the log.
+//! The open block is stored with each snapshot, since its events may be too large to read at a start.
 
 use std::collections::HashMap;
 
@@ -42,6 +43,14 @@ struct OutlineBlock {
     /// The streams with their numbers of events, in the order of their first appearance.
     streams: Vec<(String, u64)>,
     places: HashMap<String, usize>,
+}
+
+/// The streams of some consecutive events, each with its number of events among these.
+#[derive(Debug)]
+pub(crate) struct StreamBlock {
+    pub(crate) streams: Vec<(String, u64)>,
+    /// The position of the last of these events.
+    pub(crate) last: Position,
 }
 
 /// The frames of a block's file, in order.
@@ -106,7 +115,40 @@ impl Outline {
     /// Goes on with the block that has the event after a position.
     pub(super) fn begin_at(&mut self, position: Position) {
         self.spans = vec![None; usize::try_from(position.get() / BLOCK).unwrap_or_default()];
-        self.open = OutlineBlock::default();
+        let last_saved = self.saved_open_blocks().filter(|end| *end <= position).last();
+        let start = self.spans.len() as u64 * BLOCK;
+        let saved = last_saved.filter(|end| start < end.get()).and_then(|end| self.read_block(end));
+        self.open = saved.unwrap_or_default();
+    }
+
+    /// Stores the open block if it ends at a position, and removes all earlier states of it but one.
+    /// That one still serves if the snapshot that begins now is never finished.
+    pub(super) fn save_open_block(&self, position: Position) {
+        if self.open.times.is_empty() || self.end() != position {
+            return;
+        }
+        let mut earlier: Vec<_> = self.saved_open_blocks().filter(|end| *end < position).collect();
+        earlier.pop();
+        self.write(position, self.open.frames());
+        for end in earlier {
+            self.folder.remove(LABEL, end);
+        }
+    }
+
+    /// Returns the last position of each stored block that is not full, in order.
+    fn saved_open_blocks(&self) -> impl Iterator<Item = Position> + use<> {
+        let ends = self.folder.list(LABEL).into_iter().map(|(end, _)| end);
+        ends.filter(|end| !end.get().is_multiple_of(BLOCK))
+    }
+
+    /// Returns the block that ends at a position, unless its file is missing or damaged.
+    fn read_block(&self, end: Position) -> Option<OutlineBlock> {
+        let mut file = self.folder.open(LABEL, end).ok()?;
+        let [_span, steps, streams] = [(); 3].map(|()| file.read().ok().flatten());
+        let times = times_of(postcard::from_bytes(&steps?).ok()?);
+        let streams: Vec<(String, u64)> = postcard::from_bytes(&streams?).ok()?;
+        let places = streams.iter().map(|(name, _)| name.clone()).zip(0..).collect();
+        Some(OutlineBlock { times, streams, places })
     }
 
     /// Takes in the events up to the head of an engine's log.
@@ -117,7 +159,7 @@ impl Outline {
             let last = window.head().get().min(start + BLOCK);
             if after == start + BLOCK {
                 let full = std::mem::take(&mut self.open);
-                self.write(self.spans.len(), full.frames());
+                self.write(end_of(self.spans.len()), full.frames());
                 self.spans.push(Some(full.span()));
             } else if last <= after {
                 return Ok(());
@@ -129,9 +171,9 @@ impl Outline {
         }
     }
 
-    fn write(&self, block: usize, frames: [Vec<u8>; 3]) {
+    fn write(&self, end: Position, frames: [Vec<u8>; 3]) {
         let write = || {
-            let mut file = self.folder.create(LABEL, end_of(block))?;
+            let mut file = self.folder.create(LABEL, end)?;
             frames.into_iter().try_for_each(|frame| file.write(frame))?;
             file.finish()
         };
@@ -155,7 +197,7 @@ impl Outline {
             let (mut made, end) = (OutlineBlock::default(), end_of(block).get());
             made.read(log, end - BLOCK, end)?;
             let mut frames = made.frames();
-            self.write(block, frames.clone());
+            self.write(end_of(block), frames.clone());
             std::mem::take(&mut frames[part as usize])
         };
         postcard::from_bytes(&frame).map_err(|error| format!("the outline of the log: {error}"))
@@ -189,21 +231,32 @@ impl Outline {
                 }
             }
         }
-        let head = self.spans.len() as u64 * BLOCK + self.open.times.len() as u64;
-        Ok(AtTime::new(Position::new(position.unwrap_or(head)), left_out))
+        Ok(AtTime::new(position.map_or_else(|| self.end(), Position::new), left_out))
     }
 
     fn times(&self, block: usize, log: &mut dyn LogReader) -> Result<Vec<Option<i64>>, String> {
         if block == self.spans.len() {
             return Ok(self.open.times.clone());
         }
-        let (mut times, mut before): (Vec<Option<i64>>, i64) =
-            (self.part(block, BlockPart::Times, log)?, 0);
-        for time in times.iter_mut().flatten() {
-            before = before.wrapping_add(*time);
-            *time = before;
+        self.part(block, BlockPart::Times, log).map(times_of)
+    }
+
+    /// Returns the streams of a block. The open block follows the full ones.
+    pub(super) fn stream_block(
+        &self,
+        block: usize,
+        log: &mut dyn LogReader,
+    ) -> Result<StreamBlock, String> {
+        if block < self.spans.len() {
+            let streams = self.part(block, BlockPart::Streams, log)?;
+            return Ok(StreamBlock { streams, last: end_of(block) });
         }
-        Ok(times)
+        Ok(StreamBlock { streams: self.open.streams.clone(), last: self.end() })
+    }
+
+    /// Returns the position of the last event that it has.
+    fn end(&self) -> Position {
+        Position::new(self.spans.len() as u64 * BLOCK + self.open.times.len() as u64)
     }
 
     /// Returns the streams of each block, with their numbers of events there.
@@ -214,6 +267,16 @@ impl Outline {
         let full = (0..self.spans.len()).map(|block| self.part(block, BlockPart::Streams, log));
         full.chain([Ok(self.open.streams.clone())])
     }
+}
+
+/// Returns the times that are stored as these differences.
+fn times_of(mut steps: Vec<Option<i64>>) -> Vec<Option<i64>> {
+    let mut before: i64 = 0;
+    for time in steps.iter_mut().flatten() {
+        before = before.wrapping_add(*time);
+        *time = before;
+    }
+    steps
 }
 
 fn end_of(block: usize) -> Position {

@@ -332,3 +332,29 @@ async fn views_that_are_far_behind_read_the_log() {
     compare_head(&rig).await;
     assert!(MAX_WAITING_EVENTS < rig.events_read());
 }
+
+#[tokio::test]
+async fn few_events_that_are_too_large_for_the_queue_are_read_from_the_log() {
+    let mut rig = Rig::new(SMALL, 16 << 20, false).without_code();
+    rig.commit_padded(&mut Rng::new(4), 9, MAX_WAITING_BYTES / 8);
+
+    compare_head(&rig).await;
+    assert_eq!(rig.events_read(), 9);
+}
+
+#[tokio::test]
+async fn a_start_after_few_large_events_reads_only_the_last_of_them() {
+    let mut rig = Rig::new(SMALL, 256 << 10, true).without_code();
+    let mut rng = Rng::new(7);
+    for _ in 0..100 {
+        rig.commit_padded(&mut rng, 1, 50_000);
+        assert!(rig.views.catch_up().await);
+    }
+
+    rig.restart();
+
+    compare_head(&rig).await;
+    assert!(rig.events_read() < 25, "{}", rig.events_read());
+    compare_snapshot(&rig).await;
+    compare_past(&mut rig, PointInTime::Time(Timestamp::from_millis(40_000))).await;
+}

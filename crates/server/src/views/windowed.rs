@@ -12,8 +12,10 @@ use super::second::SecondEngine;
 use super::snapshot::SnapshotWriter;
 use super::{Archive, LogEngine};
 
-/// The most events since the last snapshot for which a node that stops or pauses writes none.
+/// The most events since the last snapshot for which a node that stops or pauses writes none, and
+/// their most bytes.
 const FEW_EVENTS: u64 = 20_000;
+const FEW_BYTES: u64 = 8 << 20;
 
 /// The most events that an engine numbers before it is renewed. It has 32 bits for that.
 const MOST_EVENTS: u64 = 1 << 31;
@@ -48,6 +50,8 @@ pub(super) struct Windowed {
     fresh: (u64, u64),
     /// The bytes of the views when their rows were last measured.
     measured: u64,
+    /// The bytes of the constants of live queries after the last renewal.
+    fresh_constants: u64,
 }
 
 /// Work that is done in steps.
@@ -73,6 +77,7 @@ impl Windowed {
             is_stuck: false,
             fresh: (0, 0),
             measured: 0,
+            fresh_constants: 0,
         }
     }
 
@@ -93,6 +98,7 @@ impl Windowed {
     pub(super) fn hand_over(&mut self, next: Self) -> Engine {
         (self.chore, self.first, self.fresh, self.measured) = (None, next.first, next.fresh, 0);
         (self.snapshot, self.is_stuck) = (next.snapshot, false);
+        self.fresh_constants = 0;
         self.folded.unchecked = u64::MAX;
         self.folded.engine.hand_over(next.folded.engine)
     }
@@ -121,7 +127,9 @@ impl Windowed {
     /// or those that had to stay then are no longer needed.
     pub(super) fn tend(&mut self, archive: &Archive) {
         let is_held = |head: &Position| self.kept_after.is_some_and(|kept| kept < *head);
-        if archive.budget.window / 32 < self.folded.unchecked {
+        if archive.budget.window / 32 < self.folded.unchecked
+            || self.chore.is_none() && self.has_many_constants(archive)
+        {
             self.held_until = Some(self.folded.engine.head()).filter(is_held);
         } else if self.held_until.take_if(|head| !is_held(head)).is_none() {
             return;
@@ -133,22 +141,25 @@ impl Windowed {
         self.forget(archive);
         self.check_views(archive);
         if let Some(spacing) = self.spacing {
-            self.save_after(
-                spacing * archive.budget.interval(self.engine().views_bytes()),
-                archive,
-            );
+            let views = self.engine().views_bytes();
+            let events = spacing * archive.budget.interval(views);
+            self.save_after(events, spacing * archive.budget.interval_bytes(views), archive);
         }
     }
 
     /// Uses a pause of the events for a snapshot, unless folding the new ones takes only a moment.
     pub(super) fn save_in_pause(&mut self, archive: &Archive) {
-        let interval = archive.budget.interval(self.engine().views_bytes());
-        self.save_after(FEW_EVENTS.max(interval / 8), archive);
+        let views = self.engine().views_bytes();
+        let events = FEW_EVENTS.max(archive.budget.interval(views) / 8);
+        self.save_after(events, FEW_BYTES.max(views), archive);
     }
 
-    /// Begins a snapshot if there are so many new events.
-    fn save_after(&mut self, events: u64, archive: &Archive) {
-        if self.chore.is_none() && !archive.keeps_all && events <= self.unsaved() {
+    /// Begins a snapshot if there are so many new events, or if they have so many bytes.
+    fn save_after(&mut self, events: u64, bytes: u64, archive: &Archive) {
+        let is_due = events <= self.unsaved() || bytes <= self.folded.unsaved_bytes;
+        if self.chore.is_none() && !archive.keeps_all && is_due {
+            archive.save_outline(self.engine().head());
+            self.folded.unsaved_bytes = 0;
             let begun = SnapshotWriter::begin(self.engine(), &archive.snapshots);
             self.chore = begun.map(|writer| Chore::Snapshot(writer.into()));
             self.snapshot = self.engine().head();
@@ -186,6 +197,14 @@ impl Windowed {
         while most < engine.checkpointed().rows as u64 && engine.thin() {}
     }
 
+    /// Returns true if live queries have left so many constants that a renewal should remove them.
+    fn has_many_constants(&self, archive: &Archive) -> bool {
+        let added = self.engine().constants_bytes().saturating_sub(2 * self.fresh_constants);
+        !archive.keeps_all
+            && archive.budget.garbage() < added
+            && self.engine().views_bytes() / 8 < added
+    }
+
     /// Begins a renewal if the views have much garbage, and makes one fail if they are too large without it.
     fn check_views(&mut self, archive: &Archive) {
         let (engine, floor) = (&self.folded.engine, archive.budget.garbage());
@@ -204,6 +223,7 @@ impl Windowed {
         };
         let may_renew = !archive.keeps_all && (is_over || self.kept_after.is_none_or(is_near));
         let is_worn = engine.storage().is_some() && !self.is_stuck
+            || self.has_many_constants(archive)
             || MOST_EVENTS < engine.head().get().saturating_sub(self.first.get());
         let has_grown = engine.log().is_window() && self.measured + self.measured / 4 < bytes;
         let mut has_garbage = false;
@@ -228,7 +248,8 @@ impl Windowed {
             }
         } else if is_over {
             self.chore = None;
-            self.folded.engine.fail_largest();
+            let of_reactions = |view: &str| archive.reaction_memory.get(view).copied().unwrap_or(0);
+            self.folded.engine.fail_largest_with(&of_reactions);
             self.note_other_views();
         } else if has_garbage {
             self.measured = 0;
@@ -290,6 +311,7 @@ impl Windowed {
         let engine = self.engine();
         (self.fresh, self.measured) =
             ((engine.views_bytes(), engine.rows_bytes()), engine.views_bytes());
+        self.fresh_constants = self.engine().constants_bytes();
         self.is_stuck = self.engine().storage().is_some();
         self.folded.unchecked = u64::MAX;
         self.tend(archive);
@@ -298,10 +320,13 @@ impl Windowed {
     /// Writes a snapshot for the next start, unless folding the new events takes only a moment.
     pub(super) fn write_for_next_start(&mut self, archive: &Archive) {
         let is_unfinished = matches!(self.chore.take(), Some(Chore::Snapshot(_)));
+        let is_due = FEW_EVENTS <= self.unsaved()
+            || FEW_BYTES.max(self.engine().views_bytes()) <= self.folded.unsaved_bytes;
         if !archive.keeps_all
-            && (is_unfinished || FEW_EVENTS <= self.unsaved())
+            && (is_unfinished || is_due)
             && let Some(mut writer) = SnapshotWriter::begin(self.engine(), &archive.snapshots)
         {
+            archive.save_outline(self.engine().head());
             while writer.step(self.engine(), &archive.snapshots) {}
         }
     }

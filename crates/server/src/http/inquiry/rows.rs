@@ -27,7 +27,11 @@ impl Inquired {
             // Unlike the list of a grid, this takes turns with other work.
             Some(all) => {
                 let selection = all.skip(rows.start).limit(rows.len());
-                Some(reads::find(&self.node.views, selection, self.at, None).await?.0)
+                Some(
+                    reads::find(&self.node.views, selection, self.at, None, self.past_engine)
+                        .await?
+                        .0,
+                )
             }
             None => None,
         };

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::mem::{replace, take};
+use std::sync::Arc;
 
 use everview_core::Position;
 use everview_protocol::wire::SliceSum;
@@ -31,7 +32,7 @@ pub(super) struct Catalogue {
 
 #[derive(Debug)]
 struct CatalogueChange {
-    stream: usize,
+    stream: Arc<str>,
     /// The number of its events that all users had before.
     had: u64,
     /// The position of a new event; none if the stream has entered or left.
@@ -66,7 +67,7 @@ impl Catalogue {
             self.journal.pop_front();
         }
         let event = (version < stream.version).then_some(stream.last);
-        self.journal.push_back(CatalogueChange { stream: number, had, event });
+        self.journal.push_back(CatalogueChange { stream: Arc::clone(&stream.name), had, event });
         self.has_lost |= has < had;
         self.changes += 1;
         stream.journaled = self.changes;
@@ -97,7 +98,7 @@ impl Catalogue {
         let Some(first) = self.journal.len().checked_sub(unread) else { return false };
         for (journaled, change) in (follower.journaled..).zip(self.journal.range(first..)) {
             let new = Noted { had: change.had, journaled, positions: Vec::new() };
-            let noted = follower.noted.entry(change.stream).or_insert(new);
+            let noted = follower.noted.entry(Arc::clone(&change.stream)).or_insert(new);
             // Only the earliest note says what the follower has.
             if journaled < noted.journaled {
                 noted.had = change.had;

@@ -13,7 +13,7 @@ impl Index {
     pub(super) fn streams_closed_otherwise(&self, other: &Closed) -> Vec<usize> {
         match self.closed.differing_streams(other) {
             Some(names) => names.iter().filter_map(|it| self.numbers.get(*it)).copied().collect(),
-            None => (0..self.streams.len()).collect(),
+            None => self.numbers.values().copied().collect(),
         }
     }
 
@@ -67,12 +67,12 @@ impl Index {
         let mut groups = BTreeSet::new();
         for right in self.closed.of_streams() {
             groups.extend(right.group.clone());
-            let streams = match (&right.name, &right.group) {
-                (Some(name), _) => self.stream(name).map_or(&[][..], std::slice::from_ref),
-                (None, Some(_)) => &[],
-                (None, None) => &self.streams,
-            };
-            let closed = streams.iter().filter(|stream| stream.group.is_none());
+            let named = right.name.as_deref().and_then(|name| self.stream(name));
+            let all = (right.name.is_none() && right.group.is_none()).then(|| self.streams.iter());
+            let closed = named
+                .into_iter()
+                .chain(all.into_iter().flatten())
+                .filter(|stream| stream.group.is_none());
             groups.extend(closed.flat_map(|it| &it.rows).map(|(group, _)| group.to_string()));
         }
         if self.closed.of_streams().any(|it| it.relation == READERS && it.group.is_none()) {

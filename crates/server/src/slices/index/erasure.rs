@@ -31,15 +31,18 @@ pub(in crate::slices) struct RightsAfter<'a> {
 }
 
 impl Index {
-    /// Takes an erased stream from the followers that have it.
+    /// Takes an erased stream from the followers that have it. [`Index::settle`] must follow.
     pub(in crate::slices) fn erase(&mut self, name: &str) {
+        self.patterns.restart_scan();
         let Some(&number) = self.numbers.get(name) else { return };
         let stream = &mut self.streams[number];
         for follower in self.followers.values_mut().filter(|it| it.has(stream)) {
-            follower.note(number, stream);
+            follower.note(stream);
             follower.lose();
         }
         self.catalogue.edit(number, stream, |stream| stream.version = 0);
+        stream.lacks_version = false;
+        self.unsettled.push(number);
     }
 
     /// Returns a right that is new, or that is closed now and open afterwards. A new one counts also

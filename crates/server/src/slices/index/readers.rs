@@ -43,7 +43,7 @@ impl Index {
 
     /// Adds or removes a row that lets a group read a stream. [`Index::settle`] must follow.
     pub(in crate::slices) fn count_reader(&mut self, name: &str, group: &str, is_added: bool) {
-        let Some(number) = self.number(name) else { return };
+        let Some(number) = self.enter_with_row(name) else { return };
         let rows = self.reader_rows.entry(number).or_default();
         self.reader_pairs -= rows.len();
         count(rows, group, is_added);
@@ -87,7 +87,7 @@ impl Index {
         }
         for follower in &concerned {
             if let Some(follower) = self.followers.get_mut(follower) {
-                follower.note(number, stream);
+                follower.note(stream);
             }
         }
         self.catalogue.edit(number, stream, |stream| stream.readers = readers);

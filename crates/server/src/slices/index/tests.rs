@@ -1,5 +1,8 @@
 //! The index against a model that computes each slice anew.
 
+mod forgetting;
+mod whole;
+
 use everview_core::Rng;
 
 use super::catalogue::MAX_CHANGES;
@@ -28,6 +31,10 @@ fn pick<T: Copy>(rng: &mut Rng, all: &[T]) -> T {
 }
 
 impl Model {
+    fn version(&self, stream: &str) -> u64 {
+        self.events.get(stream).map_or(0, |events| events.len() as u64)
+    }
+
     fn slice(&self, reach: &Reach) -> Events {
         let has = |stream: &str| {
             let Some(user) = reach.user.as_deref().filter(|_| !self.is_closed) else {
@@ -65,10 +72,13 @@ impl Model {
             }
         }
         self.is_closed = rng.below(15) == 0;
+        for name in index.take_entering() {
+            index.set_version(&name, self.version(&name), index.position);
+        }
         index.settle(Closed { is_all: self.is_closed, ..Closed::default() });
         let stream = pick(rng, &STREAMS);
         if !self.erased.contains(stream) {
-            append(index, stream);
+            append(index, stream, self.version(stream));
             self.events.entry(stream.into()).or_default().push(index.position);
         }
         index.announce();
@@ -94,9 +104,11 @@ impl Model {
     }
 }
 
-fn append(index: &mut Index, stream: &str) {
+/// Adds an event to a stream that has a version.
+fn append(index: &mut Index, stream: &str, version: u64) {
+    index.set_version(stream, version, index.position);
     index.position = index.position.next();
-    index.add_events(stream, 1, index.position);
+    index.add_event(stream, index.position);
 }
 
 fn reach(user: Option<&str>, pattern: &str) -> Arc<Reach> {
@@ -118,6 +130,7 @@ fn slow_and_returning_followers_get_exactly_what_they_lack() {
     for seed in 0..300 {
         let mut rng = Rng::new(seed);
         let mut index = Index::default();
+        let _leases = reaches.each_ref().map(|reach| index.lease(&reach.streams));
         let mut model = Model::default();
         let mut all_held = vec![Events::new(); reaches.len()];
         for _ in 0..60 {
@@ -155,7 +168,7 @@ fn a_large_catalogue_is_kept_once_for_all_followers() {
         for stream in products.map(|number| format!("product-{number}")) {
             index.count_reader(&stream, ALL_USERS, true);
             index.settle(Closed::default());
-            append(index, &stream);
+            append(index, &stream, 0);
         }
         index.announce();
     };
@@ -173,4 +186,31 @@ fn a_large_catalogue_is_kept_once_for_all_followers() {
 
     assert_eq!(index.take_change(0).unwrap().missing.len(), MAX_CHANGES);
     assert!(index.take_change(1).is_none(), "it has missed a change, and must connect again");
+}
+
+#[test]
+fn a_follower_that_reads_nothing_is_ended_before_it_has_noted_all_closed_streams() {
+    let mut index = Index::default();
+    index.count_member("ann", "north", true);
+    index.settle(Closed::default());
+    for number in 0..2 {
+        index.follow(
+            (number, reach(Some("ann"), "-"), Arc::default()),
+            &Held::UpTo(Position::START),
+        );
+    }
+
+    for stream in (0..MAX_CHANGES * 9 / 8).map(|number| format!("ticket-{number}")) {
+        for is_added in [true, false] {
+            index.count_stream(&stream, "north", is_added);
+            for name in index.take_entering() {
+                index.set_version(&name, 1, index.position);
+            }
+            index.settle(Closed::default());
+        }
+        assert!(index.take_change(0).is_some());
+    }
+
+    assert!(index.take_change(1).is_none());
+    assert_eq!(index.bytes(), ENTRY_BYTES, "only the user is left");
 }

@@ -37,10 +37,22 @@ impl Folding {
         if has_dropped {
             give_back_memory();
         }
+        self.limit_patterns();
         if self.goes_on() {
             self.current.tend(&self.archive);
             if self.last_events.take_if(|time| IDLE_TIME <= time.elapsed()).is_some() {
                 self.current.save_in_pause(&self.archive);
+                give_back_memory();
+            }
+        }
+    }
+
+    /// Leaves to the patterns of slices only the memory that no view needs.
+    pub(super) fn limit_patterns(&mut self) {
+        if self.relations.has_patterns() {
+            let before = self.relations.pattern_bytes();
+            self.relations.limit_patterns(self.room(0));
+            if self.relations.pattern_bytes() + self.archive.budget.garbage() < before {
                 give_back_memory();
             }
         }
@@ -57,6 +69,7 @@ impl Folding {
     pub(super) fn has_work(&self) -> bool {
         self.current.has_chore()
             || self.has_erasure_work()
+            || self.relations.is_loading()
             || self.past.has_work()
             || self.dry_runs.has_work()
             || self.lacking().is_some()
@@ -75,15 +88,18 @@ impl Folding {
         if self.has_erasure_work() {
             self.work_on_erasure();
         }
+        if self.relations.is_loading() {
+            self.relations.load_patterns(self.current.engine().log(), &mut self.archive);
+        }
         if self.past.has_work() {
-            let bytes = self.room(self.past.bytes());
+            let bytes = self.room_for_reads(self.past.bytes());
             self.past.work(&mut self.current.folded.engine, bytes, &mut self.archive);
             if !self.past.has_work() {
                 give_back_memory();
             }
         }
         // A dry run gets the memory that all other work leaves.
-        let bytes = if self.dry_runs.has_work() { self.room(0) } else { 0 };
+        let bytes = if self.dry_runs.has_work() { self.room_for_reads(0) } else { 0 };
         if self.dry_runs.work(self.current.engine(), bytes, &mut self.archive) {
             give_back_memory();
         }
@@ -102,26 +118,33 @@ impl Folding {
         }
     }
 
-    /// Returns the bytes of all engines.
+    /// Returns the bytes of the engine that answers, and of those that are to replace it.
     fn bytes(&self) -> u64 {
         let others = [&self.build, &self.whole].into_iter().flatten().map(SecondEngine::bytes);
         let erased = self.erased_views().map_or(0, |it| it.windowed.bytes());
-        self.current.bytes() + self.past.bytes() + erased + others.sum::<u64>()
+        self.current.bytes() + erased + others.sum::<u64>()
     }
 
     fn is_crowded(&self) -> bool {
-        self.room(0) < self.archive.budget.bytes / 8
+        self.room_for_reads(0) < self.archive.budget.bytes / 8
     }
 
-    /// Returns the bytes that a second engine may take, which has so many now.
+    /// Returns the bytes that a second engine may take, which has so many now. The memory that readers
+    /// hold does not count, so no reader can make new views fail: readers give way instead.
     pub(super) fn room(&self, own: u64) -> u64 {
         self.archive.budget.beside(self.bytes() - own)
+    }
+
+    /// Returns the same for an engine that only serves a read of the past or a dry run.
+    fn room_for_reads(&self, own: u64) -> u64 {
+        let of_readers = self.past.bytes() + self.relations.pattern_bytes();
+        self.archive.budget.beside(self.bytes() + of_readers - own)
     }
 
     pub(super) fn work_on_chore(&mut self) {
         self.current.work(&mut self.archive);
         if let Some(retired) = self.current.retired.take() {
-            if self.room(0) < retired.views_bytes() {
+            if self.room_for_reads(0) < retired.views_bytes() {
                 drop(retired);
             } else {
                 self.past.keep(retired);

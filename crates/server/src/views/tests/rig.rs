@@ -241,10 +241,16 @@ impl Rig {
 
     /// Appends events in one commit.
     pub(super) fn commit(&mut self, rng: &mut Rng, events: u64) {
+        self.commit_padded(rng, events, 0);
+    }
+
+    /// Does the same with so many more bytes in each event.
+    pub(super) fn commit_padded(&mut self, rng: &mut Rng, events: u64, bytes: usize) {
         let mut log = self.log.0.lock().unwrap();
         let (after, mut drafts) = (log.head(), Vec::new());
         for position in after.get() + 1..=after.get() + events {
-            let event = event(rng, position);
+            let mut event = event(rng, position);
+            event.data.insert_str(1, &" ".repeat(bytes));
             let version = log.version(&event.subject).unwrap() + 1;
             drafts.push(Draft { json: event.to_json(), event, version });
             log.append(&drafts[drafts.len() - 1..], &[]).unwrap();

@@ -3,6 +3,7 @@
 mod caused;
 mod effects;
 mod leaks;
+mod memory;
 mod rules;
 mod slices;
 mod stale;
@@ -34,19 +35,28 @@ struct Shop {
 impl Shop {
     /// Starts a node. `keys` are the keys of its access file.
     fn start(keys: &str, views: &str) -> Self {
+        Self::open(Self::folder(keys), views)
+    }
+
+    /// Returns a folder with the files that a node needs.
+    fn folder(keys: &str) -> TempDir {
         let folder = tempfile::Builder::new().prefix("MARK-folder").tempdir().unwrap();
         fs::write(folder.path().join("secret"), SECRET).unwrap();
         fs::write(folder.path().join("access.toml"), [keys, TOKENS].concat()).unwrap();
         LogKeys::add(&folder.path().join("log.keys")).unwrap();
-        Self::open(folder, views)
+        folder
     }
 
     fn open(folder: TempDir, views: &str) -> Self {
+        Self::open_with(folder, views, |server| server)
+    }
+
+    fn open_with(folder: TempDir, views: &str, settings: fn(Server) -> Server) -> Self {
         let file = |name| folder.path().join(name);
         let server = Server::new(file("data")).listen(([127, 0, 0, 1], 0).into());
         let server = server.access(file("access.toml")).log_keys(file("log.keys"));
         let server = server.commands(|bus| bus.register(Orders).unwrap());
-        Self { running: server.first_definitions(views).start().unwrap(), folder }
+        Self { running: settings(server).first_definitions(views).start().unwrap(), folder }
     }
 
     /// Stops the node, which ends all answers.

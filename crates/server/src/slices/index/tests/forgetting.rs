@@ -1,0 +1,294 @@
+//! The index of a node, with its engine, log and outline, against an index that never drops a stream.
+//!
+//! Both get the same events, and their followers take changes at the same random moments. Meanwhile
+//! streams close and return, patterns are loaded in steps and unloaded, and the node restarts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_core::{Engine, ImageReader, NewEvent, Position, Rng};
+use everview_protocol::definitions;
+use tempfile::TempDir;
+
+use super::whole::WholeIndex;
+use super::{GROUPS, USERS, pick, reach};
+use crate::log::{Draft, EventLog as _, LogReader as _, MemoryLog};
+use crate::slices::closing::Closed;
+use crate::slices::{
+    ALL_USERS, Following, Held, PatternLease, Reach, Relations, SliceChange, Slices,
+};
+use crate::views::{Archive, LogEngine, MemoryBudget};
+
+/// An event gives or takes a right, which may be that of another stream than its own.
+const VIEWS: &str = r#"
+[views.rights]
+key = ["data.kind", "data.name", "data.team"]
+on.Given = {}
+on.Taken.delete = true
+[slices]
+streams = "SELECT name, team FROM rights WHERE kind = 'stream'"
+members = "SELECT name, team FROM rights WHERE kind = 'member'"
+readers = "SELECT name, team FROM rights WHERE kind = 'reader'"
+everyone = "SELECT name FROM rights WHERE kind = 'everyone'"
+"#;
+
+const STREAMS: u64 = 40;
+
+/// The kind of a right, its stream or user, and its group.
+type Right = (&'static str, String, &'static str);
+
+/// The streams that a follower has to drop, and those of which it lacks events, with the number it has.
+type Difference = (BTreeSet<Arc<str>>, BTreeMap<Arc<str>, u64>);
+
+struct Node {
+    log: MemoryLog,
+    folder: TempDir,
+    views: LogEngine,
+    archive: Archive,
+    slices: Arc<Slices>,
+    relations: Relations,
+    rights: BTreeSet<Right>,
+    oracle: WholeIndex,
+}
+
+#[derive(Default)]
+struct Client {
+    reach: Arc<Reach>,
+    lease: Option<PatternLease>,
+    following: Option<Following>,
+    position: Position,
+    versions: BTreeMap<String, u64>,
+}
+
+fn archive(log: &MemoryLog, folder: &TempDir) -> Archive {
+    let whole = (log.reader().unwrap(), log.history().clone(), log.head());
+    Archive::new(whole, Some(folder.path()), None, MemoryBudget::new(None))
+}
+
+fn random_stream(rng: &mut Rng) -> String {
+    format!("s-{}", rng.below(STREAMS))
+}
+
+impl Node {
+    fn new() -> Self {
+        let mut log = MemoryLog::default();
+        log.lead().unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let mut engine = Engine::default();
+        engine.define(&definitions::parse(VIEWS).unwrap()).unwrap();
+        let slices = Arc::<Slices>::default();
+        Self {
+            archive: archive(&log, &folder),
+            views: LogEngine::new(engine),
+            relations: Relations::new(Arc::clone(&slices)),
+            rights: BTreeSet::new(),
+            oracle: WholeIndex::default(),
+            log,
+            folder,
+            slices,
+        }
+    }
+
+    fn append(&mut self, subject: String, event_type: &str, data: String) {
+        let version = self.log.version(&subject).unwrap() + 1;
+        let id = self.log.head().to_string();
+        let event = NewEvent {
+            id,
+            source: "/test".into(),
+            event_type: event_type.into(),
+            subject,
+            time: None,
+            data,
+        };
+        self.log.append(&[Draft { json: event.to_json(), event, version }], &[]).unwrap();
+    }
+
+    /// Appends an event that gives or takes a right. Most streams have none at a time.
+    fn change_right(&mut self, rng: &mut Rng) {
+        let kind = pick(rng, &["stream", "stream", "member", "reader", "everyone"]);
+        let name = if kind == "member" { pick(rng, &USERS).into() } else { random_stream(rng) };
+        let group = if kind == "everyone" { ALL_USERS } else { pick(rng, &GROUPS) };
+        let existing = self.rights.iter().nth(rng.below(30).try_into().unwrap()).cloned();
+        let right = existing.unwrap_or((kind, name, group));
+        let is_given = !self.rights.remove(&right) && self.rights.insert(right.clone());
+        let (kind, name, group) = right;
+        let data = format!(r#"{{"kind":"{kind}","name":"{name}","team":"{group}"}}"#);
+        match kind {
+            "stream" => self.oracle.count_stream(&name, group, is_given),
+            "member" => self.oracle.count_member(&name, group, is_given),
+            _ => self.oracle.count_reader(&name, group, is_given),
+        }
+        let subject = if kind == "member" || rng.below(2) == 0 { random_stream(rng) } else { name };
+        self.append(subject, if is_given { "Given" } else { "Taken" }, data);
+    }
+
+    /// Appends some events, and folds them. The log may then get one more, which the views still lack.
+    fn commit(&mut self, rng: &mut Rng, other_events: u64) {
+        for _ in 0..rng.below(4) {
+            self.change_right(rng);
+        }
+        for _ in 0..other_events {
+            self.append(random_stream(rng), "Noted", "{}".into());
+        }
+        let before = self.views.engine.head();
+        while self.views.read(&mut self.log, usize::MAX).unwrap() {}
+        self.oracle.settle(Closed::default());
+        for event in self.views.engine.log().after(before) {
+            self.oracle.add_events(event.subject, 1, event.position);
+        }
+        self.oracle.position = self.views.engine.head();
+        self.oracle.announce();
+        if rng.below(2) == 0 {
+            self.append(random_stream(rng), "Noted", "{}".into());
+        }
+        self.update();
+    }
+
+    fn update(&mut self) {
+        self.relations.update(&mut self.views.engine, &mut self.archive).unwrap();
+    }
+
+    /// Replaces the engine by one with the same rows and no events, as a renewal does.
+    fn forget_events(&mut self) {
+        let engine = &mut self.views.engine;
+        let definitions = engine.definitions().clone();
+        let mut reader = ImageReader::new(engine.blank_tables(&definitions).unwrap());
+        let mut writer = engine.image().unwrap();
+        while let Some(chunk) = writer.next_piece(engine) {
+            reader.take(&chunk).unwrap();
+        }
+        let mut renewed = reader.finish().unwrap();
+        renewed.begin_derive(&definitions).unwrap();
+        renewed.build(usize::MAX);
+        engine.hand_over(renewed);
+    }
+
+    fn restart(&mut self) {
+        self.forget_events();
+        self.relations.forget(&mut self.views.engine);
+        self.archive = archive(&self.log, &self.folder);
+        self.update();
+    }
+
+    /// Returns the difference that a change tells, after checking its positions against the log.
+    fn difference(&mut self, change: SliceChange, cursor: Option<Position>) -> Difference {
+        let mut missing = BTreeMap::new();
+        for it in change.missing {
+            let all = self.log.positions(&it.stream, (Position::START, change.position)).unwrap();
+            // A follower with a cursor is sent the events after it, whatever `had` says.
+            let had = cursor.map_or(usize::try_from(it.had).unwrap(), |cursor| {
+                all.partition_point(|position| *position <= cursor)
+            });
+            if let Some(mut positions) = it.positions {
+                positions.sort();
+                assert_eq!(positions, all[had..]);
+            }
+            if had < all.len() {
+                missing.insert(it.stream, had as u64);
+            }
+        }
+        (change.left.into_iter().collect(), missing)
+    }
+
+    /// Lets a client connect or take its change in both indexes. Returns false while it has to wait.
+    fn compare(&mut self, number: usize, client: &mut Client, rng: &mut Rng) -> bool {
+        let mut cursor = None;
+        let (found, expected) = if let Some(following) = &client.following {
+            (following.next().unwrap(), self.oracle.take_change(number).unwrap())
+        } else {
+            let reach = Arc::clone(&client.reach);
+            client.lease = self.slices.state().index.as_mut().map(|it| it.lease(&reach.streams));
+            cursor = (rng.below(2) == 0).then_some(client.position);
+            let held = cursor.map_or_else(
+                || Held::Listed(client.versions.clone().into_iter().collect()),
+                Held::UpTo,
+            );
+            let slice = self.slices.of((*reach).clone());
+            let Some((following, found)) = slice.follow(&held) else { return false };
+            client.following = Some(following);
+            (found, self.oracle.follow((number, reach, Arc::default()), &held))
+        };
+        assert_eq!((found.position, found.sum), (expected.position, expected.sum));
+        client.position = found.position;
+        let (left, missing) = self.difference(found, cursor);
+        assert_eq!((left.clone(), missing.clone()), self.difference(expected, cursor));
+        client.versions.retain(|stream, _| !left.contains(stream.as_str()));
+        for stream in missing.keys() {
+            let all = self.log.positions(stream, (Position::START, client.position)).unwrap();
+            client.versions.insert(stream.to_string(), all.len() as u64);
+        }
+        true
+    }
+
+    fn disconnect(&mut self, number: usize, client: &mut Client) {
+        client.following = None;
+        client.lease = None;
+        self.oracle.unfollow(number);
+    }
+
+    /// Lets the time pass after which patterns without users are unloaded.
+    fn unload_unused(&self) {
+        for later in [Duration::ZERO, Duration::from_mins(1)] {
+            self.slices.state().index.as_mut().unwrap().unload_unused(Instant::now() + later);
+        }
+    }
+}
+
+/// Returns the number of changes that were compared.
+fn run_seed(seed: u64) -> usize {
+    let mut rng = Rng::new(seed);
+    let mut node = Node::new();
+    let mut clients = [
+        reach(Some("ann"), "-"),
+        reach(Some("bob"), "s-7"),
+        reach(Some("cy"), "s-1*"),
+        reach(None, "s-1*"),
+        reach(None, "s-12*"),
+        reach(None, "s-*"),
+    ]
+    .map(|reach| Client { reach, ..Client::default() });
+    let mut compared = 0;
+    for step in 0..400 {
+        // The outline then has several blocks, so that a scan takes several steps.
+        let other_events = if step % 100 == 0 { 900 } else { rng.below(3) };
+        node.commit(&mut rng, other_events);
+        let number = usize::try_from(rng.below(clients.len() as u64)).unwrap();
+        let client = &mut clients[number];
+        match rng.below(60) {
+            0 => {
+                for (number, client) in clients.iter_mut().enumerate() {
+                    node.disconnect(number, client);
+                }
+                node.restart();
+            }
+            1..10 => node.forget_events(),
+            10..20 => {
+                node.disconnect(number, client);
+                node.unload_unused();
+            }
+            20..35 => node.relations.load_patterns(node.views.engine.log(), &mut node.archive),
+            _ => compared += usize::from(node.compare(number, client, &mut rng)),
+        }
+    }
+
+    for (number, client) in clients.iter_mut().enumerate() {
+        node.disconnect(number, client);
+    }
+    node.unload_unused();
+    let with_rows = node.rights.iter().filter(|it| it.0 != "member").map(|it| it.1.as_str());
+    let state = node.slices.state();
+    let index = state.index.as_ref().unwrap();
+    let names: BTreeSet<&str> = index.numbers.keys().map(|name| &**name).collect();
+    assert_eq!(names, with_rows.collect::<BTreeSet<_>>(), "seed {seed}");
+    assert_eq!((index.streams_with_rows, index.pattern_bytes), (names.len(), 0), "seed {seed}");
+    compared
+}
+
+#[test]
+fn an_index_that_drops_streams_gives_the_changes_of_one_that_has_all() {
+    for seed in 0..if std::env::var_os("EVERVIEW_FULL").is_some() { 500 } else { 12 } {
+        println!("seed {seed}");
+        assert!(30 < run_seed(seed));
+    }
+}
