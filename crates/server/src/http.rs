@@ -120,7 +120,10 @@ pub(crate) fn routes(
         .layer(from_fn(conditions::check))
         .layer(from_fn_with_state(Arc::clone(&node), views::tell_source))
         .layer(DefaultBodyLimit::disable())
-        .layer(from_fn_with_state(bodies::Memory::new(), bodies::receive))
+        .layer(from_fn_with_state(
+            bodies::Memory::new(node.memory, node.views.clone()),
+            bodies::receive,
+        ))
         .layer(from_fn(problem::explain))
         .layer(from_fn_with_state((guard, Arc::clone(&node)), guard::check))
         .layer(from_fn(event_stream::refuse_by_event))

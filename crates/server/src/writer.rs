@@ -58,8 +58,9 @@ pub use trial::BrokenView;
 use trial::CriticalViews;
 pub(crate) use user::with_user;
 
-/// The most events in a group. Only a single request may have more.
+/// The most events in a group, and their most bytes. Only a single request may have more.
 const MAX_GROUP_EVENTS: usize = 4_096;
+const MAX_GROUP_BYTES: usize = 8 << 20;
 
 /// How long a command is tried again while the views are late.
 const VIEWS_PATIENCE: Duration = Duration::from_secs(10);

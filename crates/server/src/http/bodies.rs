@@ -1,4 +1,9 @@
 //! Receives the bodies of requests, with limits for size, time and memory.
+//!
+//! A request takes memory twice. While its body arrives, it holds the body's bytes. Then it waits for
+//! the [`cost`] of handling it, which is a multiple of those. So a client that sends slowly holds little.
+
+mod cost;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,43 +16,98 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt as _;
 use opentelemetry::trace::FutureExt as _;
-use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Problem;
+use crate::views::{MemoryBudget, Views};
 
 /// The largest body, in bytes.
 const MAX_BODY_BYTES: usize = 16 << 20;
 
-/// How long it may take to receive a body.
+/// How long it may take to receive a body. The wait for memory does not count.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Bodies up to this size have memory of their own, so they never wait for clients that send long
 /// ones slowly.
 const SHORT_BODY_BYTES: usize = 64 << 10;
 
-/// The memory for all short and for all long bodies together, in KiB. Further bodies wait.
-const SHORT_MEMORY_KIB: usize = 64 << 10;
-const LONG_MEMORY_KIB: usize = 256 << 10;
+/// Requests that cost up to so many bytes have memory of their own too, so they never wait for one that
+/// needs the whole pool.
+const LOW_COST_BYTES: usize = 1 << 20;
 
-/// The memory for bodies, with a permit for each KiB.
+/// How long a very large request keeps its memory after its response, while the views are busy.
+const FOLD_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The memory for requests.
 #[derive(Debug, Clone)]
 pub(super) struct Memory {
-    short: Arc<Semaphore>,
-    long: Arc<Semaphore>,
+    short_bodies: MemoryPool,
+    long_bodies: MemoryPool,
+    low_costs: MemoryPool,
+    high_costs: MemoryPool,
+    max_cost: u64,
+    views: Views,
 }
 
 impl Memory {
-    pub(super) fn new() -> Self {
-        let [short, long] =
-            [SHORT_MEMORY_KIB, LONG_MEMORY_KIB].map(|size| Arc::new(Semaphore::new(size)));
-        Self { short, long }
+    pub(super) fn new(budget: MemoryBudget, views: Views) -> Self {
+        let bytes = budget.requests();
+        Self {
+            short_bodies: MemoryPool::new((bytes / 8).min(64 << 20)),
+            long_bodies: MemoryPool::new((bytes / 4).min(256 << 20)),
+            low_costs: MemoryPool::new(bytes / 8),
+            high_costs: MemoryPool::new(bytes / 2),
+            max_cost: budget.max_request(),
+            views,
+        }
     }
 
-    /// Waits until there is memory for a body. It is free again when the permit is dropped.
-    async fn reserve(&self, bytes: usize) -> Result<OwnedSemaphorePermit, AcquireError> {
-        let memory = if bytes <= SHORT_BODY_BYTES { &self.short } else { &self.long };
-        let needed = u32::try_from(bytes / 1_024 + 1).unwrap_or(u32::MAX);
-        Arc::clone(memory).acquire_many_owned(needed).await
+    async fn reserve_body(&self, bytes: usize) -> Reservation {
+        let pool = if bytes <= SHORT_BODY_BYTES { &self.short_bodies } else { &self.long_bodies };
+        pool.reserve(bytes).await
+    }
+
+    async fn reserve_cost(&self, bytes: usize) -> Reservation {
+        let pool = if bytes <= LOW_COST_BYTES { &self.low_costs } else { &self.high_costs };
+        pool.reserve(bytes).await
+    }
+
+    /// Ends the reservation of a request that has its response. If it has over half of the pool, the
+    /// next request first lets the views fold its events, and the allocator return what they all took.
+    fn release(self, reservation: Reservation) {
+        let kibibytes = reservation.as_ref().map_or(0, OwnedSemaphorePermit::num_permits);
+        if self.high_costs.kibibytes as usize / 2 < kibibytes {
+            tokio::spawn(async move {
+                // Writes go on if the views are far behind, or have stopped.
+                let _ = timeout(FOLD_TIMEOUT, self.views.release_memory()).await;
+                drop(reservation);
+            });
+        }
+    }
+}
+
+/// Some memory, with a permit for each KiB.
+#[derive(Debug, Clone)]
+struct MemoryPool {
+    permits: Arc<Semaphore>,
+    kibibytes: u32,
+}
+
+/// Memory that is free again when this is dropped. It is none only for a closed pool, and none is closed.
+type Reservation = Option<OwnedSemaphorePermit>;
+
+impl MemoryPool {
+    fn new(bytes: u64) -> Self {
+        // A semaphore has no more permits on a system with 32 bits.
+        let kibibytes = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).clamp(1, u32::MAX >> 3);
+        Self { permits: Arc::new(Semaphore::new(kibibytes as usize)), kibibytes }
+    }
+
+    /// Waits for memory, in the order of arrival. A request that needs more than the pool gets all of it.
+    async fn reserve(&self, bytes: usize) -> Reservation {
+        let needed = u32::try_from(bytes.div_ceil(1_024)).unwrap_or(u32::MAX);
+        Arc::clone(&self.permits).acquire_many_owned(needed.min(self.kibibytes)).await.ok()
     }
 }
 
@@ -61,17 +121,13 @@ pub(super) async fn receive(
     if body.size_hint().upper() == Some(0) {
         return next.run(Request::from_parts(about, Body::empty())).await;
     }
-    let (bytes, place) = match tokio::time::timeout(BODY_TIMEOUT, read(body, &memory)).await {
-        Ok(Ok(received)) => received,
-        Ok(Err(problem)) => {
+    let (bytes, place) = match read(body, &memory).await {
+        Ok(received) => received,
+        Err(problem) => {
             // The rest of the body is in the way of a further request.
             let close =
                 (about.version < Version::HTTP_2).then_some([(header::CONNECTION, "close")]);
             return (close, problem).into_response();
-        }
-        Err(_) => {
-            let detail = format!("expected the whole body within {} s", BODY_TIMEOUT.as_secs());
-            return Problem::new(StatusCode::REQUEST_TIMEOUT, "body-late", detail).into_response();
         }
     };
     let mut encodings = about.headers.get_all(header::CONTENT_ENCODING).iter();
@@ -81,10 +137,21 @@ pub(super) async fn receive(
         return ([(header::ACCEPT_ENCODING, "identity")], problem).into_response();
     }
     let is_dry_run = matches!(about.uri.path(), "/definitions/dry-run" | "/app/dry-run");
+    let cost = cost::estimate(&about, &bytes);
+    if memory.max_cost < cost as u64 {
+        return too_costly(cost, memory.max_cost).into_response();
+    }
+    // A dry run may take minutes, for which others must not wait. It counts its own memory.
+    let place = if is_dry_run {
+        place
+    } else {
+        let _body = place;
+        memory.reserve_cost(cost).await
+    };
     let answer = async move {
-        // Other bodies wait for this memory until the request is done.
-        let _place = place;
-        next.run(Request::from_parts(about, bytes.into())).await
+        let response = next.run(Request::from_parts(about, bytes.into())).await;
+        memory.release(place);
+        response
     };
     // A dry run changes nothing, and the next one should not wait for a client that is gone.
     if is_dry_run {
@@ -97,20 +164,19 @@ pub(super) async fn receive(
     })
 }
 
-/// Reads a body. The permit is for the memory that it takes.
-async fn read(
-    mut body: Body,
-    memory: &Memory,
-) -> Result<(Bytes, Option<OwnedSemaphorePermit>), Problem> {
+/// Reads a body. The reservation is for the memory that it takes.
+async fn read(mut body: Body, memory: &Memory) -> Result<(Bytes, Reservation), Problem> {
     let length = body.size_hint().upper();
     let mut reserved =
         length.map_or(SHORT_BODY_BYTES, |length| length.try_into().unwrap_or(usize::MAX));
     if MAX_BODY_BYTES < reserved {
         return Err(too_large());
     }
-    let mut place = memory.reserve(reserved).await.ok();
-    let mut bytes = BytesMut::new();
-    while let Some(frame) = body.frame().await {
+    let mut place = memory.reserve_body(reserved).await;
+    let mut deadline = Instant::now() + BODY_TIMEOUT;
+    // A buffer that grows would hold the bytes twice meanwhile.
+    let mut bytes = BytesMut::with_capacity(length.map_or(0, |_| reserved));
+    while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(|_| too_late())? {
         let frame = frame.map_err(|error| {
             Problem::bad_request("body-broken", format!("the body is incomplete: {error}"))
         })?;
@@ -121,11 +187,30 @@ async fn read(
         if reserved < bytes.len() + data.len() {
             // Only a body without a length can be longer than what was reserved.
             reserved = MAX_BODY_BYTES;
-            place = memory.reserve(reserved).await.ok();
+            drop(place);
+            let waiting = Instant::now();
+            place = memory.reserve_body(reserved).await;
+            deadline += waiting.elapsed();
+            bytes.reserve(reserved - bytes.len());
         }
         bytes.extend_from_slice(&data);
     }
     Ok((bytes.freeze(), place))
+}
+
+fn too_late() -> Problem {
+    let detail = format!("expected the whole body within {} s", BODY_TIMEOUT.as_secs());
+    Problem::new(StatusCode::REQUEST_TIMEOUT, "body-late", detail)
+}
+
+fn too_costly(cost: usize, max_cost: u64) -> Problem {
+    let detail = format!(
+        "expected a request that the node can handle in {} MiB, found one that needs about {} MiB: \
+         send less in one request, or raise --memory",
+        max_cost >> 20,
+        cost >> 20
+    );
+    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "body-too-large", detail)
 }
 
 fn too_large() -> Problem {
@@ -146,6 +231,7 @@ mod tests {
     use tokio::sync::Notify;
 
     use super::*;
+    use crate::views::tests::rig::Rig;
 
     #[tokio::test]
     async fn a_request_is_completed_when_its_client_hangs_up() {
@@ -157,7 +243,9 @@ mod tests {
             done.notify_one();
         };
         let routes = Router::new().route("/", post(handler)).with_state(Arc::clone(&steps));
-        let routes = routes.layer(from_fn_with_state(Memory::new(), receive));
+        let rig = Rig::new("[views.all]\nkey = 'id'\non.T = {}", 1 << 20, false);
+        let memory = Memory::new(MemoryBudget::new(None), rig.views.clone());
+        let routes = routes.layer(from_fn_with_state(memory, receive));
         let request = Request::post("/").body(Body::from("text")).unwrap();
         let [begun, go_on, done] = &*steps;
 
@@ -167,6 +255,6 @@ mod tests {
         assert!(answer.await.unwrap_err().is_cancelled());
         go_on.notify_one();
 
-        tokio::time::timeout(BODY_TIMEOUT, done.notified()).await.unwrap();
+        timeout(BODY_TIMEOUT, done.notified()).await.unwrap();
     }
 }

@@ -14,7 +14,6 @@ use futures_util::stream;
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 
 use super::conditions::precondition;
@@ -289,6 +288,7 @@ pub(super) async fn append(
     body: Bytes,
 ) -> Result<Response, Problem> {
     let events = intake::events(&headers, &body, None, user.as_deref())?;
+    drop(body);
     if events.is_empty() {
         // There is no stream whose version could be told.
         return Ok(axum::Json(AppendedEvents::default()).into_response());
@@ -337,6 +337,7 @@ pub(super) async fn append_to(
 ) -> Result<Response, Problem> {
     let precondition = precondition(&headers)?;
     let events = intake::events(&headers, &body, Some(&stream), user.as_deref())?;
+    drop(body);
     if is_limited {
         check_ids(&node, &events).await?;
     }
@@ -367,7 +368,9 @@ async fn check_ids(node: &Node, events: &[(NewEvent, String)]) -> Result<(), Pro
 fn done(appended: &Appended) -> Response {
     let positions: Vec<u64> = appended.positions.iter().map(|position| position.get()).collect();
     let status = if appended.is_repeated { StatusCode::OK } else { StatusCode::CREATED };
-    let body = json!(AppendedEvents { positions, version: Some(appended.version) });
+    // A tree of JSON would take 32 bytes for each position. Numbers can always be written.
+    let body = AppendedEvents { positions, version: Some(appended.version) };
+    let body = serde_json::to_string(&body).unwrap_or_default();
     let kind = [(header::CONTENT_TYPE, "application/json")];
     (status, kind, entity_tag(appended.version), format!("{body}\n")).into_response()
 }

@@ -6,13 +6,69 @@ use axum::http::{HeaderMap, StatusCode, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use everview_core::json::{Json, quote};
-use everview_core::{EventParser, NewEvent, RefuseReason};
+use everview_core::{EventParser, Limits, NewEvent, RefuseReason};
 
 use super::Problem;
 use crate::writer::{with_event, with_user};
 
 /// The attributes that say which event it is, and where it belongs. The stream is the last one.
 const NAMES: [&str; 4] = ["id", "source", "type", "subject"];
+
+/// The bytes of the shortest event, which has only its id, source and type.
+const MIN_EVENT_BYTES: usize = 30;
+
+/// The bytes of a body from which its events are counted, and not estimated from its length.
+const COUNTED_BYTES: usize = 4 << 10;
+
+/// The size of a request's events, before they are read.
+pub(super) struct IntakeSize {
+    /// Their number, or a higher one.
+    pub(super) events: usize,
+    /// The bytes by which the body grows as a text in JSON, if it is only the data of an event.
+    pub(super) escapes: usize,
+}
+
+pub(super) fn size(headers: &HeaderMap, body: &[u8]) -> IntakeSize {
+    let (content_type, kind) = content_type(headers);
+    if is_binary(headers, &kind, body) {
+        let text = text_in(body, (&content_type, &kind)).filter(|_| !kind.ends_with("json"));
+        // A text that would be longer than an event is refused before it is written.
+        let escapes = text.map_or(0, escapes_in).min(Limits::default().record_bytes);
+        return IntakeSize { events: 1, escapes };
+    }
+    let max_events = body.len() / MIN_EVENT_BYTES;
+    let events = if body.len() < COUNTED_BYTES {
+        max_events
+    } else if kind == "application/x-ndjson" {
+        memchr::memchr_iter(b'\n', body).count() + 1
+    } else if body.trim_ascii_start().starts_with(b"[") {
+        let json = str::from_utf8(body).ok().and_then(|text| Json::parse(text).ok());
+        json.map_or(0, |json| json.elements().count())
+    } else {
+        1
+    };
+    IntakeSize { events: events.min(max_events), escapes: 0 }
+}
+
+/// Returns the bytes that [`quote`] adds within a text.
+fn escapes_in(text: &str) -> usize {
+    let added = |byte| match byte {
+        b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 1,
+        ..b' ' => 5,
+        _ => 0,
+    };
+    text.bytes().map(added).sum()
+}
+
+/// Returns the content type, and the same without its parameters in lower case.
+fn content_type(headers: &HeaderMap) -> (Cow<'_, str>, String) {
+    let content_type = match headers.get(header::CONTENT_TYPE) {
+        Some(value) => String::from_utf8_lossy(value.as_bytes()),
+        None => "application/json".into(),
+    };
+    let kind = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    (content_type, kind)
+}
 
 /// Returns the events of a request, each with its JSON as one line. Events without a `subject`
 /// belong to `stream`. All are caused by `user`, whatever they say.
@@ -22,10 +78,12 @@ pub(super) fn events(
     stream: Option<&str>,
     user: Option<&str>,
 ) -> Result<Vec<(NewEvent, String)>, Problem> {
-    let caused = |(number, (event, json))| {
-        Ok((event, with_user(json, user).map_err(|reason| Problem::event(number, &reason))?))
-    };
-    (1..).zip(as_sent(headers, body, stream)?).map(caused).collect()
+    let mut events = as_sent(headers, body, stream)?;
+    for (number, (_, json)) in (1..).zip(&mut events) {
+        let sent = std::mem::take(json);
+        *json = with_user(sent, user).map_err(|reason| Problem::event(number, &reason))?;
+    }
+    Ok(events)
 }
 
 fn as_sent(
@@ -33,11 +91,7 @@ fn as_sent(
     body: &[u8],
     stream: Option<&str>,
 ) -> Result<Vec<(NewEvent, String)>, Problem> {
-    let content_type = match headers.get(header::CONTENT_TYPE) {
-        Some(value) => String::from_utf8_lossy(value.as_bytes()),
-        None => "application/json".into(),
-    };
-    let kind = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    let (content_type, kind) = content_type(headers);
     let mut parser = EventParser::default();
     let mut event = |number, record: Json<'_>| event(number, record, stream, &mut parser);
     if is_binary(headers, &kind, body) {
@@ -192,6 +246,10 @@ fn binary(
         json.push_str(",\"data\":");
         json.push_str(data.text());
     } else if let Some(text) = text_in(body, (content_type, kind)) {
+        let limit = Limits::default().record_bytes;
+        if limit < text.len() + escapes_in(text) {
+            return Err(Problem::event(1, &RefuseReason::TooLong { limit }));
+        }
         quote(kind, &mut json);
         json.push_str(",\"data\":");
         quote(text, &mut json);

@@ -46,6 +46,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
         let last = append.events.last().map(|(event, _)| event.subject.clone()).unwrap_or_default();
         let (start, mut positions) = (group.len(), Vec::with_capacity(append.events.len()));
+        group.drafts.reserve(append.events.len());
         for (event, json) in append.events {
             let next = group.version(&event.subject, self.log.as_mut())? + 1;
             let counts = event.subject == last;

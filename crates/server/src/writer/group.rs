@@ -8,7 +8,7 @@ use everview_protocol::wire::{EventStamp, transaction};
 use hashbrown::HashTable;
 
 use super::trial::UntriedCommand;
-use super::{Answer, WriteError, check_length};
+use super::{Answer, MAX_GROUP_BYTES, MAX_GROUP_EVENTS, WriteError, check_length};
 use crate::log::{Draft, EventLog, LogError, Remembered};
 use crate::traces::Spans;
 
@@ -18,6 +18,8 @@ pub(super) struct Group {
     pub(super) after: Position,
     pub(super) drafts: Vec<Draft>,
     answers: Vec<Remembered>,
+    /// The bytes of the events' JSON, maybe also of some that were taken back.
+    bytes: usize,
     /// The index of each draft with the hash of its source and id.
     names: HashTable<(u64, usize)>,
     /// The number of events in each stream that was looked up, with those of the group.
@@ -68,6 +70,7 @@ impl Group {
             after,
             drafts: Vec::new(),
             answers: Vec::new(),
+            bytes: 0,
             names: HashTable::new(),
             versions: HashMap::new(),
             types: BTreeSet::new(),
@@ -80,6 +83,11 @@ impl Group {
     /// Returns the number of events.
     pub(super) fn len(&self) -> usize {
         self.drafts.len()
+    }
+
+    /// Returns true if it takes no further request.
+    pub(super) fn is_full(&self) -> bool {
+        MAX_GROUP_EVENTS <= self.len() || MAX_GROUP_BYTES <= self.bytes
     }
 
     /// Returns a savepoint, to take back what a request adds from here on.
@@ -154,6 +162,7 @@ impl Group {
         let index = self.drafts.len();
         let hash = self.hash(&event.source, &event.id);
         self.names.insert_unique(hash, (hash, index), |(hash, _)| *hash);
+        self.bytes += json.len();
         self.drafts.push(Draft { event, json, version });
         self.position(index)
     }

@@ -8,7 +8,7 @@ use everview_core::Position;
 
 use super::group::{Group, GroupParts};
 use super::trial::OWN_TRIAL_TIME;
-use super::{ClusterJob, Erase, Erased, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread};
+use super::{ClusterJob, Erase, Erased, Job, Request, WriteError, WriterThread};
 use crate::feed::Publisher;
 use crate::log::EventLog;
 
@@ -32,7 +32,7 @@ impl WriterThread<OwnLog> {
         while let Some(first) = queue.pop_front().or_else(|| self.next(jobs)) {
             let mut group = self.new_group();
             queue.push_front(first);
-            while group.len() < MAX_GROUP_EVENTS && !self.rules.is_group_over() {
+            while !group.is_full() && !self.rules.is_group_over() {
                 if queue.is_empty() {
                     queue.extend(jobs.try_iter());
                     self.sort_for_trial(queue.make_contiguous(), |(_, job, _)| job);

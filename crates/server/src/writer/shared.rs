@@ -14,9 +14,7 @@ use opentelemetry::Context;
 
 use super::group::Group;
 use super::trial::SHARED_TRIAL_TIME;
-use super::{
-    Appended, Erased, Job, MAX_GROUP_EVENTS, Request, SourceReceipt, WriteError, WriterThread, memo,
-};
+use super::{Appended, Erased, Job, Request, SourceReceipt, WriteError, WriterThread, memo};
 use crate::cluster::{Change, Replica};
 use crate::log::{Erasure, EventLog as _, LogError, OWN_SOURCE, erased_name};
 use crate::traces::Spans;
@@ -222,7 +220,7 @@ impl WriterThread<Replica> {
                 self.end_commands(&mut group, &mut results);
             }
             results.push(match job {
-                _ if MAX_GROUP_EVENTS <= group.len() || self.rules.is_group_over() => break,
+                _ if group.is_full() || self.rules.is_group_over() => break,
                 Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
                 Job::Command(command, _) => {
                     match self.take_command(&mut group, command, results.len()) {

@@ -3,6 +3,8 @@
 mod check;
 mod deploy;
 mod lines;
+#[cfg(target_os = "linux")]
+mod memory;
 mod settings;
 
 use std::io::{BufRead as _, BufReader};

@@ -1,0 +1,133 @@
+//! The peak of a node's resident memory under the largest requests, as Linux counts it.
+
+use std::{fs, thread};
+
+use super::{Machine, Node, VIEWS};
+
+const MEMORY_MIB: u64 = 384;
+const BODY_BYTES: usize = 15 << 20;
+
+fn start(machine: &Machine) -> Node {
+    machine.write("views.toml", VIEWS);
+    machine.serve(&format!("serve --views views.toml --example 0.01 --memory {MEMORY_MIB}"))
+}
+
+/// Returns parts with commas between them, as many as fit into a body.
+fn fill(part: impl Fn(usize) -> String) -> String {
+    let mut text = part(0);
+    for number in 1.. {
+        if BODY_BYTES < text.len() {
+            break;
+        }
+        text.push(',');
+        text.push_str(&part(number));
+    }
+    text
+}
+
+impl Node {
+    /// Sends some requests at once, and returns their statuses.
+    fn send_all(&self, request: &str, headers: &[(&str, &str)], bodies: &[String]) -> Vec<u16> {
+        let (method, path) = request.split_once(' ').unwrap();
+        let send = |body: &String| {
+            let url = format!("http://{}{path}", self.address);
+            let mut request = ureq::http::Request::builder().method(method).uri(url);
+            for (name, value) in headers {
+                request = request.header(*name, *value);
+            }
+            self.agent.run(request.body(body.as_str()).unwrap()).unwrap().status().as_u16()
+        };
+        thread::scope(|scope| {
+            let sending: Vec<_> = bodies.iter().map(|it| scope.spawn(move || send(it))).collect();
+            sending.into_iter().map(|it| it.join().unwrap()).collect()
+        })
+    }
+
+    fn assert_peak_fits(&self) {
+        // The views have folded all events when they respond.
+        assert_eq!(self.get("/views").0, 200);
+        let status = fs::read_to_string(format!("/proc/{}/status", self.process.id())).unwrap();
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+        let mebibytes = peak.trim_end_matches("kB").trim().parse::<u64>().unwrap() >> 10;
+        assert!(mebibytes <= MEMORY_MIB, "{mebibytes} MiB");
+    }
+}
+
+const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
+
+#[test]
+fn the_largest_events_wait_for_each_other_and_stay_within_the_memory() {
+    let machine = Machine::new();
+    let node = start(&machine);
+    let note = "x".repeat(BODY_BYTES);
+    let event = |id| format!(r#"{{"id":"{id}","source":"/s","type":"Noted","data":"{note}"}}"#);
+    let events: Vec<_> = (0..8).map(event).collect();
+
+    assert_eq!(node.send_all("POST /streams/s/events", &JSON, &events), [201; 8]);
+
+    node.assert_peak_fits();
+}
+
+#[test]
+fn requests_that_would_grow_beyond_the_memory_are_refused_before_they_do() {
+    let machine = Machine::new();
+    let node = start(&machine);
+    let tiny = |id| format!(r#"{{"id":"{id}","source":"/s","type":"T"}}"#);
+    let batch = format!("[{}]", (0..20_000).map(tiny).collect::<Vec<_>>().join(","));
+    let long_stream = format!("POST /streams/{}/events", "s".repeat(20_000));
+    let as_text =
+        [("content-type", "text/plain"), ("ce-id", "1"), ("ce-source", "/s"), ("ce-type", "T")];
+
+    assert_eq!(node.send_all(&long_stream, &JSON, &[batch]), [413]);
+    let list = format!("x = [{}1]", "1,".repeat(4 << 20));
+    assert_eq!(node.send_all("PUT /definitions", &[], &[list]), [413]);
+    let escaped = "\u{1}".repeat(BODY_BYTES);
+    assert_eq!(node.send_all("POST /streams/s/events", &as_text, &[escaped]), [422]);
+
+    node.assert_peak_fits();
+}
+
+#[test]
+fn the_texts_that_a_condition_computes_do_not_add_up_over_the_rows() {
+    let machine = Machine::new();
+    let node = start(&machine);
+    let paid = |id| {
+        format!(
+            r#"{{"id":"{id}","source":"/s","type":"Paid","subject":"card-{id:04}","data":{{"n":1}}}}"#
+        )
+    };
+    let batch = format!("[{}]", (0..500).map(paid).collect::<Vec<_>>().join(","));
+    assert_eq!(node.send_all("POST /events", &JSON, &[batch]), [201]);
+
+    let (_, rows) =
+        node.get("/views/cards?where=repeat(subject,100000)%3C%3E'a'&limit=1&count=true");
+
+    assert!(rows.contains(r#""count":500"#), "{rows}");
+    node.assert_peak_fits();
+}
+
+#[test]
+fn batches_of_tiny_events_commands_and_lists_of_streams_stay_within_the_memory() {
+    if std::env::var_os("EVERVIEW_FULL").is_none() {
+        return eprintln!("skipped: it takes minutes, and runs with EVERVIEW_FULL");
+    }
+    let machine = Machine::new();
+    let node = start(&machine);
+    let batch = |source| {
+        format!("[{}]", fill(|id| format!(r#"{{"id":"{id:x}","source":"{source}","type":"T"}}"#)))
+    };
+    let command = format!(r#"{{"customer":"{}","region":"north"}}"#, "x".repeat(BODY_BYTES));
+    let list = format!("{{{}}}", fill(|number| format!(r#""order-{number}":1"#)));
+
+    assert_eq!(node.send_all("POST /streams/s/events", &JSON, &["a", "b"].map(batch)), [201; 2]);
+    node.assert_peak_fits();
+    let mut statuses =
+        node.send_all("POST /commands/PlaceOrder?stream=o", &JSON, &vec![command; 4]);
+    statuses.sort_unstable();
+    assert_eq!(statuses, [200, 422, 422, 422]);
+    node.assert_peak_fits();
+    let machine = Machine::new();
+    let node = start(&machine);
+    assert_eq!(node.send_all("POST /slice", &JSON, &vec![list; 2]), [200; 2]);
+    node.assert_peak_fits();
+}
