@@ -190,6 +190,18 @@ tests:
             exp_annotations: { summary: "Errors close streams of everview-ill to their users" }
   - interval: 1m
     input_series:
+      - { series: 'everview_all_slices_closed{job="everview-well",instance="a"}', values: 1x40 }
+      - { series: 'everview_all_slices_closed{job="everview-well",instance="b"}', values: 0x40 }
+      - { series: 'everview_all_slices_closed{job="everview-ill",instance="a"}', values: 1x40 }
+      - { series: 'everview_all_slices_closed{job="everview-ill",instance="b"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewAllSlicesClosed
+        exp_alerts:
+          - exp_labels: { severity: critical, job: everview-ill }
+            exp_annotations: { summary: "No node of everview-ill gives users their streams" }
+  - interval: 1m
+    input_series:
       - { series: 'everview_reaction_work{job="everview-well",instance="a",reaction="mail",state="failed"}', values: 0x40 }
       - { series: 'everview_reaction_work{job="everview-ill",instance="a",reaction="mail",state="failed"}', values: 2x40 }
       - { series: 'everview_reaction_stopped{job="everview-well",instance="a",reaction="mail"}', values: 0x40 }

@@ -89,6 +89,10 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "Errors close streams of {{ $labels.job }} to their users" }
+      - alert: EverviewAllSlicesClosed
+        expr: min by (job) (everview_all_slices_closed) == 1
+        labels: { severity: critical }
+        annotations: { summary: "No node of {{ $labels.job }} gives users their streams" }
       - alert: EverviewReactionStuck
         expr: >-
           max by (job, reaction) (everview_reaction_work{state="failed"}) > 0
