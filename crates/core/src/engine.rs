@@ -57,7 +57,7 @@ use crate::projection::{
     AnyProjector, BatchProjector, Declared, EventBatch, NameCells, Paths, Scratch,
 };
 use crate::query::Query;
-use crate::reading::Index;
+use crate::reading::{Index, ReferenceCache};
 use crate::table::{CellChange, Table};
 use crate::upcast::{Coded, Upcasters};
 use crate::{
@@ -229,6 +229,7 @@ struct ViewState {
     fold: Fold,
     /// The indexes of the view. The first one is that of the key.
     indexes: Vec<Index>,
+    references: ReferenceCache,
     quarantine: Quarantine,
     /// True if the current views have its table, while this view belongs to those being built.
     is_elsewhere: bool,

@@ -26,13 +26,16 @@ use crate::cold::ColdError;
 use crate::{Digest, Epoch, EvaluateError, Key, OverBudget, Position, Row, SqlError, Timestamp};
 pub(crate) use aggregate::{aggregate, bind_aggregates};
 pub use cursor::CursorError;
+pub(crate) use cursor::{RowReference, RowValues};
 pub use filter::contains_in_any_case;
 pub use found::{Found, LeftOut};
 pub(crate) use index::Index;
 pub use index::Violation;
 pub(crate) use list::{ListState, SlotEdit};
 pub use plan::{Access, Explain};
-pub(crate) use run::{Compiled, FoundRows, ReadSource, ScanState, TrackedQuery, find};
+pub(crate) use run::{
+    Compiled, FoundRows, ReadSource, ReferenceCache, ScanState, TrackedQuery, find,
+};
 pub use selection::Selection;
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;

@@ -7,7 +7,7 @@ mod keyed;
 mod rights;
 mod shared;
 
-use everview_core::{AtTime, Engine, Found, ReadError, Selection};
+use everview_core::{AtTime, CursorError, Engine, Found, ReadError, Selection};
 
 use crate::slices::Slice;
 use crate::views::{PastEngine, PastError, PointInTime, Stopped, Views};
@@ -43,6 +43,7 @@ pub(crate) async fn find(
     past_engine: PastEngine,
 ) -> Result<(Found, Option<AtTime>), RowsError> {
     let has_slice = slice.is_some();
+    let selection = resolve_cursor(views, selection, slice.clone()).await?;
     // The rights are those of the head, also for the past.
     let narrowed = move |engine: &Engine| {
         narrow(engine, &selection, slice.as_ref().map(Slice::groups).as_ref())
@@ -65,6 +66,27 @@ pub(crate) async fn find(
         found.conceal_digest();
     }
     Ok((found, at_time))
+}
+
+/// Looks up the row that the cursor of a selection refers to, if it has such a cursor. If the latest engine
+/// has forgotten the events since the previous page, an engine of the past does that.
+async fn resolve_cursor(
+    views: &Views,
+    selection: Selection,
+    slice: Option<Slice>,
+) -> Result<Selection, RowsError> {
+    let Some(position) = selection.cursor_position() else { return Ok(selection) };
+    let resolve = move |engine: &mut Engine| {
+        let narrowed = narrow(engine, &selection, slice.as_ref().map(Slice::groups).as_ref())?;
+        let resolved = engine.resolve_cursor(&narrowed)?.into_owned();
+        Ok::<_, RowsError>(resolved)
+    };
+    match views.run_on_latest(resolve.clone()).await? {
+        Err(RowsError::Read(ReadError::Cursor(CursorError::PositionMissing { .. }))) => {
+            views.run_at(PointInTime::Position(position), move |engine, _| resolve(engine)).await?
+        }
+        resolved => resolved,
+    }
 }
 
 /// Runs a closure that shapes rows for a screen, on the latest views or those at a point. It gets all rows,

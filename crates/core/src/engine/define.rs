@@ -15,7 +15,7 @@ use super::{
 use crate::order;
 use crate::projection::Declared;
 use crate::query;
-use crate::reading::Index;
+use crate::reading::{Index, ReferenceCache};
 use crate::sql::{Inner, MAX_COLUMNS, Reads, parse_select, parse_select_over};
 use crate::table::{Retention, Table};
 use crate::upcast::{Coded, Unusable, Upcasters};
@@ -222,6 +222,7 @@ impl Views {
             table,
             fold,
             indexes,
+            references: ReferenceCache::default(),
             quarantine: Quarantine::default(),
             is_elsewhere: false,
             outer_view: None,

@@ -10,7 +10,7 @@ use super::Engine;
 use crate::cell::Dictionary;
 use crate::command::range::{ColumnBound, MAX_ROWS, is_word};
 use crate::command::{FoundRow, LookupError, RowRange};
-use crate::reading::{Compiled, ReadSource, TrackedQuery, find};
+use crate::reading::{Compiled, ReadSource, ReferenceCache, TrackedQuery, find};
 use crate::table::Slot;
 use crate::{ColumnType, EvaluateError, Key, ReadError, Value};
 
@@ -120,6 +120,7 @@ impl Engine {
             key_columns: state.key_columns,
             query: state.fold.query(),
             indexes: &mut [],
+            references: &mut ReferenceCache::default(),
         };
         let (.., found) =
             find(&range.read().into(), &mut source, &mut self.views.dictionary.clone())?;

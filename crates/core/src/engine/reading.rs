@@ -1,5 +1,6 @@
 //! Answers queries over the views, and updates subscriptions to them.
 
+mod cursors;
 mod lists;
 mod scan;
 mod select;
@@ -75,6 +76,7 @@ impl Engine {
         now: Option<Timestamp>,
         keys: fn(&Views, usize, &[Slot]) -> Vec<Key>,
     ) -> Result<Found, ReadError> {
+        let selection = &*self.resolve_cursor(selection)?;
         let mut as_of = self.as_of(now);
         let mut source = RowSource::filled(selection, &self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
@@ -83,8 +85,7 @@ impl Engine {
             let (compiled, after, rows) = find(selection, source, dictionary)?;
             let last = rows.slots.last().filter(|_| rows.has_more);
             let place = (as_of.position, as_of.digest);
-            let next =
-                last.and_then(|last| compiled.cursor(*last, place, source.table, dictionary));
+            let next = last.and_then(|last| compiled.cursor(*last, place, source, dictionary));
             Ok::<_, ReadError>((rows, next, after.map(|cursor| cursor.since(as_of.digest))))
         })?;
         let keys = keys(views, view, &rows.slots);
@@ -171,6 +172,7 @@ impl Engine {
         aggregates: &str,
         now: Option<Timestamp>,
     ) -> Result<Found, ReadError> {
+        let selection = &*self.resolve_cursor(selection)?;
         let mut as_of = self.as_of(now);
         let mut source = RowSource::filled(selection, &self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
@@ -515,6 +517,7 @@ impl ViewState {
             key_columns: self.key_columns,
             query: self.fold.query(),
             indexes: &mut self.indexes,
+            references: &mut self.references,
         }
     }
 }

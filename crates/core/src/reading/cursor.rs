@@ -2,7 +2,8 @@
 //!
 //! A cursor is a text that names the last row of a page by its sort values and its key. It does not
 //! count rows. So the next page starts in the right place even if rows were added or removed in
-//! between, or if that row itself is gone.
+//! between, or if that row itself is gone. If those values are long or hidden, the cursor has a
+//! reference to the row instead, which `run/reference.rs` resolves.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -21,7 +22,7 @@ pub enum CursorError {
         detail: &'static str,
     },
     /// The cursor has a version that this release does not read.
-    #[error("expected a cursor of version {VERSION}, found version {found}")]
+    #[error("expected a cursor of version {WITH_VALUES} or {WITH_REFERENCE}, found version {found}")]
     Version {
         /// The version of the cursor.
         found: u8,
@@ -29,29 +30,65 @@ pub enum CursorError {
     /// The cursor belongs to another view, condition or order.
     #[error("the cursor belongs to another query: the view, the condition or the order differs")]
     OtherQuery,
-    /// The view sorts by values that are not among its columns, so a cursor cannot hold them.
-    #[error("view `{view}` sorts by what is no column of it: give an order to read it in pages")]
+    /// The cursor has values, but the view now sorts by values that are not among its columns.
+    #[error("the cursor belongs to another order of the view `{view}`: read the first page again")]
     NoOrder {
         /// The name of the view.
         view: String,
     },
+    /// The cursor refers to a row at a position that the engine cannot go to.
+    #[error("the cursor needs the rows at {position}, which are not here: read the first page again")]
+    PositionMissing {
+        /// The position of the previous page.
+        position: Position,
+    },
+    /// The row that the cursor refers to is not among the selected rows at the cursor's position.
+    #[error(
+        "the last row of the previous page is no longer found at {position}, as after an erasure, new \
+         definitions or other permissions: read the first page again"
+    )]
+    RowMissing {
+        /// The position of the previous page.
+        position: Position,
+    },
 }
 
-const VERSION: u8 = 1;
+/// The versions of a cursor, which say how it names its row.
+const WITH_VALUES: u8 = 1;
+const WITH_REFERENCE: u8 = 2;
 
-/// The content of a cursor.
+/// The content of a cursor. It has a [`LastRow`] as it is sent, and that row's values when a query uses it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Cursor {
+pub(crate) struct Cursor<Row = RowValues> {
     /// The fingerprint of the query without its limit.
     pub(super) query: u64,
     /// The position at which the page was read.
     pub(super) position: Position,
     /// The digest of the view at that position.
     pub(super) digest: Digest,
-    /// The values by which the last row is sorted.
+    pub(super) last: Row,
+}
+
+/// The last row of a page, as a cursor names it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum LastRow {
+    Values(RowValues),
+    Reference(RowReference),
+}
+
+/// The place of a row in an order.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct RowValues {
+    /// The values by which the row is sorted.
     pub(super) terms: Vec<Value>,
-    /// The key of the last row.
     pub(super) key: Vec<Value>,
+}
+
+/// The hashes of a row's key and columns. A reader of the row learns nothing from them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct RowReference {
+    pub(super) key: u64,
+    pub(super) columns: u64,
 }
 
 impl Cursor {
@@ -59,14 +96,27 @@ impl Cursor {
     pub(crate) fn since(&self, digest: Digest) -> Since {
         Since { position: self.position, has_changed: self.digest != digest }
     }
+}
 
+impl Cursor<LastRow> {
     pub(super) fn encode(&self) -> String {
-        let mut out = alloc::vec![VERSION];
+        let mut out = alloc::vec![match self.last {
+            LastRow::Values(_) => WITH_VALUES,
+            LastRow::Reference(_) => WITH_REFERENCE,
+        }];
         out.extend_from_slice(&self.query.to_le_bytes());
         out.extend_from_slice(&self.position.get().to_le_bytes());
         out.extend_from_slice(&self.digest.to_u128().to_le_bytes());
-        write_values(&self.terms, &mut out);
-        write_values(&self.key, &mut out);
+        match &self.last {
+            LastRow::Values(RowValues { terms, key }) => {
+                write_values(terms, &mut out);
+                write_values(key, &mut out);
+            }
+            LastRow::Reference(RowReference { key, columns }) => {
+                out.extend_from_slice(&key.to_le_bytes());
+                out.extend_from_slice(&columns.to_le_bytes());
+            }
+        }
         let check = checksum(&out).to_le_bytes();
         out.extend_from_slice(&check);
         hex(&out)
@@ -80,17 +130,22 @@ impl Cursor {
         }
         let mut rest = CursorRest(bytes);
         let [version] = rest.array()?;
-        if version != VERSION {
+        if version != WITH_VALUES && version != WITH_REFERENCE {
             return Err(CursorError::Version { found: version });
         }
         let query = u64::from_le_bytes(rest.array()?);
         let position = Position::new(u64::from_le_bytes(rest.array()?));
         let digest = Digest::from_u128(u128::from_le_bytes(rest.array()?));
-        let (terms, key) = (rest.values()?, rest.values()?);
+        let last = if version == WITH_VALUES {
+            LastRow::Values(RowValues { terms: rest.values()?, key: rest.values()? })
+        } else {
+            let key = u64::from_le_bytes(rest.array()?);
+            LastRow::Reference(RowReference { key, columns: u64::from_le_bytes(rest.array()?) })
+        };
         if !rest.0.is_empty() {
             return Err(damaged("bytes after its end"));
         }
-        Ok(Self { query, position, digest, terms, key })
+        Ok(Self { query, position, digest, last })
     }
 }
 
@@ -197,15 +252,12 @@ impl<'a> CursorRest<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Cursor, CursorError, checksum, from_hex, hex};
+    use super::{Cursor, CursorError, LastRow, RowValues, checksum, from_hex, hex};
     use crate::{Digest, Position, Value};
     use alloc::string::String;
 
-    fn cursor() -> Cursor {
-        Cursor {
-            query: 7,
-            position: Position::new(12),
-            digest: Digest::of(b"view"),
+    fn cursor() -> Cursor<LastRow> {
+        let values = RowValues {
             terms: alloc::vec![
                 Value::Null,
                 true.into(),
@@ -214,7 +266,9 @@ mod tests {
                 "später".into(),
             ],
             key: alloc::vec!["order-1".into(), 3.into()],
-        }
+        };
+        let last = LastRow::Values(values);
+        Cursor { query: 7, position: Position::new(12), digest: Digest::of(b"view"), last }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Runs a query on a view.
 
+mod reference;
 mod scan;
 mod tracked;
 
@@ -7,7 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::{ControlFlow, Range};
 
-use super::cursor::{Cursor, CursorError, checksum};
+use super::cursor::{Cursor, CursorError, LastRow, checksum};
 use super::filter::{self, Filter};
 use super::index::{After, Index};
 use super::interval::Intervals;
@@ -19,6 +20,7 @@ use crate::query::{Query, Term};
 use crate::sql::{Expr, Function, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position};
+pub(crate) use reference::ReferenceCache;
 pub(crate) use scan::ScanState;
 pub(super) use scan::compare;
 pub(crate) use tracked::TrackedQuery;
@@ -32,6 +34,7 @@ pub(crate) struct ReadSource<'a> {
     pub(crate) key_columns: usize,
     pub(crate) query: Option<&'a Query>,
     pub(crate) indexes: &'a mut [Index],
+    pub(crate) references: &'a mut ReferenceCache,
 }
 
 impl ReadSource<'_> {
@@ -76,8 +79,7 @@ pub(crate) fn find(
     dictionary: &mut Dictionary,
 ) -> Result<(Compiled, Option<Cursor>, FoundRows), ReadError> {
     let compiled = Compiled::new(selection, source, dictionary)?;
-    let after = selection.read.after.as_deref();
-    let after = after.map(|text| compiled.open(text, source)).transpose()?;
+    let after = compiled.open(selection, source)?;
     let found = compiled.run(source, after.as_ref(), dictionary);
     Ok((compiled, after, found))
 }
@@ -125,50 +127,53 @@ impl Compiled {
         })
     }
 
-    /// Decodes a cursor and checks that it belongs to this query.
-    pub(crate) fn open(&self, text: &str, source: &ReadSource<'_>) -> Result<Cursor, CursorError> {
-        let cursor = Cursor::decode(text)?;
-        if cursor.query != self.fingerprint {
-            return Err(CursorError::OtherQuery);
-        }
-        match &self.order {
-            ReadOrder::View => Err(CursorError::NoOrder { view: source.name.into() }),
-            ReadOrder::Terms(terms)
-                if terms.len() == cursor.terms.len()
-                    && source.table.key_width() == cursor.key.len() =>
-            {
-                Ok(cursor)
-            }
-            ReadOrder::Terms(_) => Err(CursorError::OtherQuery),
+    /// Decodes the cursor of a selection, if it has one, and checks that it belongs to this query.
+    pub(crate) fn decode_cursor(
+        &self,
+        selection: &Selection,
+    ) -> Result<Option<Cursor<LastRow>>, CursorError> {
+        match selection.read.after.as_deref().map(Cursor::decode).transpose()? {
+            Some(cursor) if cursor.query != self.fingerprint => Err(CursorError::OtherQuery),
+            cursor => Ok(cursor),
         }
     }
 
-    /// Returns the cursor for the page after a row. The view's own order may not allow one.
+    /// Returns the cursor of a selection with the values of its row, if it has a cursor.
+    pub(crate) fn open(
+        &self,
+        selection: &Selection,
+        source: &ReadSource<'_>,
+    ) -> Result<Option<Cursor>, CursorError> {
+        let Some(Cursor { query, position, digest, last }) = self.decode_cursor(selection)? else {
+            return Ok(None);
+        };
+        let last = match last {
+            // With values of their own choice, a reader could search for the hidden ones.
+            LastRow::Values(_) if self.has_hidden_order() => {
+                return Err(CursorError::NoOrder { view: source.name.into() });
+            }
+            LastRow::Values(values) => values,
+            LastRow::Reference(_) => {
+                selection.last_row.clone().ok_or(CursorError::PositionMissing { position })?
+            }
+        };
+        if self.sort_terms.len() != last.terms.len() || source.table.key_width() != last.key.len() {
+            return Err(CursorError::OtherQuery);
+        }
+        Ok(Some(Cursor { query, position, digest, last }))
+    }
+
+    /// Returns the cursor for the page after a row.
     pub(crate) fn cursor(
         &self,
         slot: Slot,
         at: (Position, Digest),
-        table: &Table,
+        source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
     ) -> Option<String> {
-        self.cursor_at((table.row(slot)?, table.key(slot)), at, dictionary)
-    }
-
-    fn cursor_at(
-        &self,
-        (row, key): (&[Cell], &[Cell]),
-        (position, digest): (Position, Digest),
-        dictionary: &Dictionary,
-    ) -> Option<String> {
-        let ReadOrder::Terms(terms) = &self.order else { return None };
-        let cursor = Cursor {
-            query: self.fingerprint,
-            position,
-            digest,
-            terms: terms.iter().map(|term| dictionary.value(row[term.column])).collect(),
-            key: dictionary.values(key),
-        };
-        Some(cursor.encode())
+        let table = source.table;
+        let row = (self.sorted_cells(source, slot)?, table.key(slot));
+        Some(self.cursor_at(row, at, source, dictionary))
     }
 
     /// Returns true if a row meets the condition.
@@ -190,7 +195,7 @@ impl Compiled {
     }
 
     /// Returns true if the view sorts the rows by something else than their columns.
-    pub(super) const fn has_hidden_order(&self) -> bool {
+    pub(crate) const fn has_hidden_order(&self) -> bool {
         matches!(self.order, ReadOrder::View)
     }
 
@@ -260,8 +265,8 @@ struct Last {
 impl Last {
     fn of(cursor: &Cursor, dictionary: &mut Dictionary) -> Self {
         Self {
-            terms: cursor.terms.iter().map(|value| dictionary.cell(value)).collect(),
-            key: cursor.key.iter().map(|value| dictionary.cell(value)).collect(),
+            terms: cursor.last.terms.iter().map(|value| dictionary.cell(value)).collect(),
+            key: cursor.last.key.iter().map(|value| dictionary.cell(value)).collect(),
         }
     }
 
@@ -319,20 +324,24 @@ impl QueryRun<'_> {
         // Only the view itself can order rows by a column that it does not show.
         let may_sort = *order != ReadOrder::View;
         let by_key = wanted.by_key(self.table, self.dictionary);
-        if let Some((slots, served)) = by_key.filter(|(slots, _)| may_sort || slots.len() < 2) {
+        let needs_no_order = |slots: &[Slot]| slots.len() < 2 && self.after.is_none();
+        if let Some((slots, served)) = by_key.filter(|(slots, _)| may_sort || needs_no_order(slots)) {
             self.check(&slots, &served);
             let equal = self.names(self.key);
             return Explain { equal, ..self.explain(Access::Key, &served) };
         }
         // A derived view with an order keeps its rows sorted.
         let ordered = source.query.filter(|_| *is_natural).and_then(Query::ordered);
-        let is_kept = ordered.is_some() && self.after.is_none();
+        let is_kept = ordered.is_some() && (self.after.is_none() || !may_sort);
         match wanted.best(source.indexes, self.dictionary) {
             Some(found) if may_sort && (found.narrows() || !is_kept) => {
                 self.by_index(wanted, &mut source.indexes[found.index], found)
             }
             _ => {
                 let slots: Vec<Slot> = match ordered {
+                    Some(slots) if is_kept && self.after.is_some() => {
+                        self.after_cursor(slots.collect(), source)
+                    }
                     Some(slots) if is_kept && filter.parts.is_empty() => {
                         slots.take(self.batch(false)).collect()
                     }
@@ -351,6 +360,21 @@ impl QueryRun<'_> {
                 Explain { is_sorted: is_kept, ..self.explain(access, &[]) }
             }
         }
+    }
+
+    /// Returns the rows after the cursor, from all rows in the order that the view keeps.
+    fn after_cursor(&self, mut slots: Vec<Slot>, source: &ReadSource<'_>) -> Vec<Slot> {
+        let Some(last) = &self.after else { return slots };
+        let terms = &self.query.sort_terms;
+        let passed = slots.partition_point(|slot| {
+            let cells = self.query.sorted_cells(source, *slot);
+            cells.is_none_or(|it| !last.is_before(terms, it, self.table.key(*slot), self.dictionary))
+        });
+        slots.drain(..passed);
+        if !self.query.is_filtered() {
+            slots.truncate(self.batch(false));
+        }
+        slots
     }
 
     fn by_index(&mut self, wanted: Wanted<'_>, index: &mut Index, mut found: Match) -> Explain {

@@ -5,8 +5,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::Read;
-use crate::Value;
+use super::cursor::{Cursor, LastRow, RowReference, RowValues};
 use crate::sql::bind_parameter;
+use crate::{Position, Value};
 
 /// Some rows of a view or of a `SELECT`, in an order. [`Engine::find`](crate::Engine::find) returns them
 /// once, and [`Engine::open_list`](crate::Engine::open_list) follows them.
@@ -30,6 +31,8 @@ pub struct Selection {
     pub(super) text: Option<String>,
     pub(crate) within: Option<(String, Vec<Value>)>,
     pub(super) is_counted: bool,
+    /// The values of the row that the cursor refers to, once they were looked up.
+    pub(crate) last_row: Option<RowValues>,
 }
 
 impl From<Read> for Selection {
@@ -112,6 +115,20 @@ impl Selection {
     /// Gives the parameter `:name` of a `SELECT` a value.
     pub fn bind(self, name: &str, value: &Value) -> Self {
         Self { select: self.select.map(|sql| bind_parameter(&sql, name, value)), ..self }
+    }
+
+    /// Returns the position of the previous page, if the cursor only refers to a row there. Such a cursor is
+    /// given for a row whose sort values are long, or are not among its columns.
+    pub fn cursor_position(&self) -> Option<Position> {
+        self.unresolved_reference().map(|(position, _)| position)
+    }
+
+    pub(crate) fn unresolved_reference(&self) -> Option<(Position, RowReference)> {
+        let text = self.read.after.as_ref().filter(|_| self.last_row.is_none())?;
+        match Cursor::decode(text).ok()? {
+            Cursor { position, last: LastRow::Reference(row), .. } => Some((position, row)),
+            _ => None,
+        }
     }
 
     /// Returns the indexes of the wanted rows among those that match.

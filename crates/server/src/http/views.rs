@@ -275,8 +275,12 @@ pub(super) async fn read(
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
-    let selection = paged(read, query.offset, query.count);
     let past_engine = PastEngine::for_caller(is_limited);
+    let selection = paged(read, query.offset, query.count);
+    // The previous page may have come from a node that is ahead of this one.
+    if let Some(position) = selection.cursor_position() {
+        reach(&node, position).await?;
+    }
     let found = reads::find(&node.views, selection, at, slice, past_engine).await;
     // These would pass for the latest rows.
     if let Some(failure) = node.views.state().failure.filter(|_| at.is_none()) {

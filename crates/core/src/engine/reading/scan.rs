@@ -62,6 +62,7 @@ impl Engine {
         if self.views.all[view].table.len() <= most {
             return Ok(None);
         }
+        let selection = &*self.resolve_cursor(selection)?;
         let state = self.views.with_source(view, |source, dictionary| {
             let compiled = Compiled::new(selection, source, dictionary)?;
             let has_cursor = selection.read.after.is_some();
@@ -104,8 +105,7 @@ impl Engine {
         self.views.with_source(view, |source, dictionary| {
             // The constants of a query leave the dictionary after each step.
             let compiled = Compiled::new(selection, source, dictionary)?;
-            let after = selection.read.after.as_deref();
-            let after = after.map(|text| compiled.open(text, source)).transpose()?;
+            let after = compiled.open(selection, source)?;
             if !compiled.scan(state, (source.table, after.as_ref()), rows.max(1), dictionary) {
                 return Ok(ScanStep::Partly);
             }
@@ -113,7 +113,7 @@ impl Engine {
             Ok(ScanStep::Found(Box::new(Found {
                 as_of: *as_of,
                 columns,
-                next: compiled.cursor_after(state, place, source.table, dictionary),
+                next: compiled.cursor_after(state, place, source, dictionary),
                 keys: take(&mut state.keys),
                 rows: take(&mut state.rows),
                 matching: compiled.matching(state),

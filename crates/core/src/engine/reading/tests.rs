@@ -422,9 +422,6 @@ fn a_foreign_or_damaged_cursor_is_refused_by_name() {
     );
     let refused = engine.subscribe(&with(first)).unwrap_err();
     assert_eq!(refused, ReadError::SubscribeAfter);
-    // The view sorts by a value that is in no row, so there is no cursor.
-    let odd = Read { limit: Some(1), ..read("odd", "", "") };
-    assert_eq!(engine.query(&odd, None).unwrap().next, None);
 }
 
 #[test]

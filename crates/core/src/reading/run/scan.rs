@@ -157,11 +157,12 @@ impl Compiled {
         &self,
         scan: &ScanState,
         at: (Position, Digest),
-        table: &Table,
+        source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
     ) -> Option<String> {
+        let table = source.table;
         let slot = scan.last.and(scan.best.iter_after(self.range.end.checked_sub(1)?).next())?;
-        self.cursor_at((scan.frozen.row(slot)?, table.key(slot)), at, dictionary)
+        Some(self.cursor_at((scan.frozen.row(slot)?, table.key(slot)), at, source, dictionary))
     }
 
     /// Returns true if the query has a condition.
