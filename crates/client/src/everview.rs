@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
-use everview_core::typed::handler;
+use everview_core::typed::{RowPage, handler};
 use everview_core::{
-    AtTime, BatchProjector, Engine, Epoch, Found, NewEvent, Position, Read, Selection, Timestamp,
+    AtTime, BatchProjector, Engine, Epoch, NewEvent, Position, Read, Selection, Timestamp,
 };
 use everview_protocol::definitions;
 use serde::de::DeserializeOwned;
@@ -111,13 +111,15 @@ impl Everview {
 
     /// Returns the rows that a read selects, each as a `T`.
     pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
-        self.find(read.into())
+        Ok(self.page(read)?.rows)
     }
 
-    pub(crate) fn find<T: DeserializeOwned>(&self, selection: Selection) -> Result<Vec<T>> {
-        let Found { columns, rows, .. } =
-            self.ask(move |engine| engine.find(&selection, None))??;
-        Ok(rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?)
+    /// Returns the rows of a selection with the cursor of the next page, and with the numbers of rows that
+    /// are left out or stale.
+    pub fn page<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<RowPage<T>> {
+        let selection = selection.into();
+        let found = self.ask(move |engine| engine.find(&selection, None))??;
+        Ok(RowPage::try_from(found)?)
     }
 
     /// Returns the position of the last event.

@@ -6,6 +6,7 @@ mod session;
 
 use std::fmt::Display;
 
+use everview_core::typed::RowPage;
 use everview_core::{AtTime, Command, Domain, Engine, Position, Selection, Timestamp};
 use everview_driver::Token;
 pub use everview_protocol::client::{ClientError, Progress, Status};
@@ -143,7 +144,13 @@ impl Follower {
 
     /// Returns the rows of a selection, each as a `T`.
     pub fn query<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<Vec<T>> {
-        self.everview.find(selection.into())
+        Ok(self.page(selection)?.rows)
+    }
+
+    /// Returns the rows of a selection with the cursor of the next page, and with the numbers of rows that
+    /// are left out or stale.
+    pub fn page<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<RowPage<T>> {
+        self.everview.page(selection)
     }
 
     /// Runs a function with the engine, for diffs, histories, digests and the like. The function must not

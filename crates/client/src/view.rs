@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use everview_core::typed::{IntoKey, NamedRow};
-use everview_core::{Engine, ReadError, Value, Why};
+use everview_core::{Engine, ReadError, Selection, Value, Why};
 use serde::de::DeserializeOwned;
 
 use crate::{Error, Everview, Result};
@@ -48,6 +48,12 @@ impl NamedView {
             Ok(engine.readable_view(name)?.named_rows().collect())
         })?;
         Ok(rows.iter().map(NamedRow::to).collect::<Result<_, _>>()?)
+    }
+
+    /// Returns the number of its [stale source rows](Engine::count_stale). Above 0, its rows may be wrong.
+    pub fn stale(&self) -> Result<usize> {
+        let selection = Selection::new(&self.name);
+        self.everview.ask(move |engine| engine.count_stale(&selection))
     }
 
     /// Returns the events that made a cell.

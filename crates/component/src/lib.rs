@@ -147,6 +147,11 @@ impl GuestEngine for Engine {
             .collect()
     }
 
+    fn count_stale(&self, selection: Selection) -> u64 {
+        let selection = self.selection(selection);
+        self.0.borrow().count_stale(&selection) as u64
+    }
+
     fn snapshot(&self) -> Vec<u8> {
         self.0.borrow_mut().snapshot_of_views()
     }

@@ -85,7 +85,7 @@ pub use lookup::RangeScan;
 pub use memory::{Checkpointed, Memory};
 use quarantine::Quarantine;
 pub use quarantine::Quarantined;
-use reading::{CopiedShape, Subscriptions};
+use reading::{CopiedShape, StaleCache, Subscriptions};
 pub use reading::{ListEdit, ListUpdate, LiveList, Scan, ScanStep};
 use retaining::Retaining;
 pub use snapshot::RestoreError;
@@ -219,6 +219,7 @@ struct Views {
     is_resting: Vec<bool>,
     /// Among the views of a private `SELECT`: the rows that its sources lack.
     left_out_of_copies: Option<crate::LeftOut>,
+    stale_cache: StaleCache,
 }
 
 #[derive(Debug, Clone)]

@@ -112,6 +112,9 @@ pub(crate) struct StaleSearch<'a> {
     pub(crate) dictionary: &'a Dictionary,
     pub(crate) scratch: Dictionary,
     pub(crate) work: usize,
+    /// Present if stale rows are counted for a reader: those of each table view that was asked, after its
+    /// index. Such a search passes over the errors of derived views, which the reader gets as rows left out.
+    pub(crate) table_rows: Option<Vec<(usize, Vec<StaleRow>)>>,
 }
 
 impl StaleSearch<'_> {

@@ -3,10 +3,12 @@
 mod handler;
 #[doc(hidden)]
 pub mod message;
+mod page;
 mod projection;
 mod row;
 mod scalar;
 
 pub use handler::handler;
+pub use page::RowPage;
 pub use projection::Projection;
 pub use row::{IntoKey, NamedRow, RowError};

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
-use everview_core::typed::handler;
+use everview_core::typed::{RowPage, handler};
 use everview_core::{
-    AtTime, BatchProjector, Definitions, Engine, Found, NewEvent, Position, Read, Timestamp,
+    AtTime, BatchProjector, Definitions, Engine, NewEvent, Position, Read, Selection, Timestamp,
 };
 use serde::de::DeserializeOwned;
 
@@ -203,15 +203,20 @@ impl Everview {
     ///
     /// When the read is invalid, or a row is no `T`.
     pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
-        let found = wait(reads::find(
-            &self.node().views,
-            read.into(),
-            self.point(),
-            None,
-            PastEngine::Shared,
-        ));
-        let (Found { columns, rows, .. }, _) = self.unless_failed(found)??;
-        Ok(rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?)
+        Ok(self.page(read)?.rows)
+    }
+
+    /// Returns the rows of a selection with the cursor of the next page, and with the numbers of rows that
+    /// are left out or stale.
+    ///
+    /// # Errors
+    ///
+    /// When the selection is invalid, or a row is no `T`.
+    pub fn page<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<RowPage<T>> {
+        let (views, at) = (&self.node().views, self.point());
+        let found = wait(reads::find(views, selection.into(), at, None, PastEngine::Shared));
+        let (found, _) = self.unless_failed(found)??;
+        Ok(RowPage::try_from(found)?)
     }
 
     /// Returns the position of the last event.

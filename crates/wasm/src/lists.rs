@@ -22,6 +22,8 @@ struct Change<'a> {
     count: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     left_out: Option<MissingRows>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stale: Option<usize>,
 }
 
 #[derive(Serialize)]
@@ -103,6 +105,7 @@ fn change(update: &ListUpdate) -> Result<JsValue, JsValue> {
         rows: update.edits.iter().map(part).collect(),
         count: update.matching,
         left_out: update.left_out.as_ref().map(missing),
+        stale: (update.stale > 0).then_some(update.stale),
     };
     out_untyped(&change, update.columns.nested().to_vec())
 }

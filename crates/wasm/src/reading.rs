@@ -27,6 +27,17 @@ impl Engine {
         out_rows(&Answer::from(answer), engine.nested_columns(&read.view))
     }
 
+    /// Returns the number of source rows of a view that quarantined events make stale. Above 0, the rows of
+    /// the view may be wrong.
+    ///
+    /// Throws `view-unknown` and `view-failed`.
+    #[wasm_bindgen(js_name = countStale)]
+    pub fn count_stale(&mut self, view: &str) -> Result<f64, JsValue> {
+        let engine = self.engine();
+        engine.readable_view(view).map_err(refused)?;
+        Ok(crate::engine::exact(engine.count_stale(&core::Selection::new(view)) as u64))
+    }
+
     /// Runs a query and returns how it finds its rows.
     ///
     /// Throws as `query` does.

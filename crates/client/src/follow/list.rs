@@ -25,6 +25,8 @@ pub struct LiveRows<T> {
     pub matching: Option<usize>,
     /// Present if rows may be missing, because they could not be computed.
     pub left_out: Option<LeftOut>,
+    /// The number of [stale source rows](Engine::count_stale). Above 0, the rows may be wrong.
+    pub stale: usize,
 }
 
 /// A row of a live query. It derefs to `T`.
@@ -71,7 +73,7 @@ impl<T> LiveRows<T> {
 /// The rows while they are loading.
 impl<T> Default for LiveRows<T> {
     fn default() -> Self {
-        Self { rows: Vec::new(), is_loading: true, error: None, matching: None, left_out: None }
+        Self { rows: Vec::new(), is_loading: true, error: None, matching: None, left_out: None, stale: 0 }
     }
 }
 
@@ -110,7 +112,7 @@ impl<T: DeserializeOwned> TypedList<T> {
     fn poll(&mut self, engine: &mut Engine) -> Result<Option<LiveRows<T>>> {
         let list = self.list.take().map_or_else(|| engine.open_list(&self.selection), Ok)?;
         let update = engine.poll_list(self.list.insert(list))?;
-        let Some(ListUpdate { columns, edits, matching, left_out, .. }) = update else {
+        let Some(ListUpdate { columns, edits, matching, left_out, stale, .. }) = update else {
             return Ok(None);
         };
         let before = std::mem::take(&mut self.rows);
@@ -121,7 +123,7 @@ impl<T: DeserializeOwned> TypedList<T> {
             }
         }
         let rows = self.rows.iter().cloned().collect::<Result<_, _>>()?;
-        Ok(Some(LiveRows { rows, is_loading: false, error: None, matching, left_out }))
+        Ok(Some(LiveRows { rows, is_loading: false, error: None, matching, left_out, stale }))
     }
 }
 

@@ -219,6 +219,7 @@ impl Views {
 
     /// Updates the derived views with the changes of the views that they read.
     pub(super) fn settle(&mut self) {
+        self.stale_cache.clear();
         self.settle_among(|_| true);
         for view in &mut self.all {
             view.follow_with_indexes(&self.dictionary);

@@ -5,6 +5,7 @@ mod lists;
 mod scan;
 mod select;
 mod source;
+mod stale;
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
@@ -25,9 +26,11 @@ pub use lists::{ListEdit, ListUpdate, LiveList};
 pub use scan::{Scan, ScanStep};
 pub(super) use select::CopiedShape;
 use source::RowSource;
+pub(super) use stale::StaleCache;
 
 impl Engine {
-    /// Answers a query at the playhead. If `now` is given, the answer includes its age.
+    /// Answers a query at the playhead. If `now` is given, the answer includes its age. [`Engine::find`] also
+    /// tells of stale rows.
     ///
     /// ```
     /// use everview_core::{Engine, Read, ReadError};
@@ -89,7 +92,8 @@ impl Engine {
             Ok::<_, ReadError>((rows, next, after.map(|cursor| cursor.since(as_of.digest))))
         })?;
         let keys = keys(views, view, &rows.slots);
-        Ok(Found { keys, next, since, ..views.found(view, selection, rows, as_of) })
+        let found = views.found(view, selection, rows, as_of);
+        Ok(Found { keys, next, since, stale: self.count_stale(selection), ..found })
     }
 
     /// Answers a query at another position. The playhead stays where it is, and subscriptions see
@@ -173,6 +177,7 @@ impl Engine {
         now: Option<Timestamp>,
     ) -> Result<Found, ReadError> {
         let selection = &*self.resolve_cursor(selection)?;
+        let stale = self.count_stale(selection);
         let mut as_of = self.as_of(now);
         let mut source = RowSource::filled(selection, &self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
@@ -205,6 +210,7 @@ impl Engine {
                 next: None,
                 since: None,
                 left_out: LeftOut::of(errors.iter().map(|(_, error)| error), of_view),
+                stale,
                 errors,
                 explain: found.explain,
             })
@@ -270,7 +276,8 @@ impl Engine {
         Ok(number)
     }
 
-    /// Returns the net changes to the rows of a subscription since the last poll.
+    /// Returns the net changes to the rows of a subscription since the last poll. [`Engine::poll_list`] also
+    /// tells of stale rows.
     ///
     /// # Errors
     ///

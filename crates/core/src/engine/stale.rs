@@ -62,11 +62,11 @@ impl Engine {
         let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), true);
         narrow(&mut wanted);
         let dictionary = &self.views.dictionary;
-        let mut search = StaleSearch { dictionary, scratch: Dictionary::default(), work: 0 };
+        let mut search = StaleSearch { dictionary, scratch: Dictionary::default(), work: 0, table_rows: None };
         self.stale_in(index, &wanted, &mut search)
     }
 
-    fn stale_in(
+    pub(super) fn stale_in(
         &self,
         index: usize,
         wanted: &WantedRows,
@@ -109,6 +109,9 @@ impl Engine {
             }
         }
         rows.retain(|row| search.is_wanted(row, wanted));
+        if let Some(table_rows) = search.table_rows.as_mut().filter(|_| !view.is_derived()) {
+            table_rows.push((index, rows.clone()));
+        }
         rows
     }
 }

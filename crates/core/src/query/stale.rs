@@ -108,6 +108,9 @@ impl Query {
     /// Returns the rows that could not be computed at a stage. Nobody could mend an erased one.
     fn failed(&self, name: &str, stage: u16, search: &StaleSearch<'_>) -> Vec<StaleRow> {
         let mut rows = Vec::new();
+        if search.table_rows.is_some() {
+            return rows;
+        }
         for ((_, key), failed) in self.errors.iter().filter(|((at, _), _)| *at == stage) {
             let key = exactly(key);
             let cells = search.pattern(&failed.row);

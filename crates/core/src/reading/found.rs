@@ -29,6 +29,8 @@ pub struct Found {
     pub errors: Vec<(Key, EvaluateError)>,
     /// Present if rows may be missing, because of `errors` or of errors in the view and its sources.
     pub left_out: Option<LeftOut>,
+    /// The number of [stale source rows](crate::Engine::count_stale). Above 0, the rows may be wrong.
+    pub stale: usize,
     /// The way in which the rows were found.
     pub explain: Explain,
 }

@@ -30,6 +30,7 @@ pub struct Selection {
     /// The text that a row must contain, in lower case.
     pub(super) text: Option<String>,
     pub(crate) within: Option<(String, Vec<Value>)>,
+    pub(crate) hides_sources: bool,
     pub(super) is_counted: bool,
     /// The values of the row that the cursor refers to, once they were looked up.
     pub(crate) last_row: Option<RowValues>,
@@ -79,6 +80,12 @@ impl Selection {
         values: impl IntoIterator<Item = Value>,
     ) -> Self {
         Self { within: Some((column.into(), values.into_iter().collect())), ..self }
+    }
+
+    /// Is for a reader who may read this view, but not the views behind it. The
+    /// [number of stale rows](crate::Engine::count_stale) is then that of the view's own rows.
+    pub fn without_sources(self) -> Self {
+        Self { hides_sources: true, ..self }
     }
 
     /// Sorts the rows, as `ORDER BY` does. Equal rows are in the order of their keys.

@@ -2,7 +2,7 @@
 
 use everview_client::missing_row;
 use everview_core::typed::{IntoKey, NamedRow};
-use everview_core::{Engine, Read, Value, Why};
+use everview_core::{Engine, Read, Selection, Value, Why};
 use serde::de::DeserializeOwned;
 
 use super::{Everview, Result};
@@ -56,6 +56,16 @@ impl NamedView {
     /// When a row is no `T`.
     pub fn rows<T: DeserializeOwned>(&self) -> Result<Vec<T>> {
         self.everview.query(Read::new(&self.name))
+    }
+
+    /// Returns the number of its [stale source rows](Engine::count_stale). Above 0, its rows may be wrong.
+    ///
+    /// # Errors
+    ///
+    /// When the views cannot follow the log.
+    pub fn stale(&self) -> Result<usize> {
+        let selection = Selection::new(&self.name);
+        self.everview.read(move |engine| engine.count_stale(&selection))
     }
 
     /// Returns the events that made a cell.

@@ -97,7 +97,7 @@ pub(super) async fn changes(
         check_current(&node)?;
     }
     let reads = format!("the view {view}");
-    let selection = paged(Read { view, filter, order, limit, after: None }, offset, count);
+    let selection = paged(Read { view, filter, order, limit, after: None }, offset, count, limited);
     let slice = within.slice(&node)?;
     let (follower, rows) = if is_list {
         let (follower, rows) = node.lists.follow(&node.views, selection, slice).await?;

@@ -32,7 +32,7 @@ pub(crate) struct Allowed {
 const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position, \
                     everview-count, everview-errors, everview-left-out, everview-role, everview-slice, \
                     everview-user, everview-rights, everview-expires-in, everview-start, ratelimit, \
-                    ratelimit-policy, everview-source, retry-after, www-authenticate";
+                    ratelimit-policy, everview-source, everview-stale, retry-after, www-authenticate";
 
 /// An allowed origin or host name that is none.
 #[derive(Debug)]

@@ -229,6 +229,9 @@ struct RowsPage {
     errors: Option<usize>,
     /// The reason for one of those.
     error: Option<String>,
+    /// The number of source rows that quarantined events make stale, if there are any. For a limited key, the
+    /// number of its own rows of the view that are stale.
+    stale: Option<usize>,
     /// The number of events up to the time in `at` that the rows leave out, since they came late.
     left_out: Option<u64>,
     /// A sentence about those events.
@@ -258,8 +261,7 @@ pub(super) async fn read(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<RowsQuery>,
-    (headers, within): (HeaderMap, Within),
-    Limited(is_limited): Limited,
+    (headers, limited, within): (HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     let slice = within.slice(&node)?;
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
@@ -275,8 +277,8 @@ pub(super) async fn read(
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
-    let past_engine = PastEngine::for_caller(is_limited);
-    let selection = paged(read, query.offset, query.count);
+    let past_engine = PastEngine::for_caller(limited.0);
+    let selection = paged(read, query.offset, query.count, limited);
     // The previous page may have come from a node that is ahead of this one.
     if let Some(position) = selection.cursor_position() {
         reach(&node, position).await?;
@@ -290,9 +292,15 @@ pub(super) async fn read(
     Ok(write(found, at_time.filter(|at| at.left_out > 0), form))
 }
 
-/// Returns a read with the parameters `offset` and `count`.
-pub(super) fn paged(read: Read, offset: Option<usize>, count: Option<bool>) -> Selection {
+/// Returns a caller's read with the parameters `offset` and `count`.
+pub(super) fn paged(
+    read: Read,
+    offset: Option<usize>,
+    count: Option<bool>,
+    Limited(is_limited): Limited,
+) -> Selection {
     let selection = Selection::from(read).skip(offset.unwrap_or(0));
+    let selection = if is_limited { selection.without_sources() } else { selection };
     if count == Some(true) { selection.counted() } else { selection }
 }
 
@@ -366,6 +374,7 @@ fn write(found: Found, lacking: Option<AtTime>, form: RowFormat) -> Response {
                 out.push_str(&quoted(next));
             }
             write_summary(found.matching, found.left_out.as_ref(), &mut out);
+            write_stale(found.stale, &mut out);
             if let Some(at) = lacking {
                 let notice = quoted(&at.to_string());
                 let _ = write!(out, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
@@ -397,7 +406,16 @@ fn write(found: Found, lacking: Option<AtTime>, form: RowFormat) -> Response {
     let count = found.matching.map(|count| [("everview-count", count.to_string())]);
     let left_out = lacking.map(|at| [("everview-left-out", at.left_out.to_string())]);
     let errors = found.left_out.map(|it| [("everview-errors", it.rows.to_string())]);
-    (headers, next, count, left_out, errors, out).into_response()
+    let stale = (found.stale > 0).then(|| [("everview-stale", found.stale.to_string())]);
+    (headers, next, count, left_out, errors, stale, out).into_response()
+}
+
+/// Appends the number of stale rows as a field of JSON, unless it is 0.
+pub(super) fn write_stale(stale: usize, out: &mut String) {
+    if stale > 0 {
+        // Writing to a String cannot fail.
+        let _ = write!(out, ",\"stale\":{stale}");
+    }
 }
 
 /// Appends the fields that follow the rows in JSON: the number of all that match, and of those that could

@@ -16,6 +16,7 @@ pub(crate) struct KeyedChanges {
     pub(crate) columns: Columns,
     /// True if these are all rows.
     pub(crate) is_reset: bool,
+    pub(crate) stale: usize,
 }
 
 /// A subscription of the engine. Dropping this ends it.
@@ -23,6 +24,8 @@ pub(crate) struct KeyedFollower {
     views: Views,
     states: watch::Receiver<ViewsState>,
     subscribed: Arc<Subscribed>,
+    /// The number of stale rows that the client was last sent.
+    stale: usize,
 }
 
 struct Subscribed {
@@ -46,9 +49,10 @@ impl KeyedFollower {
             let opened = narrow(engine, &asked, slice.as_ref().map(Slice::groups).as_ref())?;
             let number = engine.subscribe_to(&opened)?;
             let columns = columns(engine, &asked);
+            let stale = engine.count_stale(&opened);
             let subscribed = Arc::new(Subscribed { number, asked, slice, opened, columns });
             // Created here, so that it also ends if the client has hung up meanwhile.
-            let follower = Self { views: own, states, subscribed };
+            let follower = Self { views: own, states, subscribed, stale };
             let rows = KeyedChanges { is_reset: true, ..follower.subscribed.poll(engine)? };
             Ok((follower, rows))
         });
@@ -64,13 +68,16 @@ impl KeyedFollower {
     /// all rows.
     pub(crate) async fn poll(&mut self) -> Result<Option<KeyedChanges>, RowsError> {
         let subscribed = Arc::clone(&self.subscribed);
+        let sent_stale = self.stale;
         let polled = self.views.run_on_latest(move |engine| {
-            let has_news = engine.has_news(subscribed.number)?;
+            let has_news = engine.has_news(subscribed.number)?
+                || engine.count_stale(&subscribed.opened) != sent_stale;
             let news = has_news.then(|| subscribed.poll(engine)).transpose()?;
             Ok::<_, RowsError>(subscribed.is_current(engine)?.then_some(news))
         });
         if let Some(news) = polled.await?? {
-            return Ok(news.filter(|news| !news.batch.deltas.is_empty()));
+            self.stale = news.as_ref().map_or(sent_stale, |news| news.stale);
+            return Ok(news.filter(|news| !news.batch.deltas.is_empty() || news.stale != sent_stale));
         }
         let Subscribed { asked, slice, .. } = &*self.subscribed;
         let (follower, rows) = Self::open(&self.views, asked.clone(), slice.clone()).await?;
@@ -85,7 +92,8 @@ impl Subscribed {
         if self.slice.is_some() {
             batch.as_of.digest = Digest::default();
         }
-        Ok(KeyedChanges { batch, columns: self.columns.clone(), is_reset: false })
+        let stale = engine.count_stale(&self.opened);
+        Ok(KeyedChanges { batch, columns: self.columns.clone(), is_reset: false, stale })
     }
 
     /// Returns true if the groups and the columns are still those that it began with.

@@ -15,6 +15,8 @@ export interface Summary {
   readonly count?: number | undefined;
   /** Present while rows are missing because they could not be computed. */
   readonly leftOut?: LeftOut | undefined;
+  /** The number of source rows that quarantined events make stale. While it is present, the rows may be wrong. */
+  readonly stale?: number | undefined;
 }
 
 /** A new row, or the previous rows from one index up to another. */
@@ -27,8 +29,8 @@ export interface Change extends Summary {
 }
 
 /** Returns only the properties of a summary that are present. */
-export function summaryOf({ count, leftOut }: Summary = {}): Summary {
-  return { ...(count !== undefined && { count }), ...(leftOut && { leftOut }) };
+export function summaryOf({ count, leftOut, stale }: Summary = {}): Summary {
+  return { ...(count !== undefined && { count }), ...(leftOut && { leftOut }), ...(stale && { stale }) };
 }
 
 /** Returns the rows after a change. Rows that stayed are the same objects, and so is a list that stayed. */

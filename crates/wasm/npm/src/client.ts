@@ -539,7 +539,7 @@ export class Everview<Types extends AppTypes = any> {
     this.#usage.noteQuery(query);
     const { call } = this.#engine;
     const table = await (position === undefined ? call("find", query, position, aggregates) : call("findAt", query, position));
-    if (table.leftOut) this.#warnings.expect();
+    if (table.leftOut || table.stale) this.#warnings.expect();
     return table;
   }
 

@@ -24,6 +24,8 @@ export interface LiveQuery<Row = Record<string, Cell>> {
   readonly count?: number | undefined;
   /** Present while rows are missing because they could not be computed. */
   readonly leftOut?: LeftOut | undefined;
+  /** The number of source rows that quarantined events make stale. While it is present, the rows may be wrong. */
+  readonly stale?: number | undefined;
   /** Calls a function whenever one of the above has changed. Returns a function that ends this. */
   readonly subscribe: (listener: () => void) => () => void;
   /** Ends the query. Its rows stay as they are. */
@@ -92,6 +94,10 @@ export class LiveRows<Row> implements LiveQuery<Row> {
     return this.#result.leftOut;
   }
 
+  get stale(): number | undefined {
+    return this.#result.stale;
+  }
+
   /** The same object until something has changed. While it is loading, the views may still come, so nothing is thrown. */
   get result(): LiveResult<Row> {
     if (this.#problem && !this.isLoading) throw this.#problem;
@@ -144,6 +150,7 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   }
 }
 
-function isSameSummary({ count, leftOut }: Summary, other: Summary = {}): boolean {
-  return count === other.count && leftOut?.rows === other.leftOut?.rows && leftOut?.reason === other.leftOut?.reason;
+function isSameSummary({ count, leftOut, stale }: Summary, other: Summary = {}): boolean {
+  const isSameLeftOut = leftOut?.rows === other.leftOut?.rows && leftOut?.reason === other.leftOut?.reason;
+  return count === other.count && stale === other.stale && isSameLeftOut;
 }

@@ -1,6 +1,6 @@
 // Remembers the latest queries, so that `ignored` can tell of their probable mistakes.
 
-import type { LeftOut, Summary } from "./change.js";
+import type { Summary } from "./change.js";
 import { spellingAdvice } from "./everview_bg.js";
 import type { HostedEngine } from "./hosted.js";
 import { type Asked, keyOf } from "./table.js";
@@ -9,26 +9,28 @@ import { type Asked, keyOf } from "./table.js";
 const MAX_QUERIES = 100;
 
 export class QueryNotices {
-  #queries = new Map<string, { query: Asked; leftOut: LeftOut | undefined }>();
+  #queries = new Map<string, Summary & { query: Asked }>();
 
   /** Notes the latest answer to a query. */
-  note(query: Asked, { leftOut }: Summary): void {
+  note(query: Asked, { leftOut, stale }: Summary): void {
     const key = keyOf(query);
     this.#queries.delete(key);
-    this.#queries.set(key, { query, leftOut });
+    this.#queries.set(key, { query, leftOut, stale });
     if (this.#queries.size <= MAX_QUERIES) return;
     // Many harmless queries must not hide one that lacks rows.
     const all = [...this.#queries];
-    const [oldest] = all.find(([, { leftOut }]) => !leftOut) ?? all[0];
+    const [oldest] = all.find(([, { leftOut, stale }]) => !leftOut && !stale) ?? all[0];
     this.#queries.delete(oldest);
   }
 
   sentences(engine: HostedEngine): string[] {
     const sentences = new Set<string>();
-    for (const { query, leftOut } of this.#queries.values()) {
+    for (const { query, leftOut, stale } of this.#queries.values()) {
       const subject = `a query of \`${query.view ?? query.sql}\``;
       const rows = leftOut?.rows === 1 ? "1 row" : `${leftOut?.rows} rows`;
       if (leftOut) sentences.add(`${subject} lacks ${rows} that cannot be computed: ${leftOut.reason}`);
+      const sourceRows = stale === 1 ? "1 stale source row" : `${stale} stale source rows`;
+      if (stale) sentences.add(`${subject} has ${sourceRows}: a view behind it has quarantined events`);
       for (const advice of spellingAdvice(engine, query)) sentences.add(`${subject}: unlike in PostgreSQL, ${advice}`);
     }
     return [...sentences];

@@ -41,6 +41,8 @@ export interface RowPage<Row = Record<string, Cell>> {
   count: number;
   /** Present if rows are missing because they could not be computed. */
   leftOut?: LeftOut | undefined;
+  /** The number of source rows that quarantined events make stale. While it is present, the rows may be wrong. */
+  stale?: number | undefined;
 }
 
 /** Returns the names and the SQL of aggregates. Throws `argument-invalid`. */

@@ -53,6 +53,7 @@ const calls = {
     bisect: [["orders", "TRUE", 0, 1]],
     build: [[], [1]],
     columnTypes: [["orders"]],
+    countStale: [["orders"]],
     define: [[definitions]],
     deltas: [["orders"]],
     diff: [["orders", 0, 1]],

@@ -49,13 +49,15 @@ pub struct ListUpdate {
     pub matching: Option<usize>,
     /// Present if rows may be missing, because they could not be computed.
     pub left_out: Option<LeftOut>,
+    /// The number of [stale source rows](Engine::count_stale). A change of it is an update too.
+    pub stale: usize,
 }
 
 /// The update that gives these rows to a reader who has none.
 impl From<Found> for ListUpdate {
-    fn from(Found { as_of, columns, rows, matching, left_out, .. }: Found) -> Self {
+    fn from(Found { as_of, columns, rows, matching, left_out, stale, .. }: Found) -> Self {
         let edits = rows.into_iter().map(ListEdit::Insert).collect();
-        Self { position: as_of.position, columns, is_reset: true, edits, matching, left_out }
+        Self { position: as_of.position, columns, is_reset: true, edits, matching, left_out, stale }
     }
 }
 
@@ -94,6 +96,7 @@ struct ListSummary {
     columns: Columns,
     matching: Option<usize>,
     left_out: Option<LeftOut>,
+    stale: usize,
 }
 
 /// A list that is up to date, with the view that has its rows.
@@ -142,7 +145,16 @@ impl Engine {
     /// Returns an error if the list belongs to another engine, or while its selection does not fit the views.
     pub fn poll_list(&mut self, list: &LiveList) -> Result<Option<ListUpdate>, ReadError> {
         let position = self.position();
-        self.subscriptions.lists.get(list)?.poll(&mut self.views, &self.log, position)
+        let stale = self.count_stale_of_list(list)?;
+        self.subscriptions.lists.get(list)?.poll(&mut self.views, &self.log, position, stale)
+    }
+
+    fn count_stale_of_list(&mut self, list: &LiveList) -> Result<usize, ReadError> {
+        if !self.has_quarantined_keys() {
+            return Ok(0);
+        }
+        let selection = self.subscriptions.lists.get(list)?.selection.clone();
+        Ok(self.count_stale(&selection))
     }
 
     /// Returns the present rows of a list that have these indexes. This does not count as a poll.
@@ -152,6 +164,7 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::poll_list`].
     pub fn read_list(&mut self, list: &LiveList, part: Range<usize>) -> Result<Found, ReadError> {
+        let stale = self.count_stale_of_list(list)?;
         let mut as_of = self.as_of(None);
         let CurrentList { views, view, query, selection, rows } =
             self.subscriptions.lists.get(list)?.refresh(&mut self.views, &self.log)?;
@@ -171,7 +184,7 @@ impl Engine {
         };
         as_of.digest = views.digest_of(view);
         let keys = views.keys(view, &found.slots);
-        Ok(Found { keys, ..views.found(view, selection, found, as_of) })
+        Ok(Found { keys, stale, ..views.found(view, selection, found, as_of) })
     }
 
     /// Lets the `SELECT` of a list take in up to `max_rows` changed rows of each view, so that other work need
@@ -354,6 +367,7 @@ impl OpenList {
         engine: &mut Views,
         log: &Log,
         position: Position,
+        stale: usize,
     ) -> Result<Option<ListUpdate>, ReadError> {
         let before = self.told.take();
         let CurrentList { views, view, query, selection, rows } = self.refresh(engine, log)?;
@@ -361,6 +375,7 @@ impl OpenList {
             columns: views.all[view].columns(),
             matching: rows.matching,
             left_out: LeftOut::of(rows.errors.values(), views.left_out(view, selection)),
+            stale,
         };
         let table = &views.all[view].table;
         let dictionary = &views.dictionary;
@@ -386,6 +401,7 @@ impl OpenList {
             edits: edits.into_iter().map(edit).collect(),
             matching: summary.matching,
             left_out: summary.left_out.clone(),
+            stale,
         });
         self.told = Some(summary);
         Ok(update)

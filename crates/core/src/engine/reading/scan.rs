@@ -15,6 +15,7 @@ pub struct Scan {
     as_of: AsOf,
     /// The rows that the view left out when the scan began.
     left_out: Option<LeftOut>,
+    stale: usize,
     /// The views that it reads. Cells and slots of others mean something else.
     identity: Rc<()>,
     state: ScanState,
@@ -73,6 +74,7 @@ impl Engine {
             selection: selection.clone(),
             as_of: AsOf { digest: self.views.digest_of(view), ..self.as_of(None) },
             left_out: self.views.left_out(view, selection),
+            stale: self.count_stale(selection),
             identity: Rc::clone(&self.views.identity),
             state,
         }))
@@ -96,7 +98,7 @@ impl Engine {
     ///
     /// Returns the errors of [`Engine::find`].
     pub fn find_step(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
-        let Scan { selection, as_of, left_out, identity, state } = scan;
+        let Scan { selection, as_of, left_out, stale, identity, state } = scan;
         if !Rc::ptr_eq(identity, &self.views.identity) {
             return Ok(ScanStep::Outdated);
         }
@@ -119,6 +121,7 @@ impl Engine {
                 matching: compiled.matching(state),
                 since: after.map(|cursor| cursor.since(as_of.digest)),
                 left_out: LeftOut::of(state.errors.values(), left_out.take()),
+                stale: *stale,
                 errors: take(&mut state.errors).into_iter().collect(),
                 explain: Explain {
                     access: Access::Scan,

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use crate::engine::{Fold, Views};
 use crate::query;
 use crate::sql::{Reads, parse_select};
+use crate::stale::WantedRows;
 use crate::{DefineError, DefineProblem, Log, OverBudget, ReadError, Selection, SqlError};
 pub(in crate::engine) use copy::CopiedShape;
 use copy::CopiedSource;
@@ -62,6 +63,19 @@ impl PrivateSelect {
     /// Returns the index of the result among its own views.
     pub(super) const fn result(&self) -> usize {
         self.views.all.len() - 1
+    }
+
+    /// Returns each view of the engine that it reads, with the columns in which stale values would matter.
+    pub(super) fn questions(&self, engine: &Views) -> Vec<(usize, WantedRows)> {
+        let question = |source: &CopiedSource| {
+            let table = &engine.all[source.view].table;
+            let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), false);
+            for (column, is_read) in wanted.is_read.iter_mut().enumerate() {
+                *is_read = source.depends_on(column);
+            }
+            (source.view, wanted)
+        };
+        self.sources.iter().map(question).collect()
     }
 
     /// Returns true if it has read changes by events that the engine's views do not include.

@@ -78,7 +78,7 @@ impl Views {
         left_out
     }
 
-    /// Returns the values of rows that were found in a view, without their keys.
+    /// Returns the values of rows that were found in a view, without their keys and the number of stale rows.
     pub(super) fn found(
         &self,
         view: usize,
@@ -98,6 +98,7 @@ impl Views {
             next: None,
             since: None,
             left_out: LeftOut::of(errors, self.left_out(view, selection)),
+            stale: 0,
             errors: rows.errors,
             explain: rows.explain,
         }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use everview_core::{Columns, ListEdit, ListUpdate};
 use serde_json::json;
 
-use crate::http::views::write_summary;
+use crate::http::views::{write_stale, write_summary};
 use crate::reads::{KeyedChanges, ListChange};
 
 /// Returns the event `rows` for a change of a list.
@@ -33,11 +33,12 @@ fn list_event(update: &ListUpdate) -> String {
     }
     out.push(']');
     write_summary(update.matching, update.left_out.as_ref(), &mut out);
+    write_stale(update.stale, &mut out);
     out + "}\n\n"
 }
 
 /// Returns the event `changes` for rows by their keys.
-pub(super) fn changes(KeyedChanges { batch, columns, is_reset }: &KeyedChanges) -> Bytes {
+pub(super) fn changes(KeyedChanges { batch, columns, is_reset, stale }: &KeyedChanges) -> Bytes {
     let (position, digest) = (batch.as_of.position.get(), batch.as_of.digest);
     let mut out = format!(
         "event: changes\nid: {position}\ndata: {{\"position\":{position},\"digest\":\"{digest}\","
@@ -59,7 +60,9 @@ pub(super) fn changes(KeyedChanges { batch, columns, is_reset }: &KeyedChanges) 
         }
         out.push('}');
     }
-    (out + "]}\n\n").into()
+    out.push(']');
+    write_stale(*stale, &mut out);
+    (out + "}\n\n").into()
 }
 
 fn write_reset(columns: &Columns, out: &mut String) {

@@ -89,6 +89,11 @@ impl CopiedSource {
         Ok(Self { view, copy, columns: BTreeSet::new(), keeps_rows: false, cursor })
     }
 
+    /// Returns true if another value in a column changes the copy. Any change adds rows to `changes(view)`.
+    pub(super) fn depends_on(&self, column: usize) -> bool {
+        self.columns.contains(&column) || matches!(self.cursor, SourceCursor::Changes(_))
+    }
+
     pub(super) fn is_ahead_of(&self, engine: &Views) -> bool {
         let table = &engine.all[self.view].table;
         matches!(&self.cursor, SourceCursor::Changes(cursor) if cursor.is_ahead_of(table))
