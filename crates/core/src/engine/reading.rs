@@ -86,9 +86,7 @@ impl Engine {
         as_of.digest = views.digest_of(view);
         let (rows, next, since) = views.with_source(view, |source, dictionary| {
             let (compiled, after, rows) = find(selection, source, dictionary)?;
-            let last = rows.slots.last().filter(|_| rows.has_more);
-            let place = (as_of.position, as_of.digest);
-            let next = last.and_then(|last| compiled.cursor(*last, place, source, dictionary));
+            let next = compiled.cursor(&rows, (as_of.position, as_of.digest), source, dictionary);
             Ok::<_, ReadError>((rows, next, after.map(|cursor| cursor.since(as_of.digest))))
         })?;
         let keys = keys(views, view, &rows.slots);

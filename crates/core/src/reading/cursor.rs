@@ -42,9 +42,9 @@ pub enum CursorError {
         /// The position of the previous page.
         position: Position,
     },
-    /// The row that the cursor refers to is not among the selected rows at the cursor's position.
+    /// At the cursor's position, the row that it refers to is no longer selected, or is in another place.
     #[error(
-        "the last row of the previous page is no longer found at {position}, as after an erasure, new \
+        "the last row of the previous page has lost its place at {position}, as after an erasure, new \
          definitions or other permissions: read the first page again"
     )]
     RowMissing {
@@ -84,11 +84,12 @@ pub(crate) struct RowValues {
     pub(super) key: Vec<Value>,
 }
 
-/// The hashes of a row's key and columns. A reader of the row learns nothing from them.
+/// Hashes that name a row. They are made only of values that the reader of the cursor may read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RowReference {
     pub(super) key: u64,
-    pub(super) columns: u64,
+    /// Tells whether the row that has the key is still in the place where the cursor left it.
+    pub(super) check: u64,
 }
 
 impl Cursor {
@@ -112,9 +113,9 @@ impl Cursor<LastRow> {
                 write_values(terms, &mut out);
                 write_values(key, &mut out);
             }
-            LastRow::Reference(RowReference { key, columns }) => {
+            LastRow::Reference(RowReference { key, check }) => {
                 out.extend_from_slice(&key.to_le_bytes());
-                out.extend_from_slice(&columns.to_le_bytes());
+                out.extend_from_slice(&check.to_le_bytes());
             }
         }
         let check = checksum(&out).to_le_bytes();
@@ -140,7 +141,7 @@ impl Cursor<LastRow> {
             LastRow::Values(RowValues { terms: rest.values()?, key: rest.values()? })
         } else {
             let key = u64::from_le_bytes(rest.array()?);
-            LastRow::Reference(RowReference { key, columns: u64::from_le_bytes(rest.array()?) })
+            LastRow::Reference(RowReference { key, check: u64::from_le_bytes(rest.array()?) })
         };
         if !rest.0.is_empty() {
             return Err(damaged("bytes after its end"));

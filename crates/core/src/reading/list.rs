@@ -225,7 +225,7 @@ impl ListState {
         self.told.compare(&self.cells, &cells, source.table.columns.len());
         self.cells = cells;
         self.kept = found.slots.into_iter().collect();
-        self.is_whole = !found.has_more;
+        self.is_whole = found.following.is_none();
         self.matching = found.matching;
         self.errors.clear();
         self.errors.extend(found.errors);

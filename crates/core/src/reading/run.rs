@@ -65,7 +65,8 @@ pub(crate) struct Compiled {
 #[derive(Debug)]
 pub(crate) struct FoundRows {
     pub(crate) slots: Vec<Slot>,
-    pub(crate) has_more: bool,
+    /// The row that comes next, if there are more rows.
+    pub(crate) following: Option<Slot>,
     /// The number of all rows that match, if the query counts them.
     pub(crate) matching: Option<usize>,
     pub(crate) errors: Vec<(Key, EvaluateError)>,
@@ -163,17 +164,19 @@ impl Compiled {
         Ok(Some(Cursor { query, position, digest, last }))
     }
 
-    /// Returns the cursor for the page after a row.
+    /// Returns the cursor for the page after some rows, if there are more.
     pub(crate) fn cursor(
         &self,
-        slot: Slot,
+        rows: &FoundRows,
         at: (Position, Digest),
         source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
     ) -> Option<String> {
         let table = source.table;
-        let row = (self.sorted_cells(source, slot)?, table.key(slot));
-        Some(self.cursor_at(row, at, source, dictionary))
+        let following = rows.following?;
+        let last = *rows.slots.last()?;
+        let row = (self.sorted_cells(source, last)?, table.key(last));
+        Some(self.cursor_at(row, Some(following), at, source, dictionary))
     }
 
     /// Returns true if a row meets the condition.
@@ -248,11 +251,11 @@ impl Compiled {
         }
         let mut slots = core::mem::take(&mut run.slots);
         let matching = self.is_counted.then(|| matching.unwrap_or_else(|| run.count(source)));
-        let has_more = slots.len() > range.end;
+        let following = slots.get(range.end).copied();
         slots.truncate(range.end);
         slots.drain(..range.start.min(slots.len()));
         explain.examined = run.examined;
-        FoundRows { slots, has_more, matching, errors: run.errors, explain }
+        FoundRows { slots, following, matching, errors: run.errors, explain }
     }
 }
 

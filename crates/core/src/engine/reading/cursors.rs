@@ -26,7 +26,7 @@ impl Engine {
             let compiled = Compiled::new(selection, source, dictionary)?;
             compiled.decode_cursor(selection)?;
             let cached = compiled.cached_reference((position, reference), source, dictionary);
-            // A reference notices a change of the row's columns, but none of its hidden cells.
+            // A reference notices each change of the row's columns, but not each of its hidden cells.
             if cached.is_none() && (is_at_position || !compiled.has_hidden_order()) {
                 return Ok(compiled.find_reference(reference, source, dictionary));
             }

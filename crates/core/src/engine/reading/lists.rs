@@ -170,7 +170,7 @@ impl Engine {
             self.subscriptions.lists.get(list)?.refresh(&mut self.views, &self.log)?;
         let found = FoundRows {
             slots: rows.slots(query, part),
-            has_more: false,
+            following: None,
             matching: rows.matching,
             errors: rows.errors.clone().into_iter().collect(),
             explain: Explain {

@@ -14,6 +14,7 @@ use super::{Compiled, ReadSource};
 use crate::cell::{Cell, Dictionary};
 use crate::query::Term;
 use crate::reading::cursor::{Cursor, LastRow, RowReference, RowValues, checksum};
+use crate::table::Slot;
 use crate::{Digest, Position};
 
 /// The most characters of a cursor. It is also sent in a header, and proxies allow a few kilobytes for all.
@@ -47,10 +48,11 @@ impl ReferenceCache {
 
 impl Compiled {
     /// Returns the cursor for the page after a row, which is given by its
-    /// [sorted cells](Compiled::sorted_cells) and its key.
+    /// [sorted cells](Compiled::sorted_cells) and its key. A hidden order needs the row that follows.
     pub(super) fn cursor_at(
         &self,
         (cells, key): (&[Cell], &[Cell]),
+        following: Option<Slot>,
         (position, digest): (Position, Digest),
         source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
@@ -64,11 +66,9 @@ impl Compiled {
                 return text;
             }
         }
-        let mut buffer = Vec::new();
         let reference = RowReference {
-            key: hash_cells(key, dictionary, &mut buffer),
-            // Hidden cells stay out of the hash, since a reader could try guesses against it.
-            columns: hash_cells(shown(cells, source), dictionary, &mut buffer),
+            key: hash_cells(key, dictionary, &mut Vec::new()),
+            check: self.check_of(cells, following, source, dictionary),
         };
         let row = CachedRow { position, reference, cells: cells.into(), key: key.into() };
         source.references.insert(row);
@@ -90,7 +90,7 @@ impl Compiled {
     pub(crate) fn find_reference(
         &self,
         reference: RowReference,
-        source: &ReadSource<'_>,
+        source: &mut ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Option<RowValues> {
         let table = source.table;
@@ -99,10 +99,29 @@ impl Compiled {
         let slot = slots
             .find(|slot| hash_cells(table.key(*slot), dictionary, &mut buffer) == reference.key)?;
         let cells = self.sorted_cells(source, slot)?;
-        if hash_cells(shown(cells, source), dictionary, &mut buffer) != reference.columns {
-            return None;
-        }
-        self.matching_values((cells, table.key(slot)), source, dictionary)
+        let last = self.matching_values((cells, table.key(slot)), source, dictionary)?;
+        let after = Cursor { query: 0, position: Position::START, digest: Digest::default(), last };
+        let following = if self.has_hidden_order() {
+            self.run_for(0..0, source, Some(&after), dictionary).following
+        } else {
+            None
+        };
+        (self.check_of(cells, following, source, dictionary) == reference.check).then_some(after.last)
+    }
+
+    /// Returns a hash that changes if the row moves, which an erasure or new definitions can make it do even
+    /// in the past. Hidden cells stay out of the hash, since a reader could try guesses against it. The key
+    /// of the following row stands in for them.
+    fn check_of(
+        &self,
+        cells: &[Cell],
+        following: Option<Slot>,
+        source: &ReadSource<'_>,
+        dictionary: &Dictionary,
+    ) -> u64 {
+        let following = following.filter(|_| self.has_hidden_order());
+        let key = following.map_or(&[][..], |slot| source.table.key(slot));
+        hash_cells(&[shown(cells, source), key].concat(), dictionary, &mut Vec::new())
     }
 
     /// Anybody can make up a reference, so a row outside of the selection counts as missing. Otherwise a
