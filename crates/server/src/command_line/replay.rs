@@ -186,8 +186,8 @@ pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError>
     let mut names = chosen_views(options, &definitions)?;
     // Checkpoints pay only for several seeks.
     let limits = Limits { checkpoint_events: u32::MAX, ..Limits::default() };
-    let (mut engine, mut report) =
-        options.sources.replay(&definitions, limits, options.at.is_some())?;
+    let goes_back = options.at.is_some() || options.selection.needs_history();
+    let (mut engine, mut report) = options.sources.replay(&definitions, limits, goes_back)?;
     if let Some(at) = options.at {
         let (position, at_time) = at.find(engine.log())?;
         engine.seek(position);

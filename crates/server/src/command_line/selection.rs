@@ -46,6 +46,12 @@ impl Selection {
             || self.explain
     }
 
+    /// Returns true if the cursor refers to a row as it was at the previous page.
+    pub(crate) fn needs_history(&self) -> bool {
+        let read = Read { after: self.after.clone(), ..Read::default() };
+        everview_core::Selection::from(read).cursor_position().is_some()
+    }
+
     /// Returns the selected rows of a view. Notes about them go to standard error.
     pub(crate) fn listing<'a>(
         &self,
