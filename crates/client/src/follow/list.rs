@@ -73,7 +73,14 @@ impl<T> LiveRows<T> {
 /// The rows while they are loading.
 impl<T> Default for LiveRows<T> {
     fn default() -> Self {
-        Self { rows: Vec::new(), is_loading: true, error: None, matching: None, left_out: None, stale: 0 }
+        Self {
+            rows: Vec::new(),
+            is_loading: true,
+            error: None,
+            matching: None,
+            left_out: None,
+            stale: 0,
+        }
     }
 }
 

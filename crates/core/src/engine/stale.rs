@@ -62,7 +62,8 @@ impl Engine {
         let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), true);
         narrow(&mut wanted);
         let dictionary = &self.views.dictionary;
-        let mut search = StaleSearch { dictionary, scratch: Dictionary::default(), work: 0, table_rows: None };
+        let mut search =
+            StaleSearch { dictionary, scratch: Dictionary::default(), work: 0, table_rows: None };
         self.stale_in(index, &wanted, &mut search)
     }
 

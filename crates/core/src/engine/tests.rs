@@ -9,6 +9,7 @@ mod overs;
 mod quarantine;
 mod retention;
 mod stale;
+mod stale_counts;
 mod values;
 mod window;
 

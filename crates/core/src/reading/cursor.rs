@@ -22,7 +22,9 @@ pub enum CursorError {
         detail: &'static str,
     },
     /// The cursor has a version that this release does not read.
-    #[error("expected a cursor of version {WITH_VALUES} or {WITH_REFERENCE}, found version {found}")]
+    #[error(
+        "expected a cursor of version {WITH_VALUES} or {WITH_REFERENCE}, found version {found}"
+    )]
     Version {
         /// The version of the cursor.
         found: u8,
@@ -37,7 +39,9 @@ pub enum CursorError {
         view: String,
     },
     /// The cursor refers to a row at a position that the engine cannot go to.
-    #[error("the cursor needs the rows at {position}, which are not here: read the first page again")]
+    #[error(
+        "the cursor needs the rows at {position}, which are not here: read the first page again"
+    )]
     PositionMissing {
         /// The position of the previous page.
         position: Position,

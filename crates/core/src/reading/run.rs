@@ -328,7 +328,8 @@ impl QueryRun<'_> {
         let may_sort = *order != ReadOrder::View;
         let by_key = wanted.by_key(self.table, self.dictionary);
         let needs_no_order = |slots: &[Slot]| slots.len() < 2 && self.after.is_none();
-        if let Some((slots, served)) = by_key.filter(|(slots, _)| may_sort || needs_no_order(slots)) {
+        if let Some((slots, served)) = by_key.filter(|(slots, _)| may_sort || needs_no_order(slots))
+        {
             self.check(&slots, &served);
             let equal = self.names(self.key);
             return Explain { equal, ..self.explain(Access::Key, &served) };
@@ -371,7 +372,8 @@ impl QueryRun<'_> {
         let terms = &self.query.sort_terms;
         let passed = slots.partition_point(|slot| {
             let cells = self.query.sorted_cells(source, *slot);
-            cells.is_none_or(|it| !last.is_before(terms, it, self.table.key(*slot), self.dictionary))
+            cells
+                .is_none_or(|it| !last.is_before(terms, it, self.table.key(*slot), self.dictionary))
         });
         slots.drain(..passed);
         if !self.query.is_filtered() {

@@ -29,7 +29,8 @@ impl<T: DeserializeOwned> TryFrom<Found> for RowPage<T> {
 
     fn try_from(found: Found) -> Result<Self, RowError> {
         let Found { columns, rows, next, matching, left_out, stale, .. } = found;
-        let rows = rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?;
+        let rows =
+            rows.into_iter().map(|row| columns.deserialize(row)).collect::<Result<_, _>>()?;
         Ok(Self { rows, next, matching, left_out, stale })
     }
 }

@@ -77,7 +77,9 @@ impl KeyedFollower {
         });
         if let Some(news) = polled.await?? {
             self.stale = news.as_ref().map_or(sent_stale, |news| news.stale);
-            return Ok(news.filter(|news| !news.batch.deltas.is_empty() || news.stale != sent_stale));
+            return Ok(
+                news.filter(|news| !news.batch.deltas.is_empty() || news.stale != sent_stale)
+            );
         }
         let Subscribed { asked, slice, .. } = &*self.subscribed;
         let (follower, rows) = Self::open(&self.views, asked.clone(), slice.clone()).await?;

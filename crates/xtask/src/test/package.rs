@@ -42,6 +42,7 @@ fn package_tests(gate: &mut Gate) -> Result<Command> {
             "connections",
             "testing",
             "frameworks",
+            "stale",
         ]
         .map(|name| format!("test/{name}.test.mjs")),
     );

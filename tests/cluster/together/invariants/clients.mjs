@@ -47,6 +47,7 @@ export async function eachLiveListEqualsTheModel({ devices, ledger: { version } 
     const { lists } = client;
     const compare = () => {
       for (const [name, list] of Object.entries(lists)) assert.ok(list.isCurrent, `${name} is not current`);
+      for (const [name, list] of Object.entries(lists)) assert.equal(list.stale, undefined, `${name} is stale`);
       assert.deepEqual([lists.richest.rows, lists.richest.count], richest(accounts));
       assert.deepEqual(Object.fromEntries(lists.teams.rows.map(({ team, cents }) => [team, cents])), teams);
       assert.deepEqual([lists.richestOfGroups.rows, lists.richestOfGroups.count], richest(ofGroups));

@@ -34,6 +34,15 @@ export async function noEventStaysQuarantined({ bank }) {
   }
 }
 
+/** This fails if the number of stale rows outlasts a repair. */
+export async function noViewHasStaleRows({ bank }) {
+  for (const node of bank.nodes) {
+    for (const view of ["accounts", "names", "members", "halves"]) {
+      assert.equal((await bank.demand(`/views/${view}?limit=1`, { node })).stale, undefined, view);
+    }
+  }
+}
+
 export async function boardsAreAsSaved({ bank, ledger }) {
   for (const node of bank.nodes) {
     const { boards } = await bank.demand("/boards", { node });

@@ -12,6 +12,17 @@ const isTold = ({ user, client }, words) =>
 const endsAs = (command, outcome) =>
   eventually(`${command.type} is ${outcome}`, () => assert.equal(command.outcome, outcome));
 
+/** Waits until all nodes and the pages count so many stale rows of `names`, and none of `accounts`. */
+const namesAreStale = ({ bank, devices }, stale) =>
+  eventually(`${stale} names are stale`, async () => {
+    for (const [view, expected] of Object.entries({ names: stale, accounts: undefined })) {
+      for (const node of bank.nodes) assert.equal((await bank.demand(`/views/${view}`, { node })).stale, expected);
+      for (const { client } of devices.filter(({ client }) => client.db)) {
+        assert.equal((await client.db.page({ view })).stale, expected);
+      }
+    }
+  });
+
 /** A claim waits behind a quarantined event. So do its reward, and a user who wants the same name. */
 export const frozenName = {
   async run(world, dice) {
@@ -21,6 +32,8 @@ export const frozenName = {
     await world.append([`Misdated${ledger.version}`, account, { name, day: "" }]);
     // The reward is due at the time of its claim.
     await bank.post("/events", { ...world.event("Claimed", account, { name }), time: new Date().toISOString() });
+
+    await namesAreStale(world, 1);
 
     const [device, other] = dice.shuffled(world.devices);
     const claim = device.send("Claim", account, { name });

@@ -198,7 +198,8 @@ fn matching_rows(
     let by_places: Vec<_> = known.chunk_by(|one, other| one.0 == other.0).collect();
     let mut rows = Vec::new();
     for (slot, _, cells) in table.rows() {
-        let row = first.with(search.pattern(table.key(slot)), search.pattern(cells.unwrap_or_default()));
+        let row =
+            first.with(search.pattern(table.key(slot)), search.pattern(cells.unwrap_or_default()));
         let matches = by_places.iter().any(|patterns| {
             let value = |at: &usize| row.cells.iter().chain(&row.key).nth(*at)?.as_ref();
             let values = patterns[0].0.iter().filter_map(value);

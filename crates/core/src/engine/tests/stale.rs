@@ -8,7 +8,7 @@ use crate::command::{Fields, Message, MessageError, RowRange};
 use crate::json::Json;
 use crate::{
     Engine, Epoch, Event, EventStore as _, NewEvent, Position, ProjectError, Projector, Rng, Rows,
-    Value, ViewDefinition,
+    Selection, Value, ViewDefinition,
 };
 
 /// `N(x)` fails for a text, until it is repaired.
@@ -85,6 +85,8 @@ fn restored(engine: &mut Engine) -> Engine {
 
 /// Returns the number of rows that differ.
 fn check(broken: &Engine, repaired: &Engine, about: &str) -> usize {
+    // Rows that the query cannot compute are left out, and not counted as stale.
+    let has_errors = broken.view("q").unwrap().errors().next().is_some();
     let mut count = 0;
     for name in ["t", "q"] {
         let views = [broken, repaired].map(|engine| engine.view(name).unwrap());
@@ -95,6 +97,9 @@ fn check(broken: &Engine, repaired: &Engine, about: &str) -> usize {
                     .fold(RowRange::new(name), |range, (column, value)| range.eq(column, value));
                 assert!(broken.stale_row(name, &key).is_some(), "{about}: {name} {key:?}");
                 assert!(broken.stale_range(&range).is_some(), "{about}: {name} {row:?}");
+                for selection in [Selection::new(name), Selection::new(name).without_sources()] {
+                    assert!(has_errors || broken.count_stale(&selection) > 0, "{about}: {name}");
+                }
                 count += 1;
             }
         }

@@ -82,7 +82,8 @@ impl Compiled {
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Option<RowValues> {
-        let row = source.references.0.iter().rfind(|row| (row.position, row.reference) == wanted)?;
+        let row =
+            source.references.0.iter().rfind(|row| (row.position, row.reference) == wanted)?;
         self.matching_values((&row.cells, &row.key), source, dictionary)
     }
 
@@ -106,7 +107,8 @@ impl Compiled {
         } else {
             None
         };
-        (self.check_of(cells, following, source, dictionary) == reference.check).then_some(after.last)
+        (self.check_of(cells, following, source, dictionary) == reference.check)
+            .then_some(after.last)
     }
 
     /// Returns a hash that changes if the row moves, which an erasure or new definitions can make it do even

@@ -162,7 +162,13 @@ impl Compiled {
     ) -> Option<String> {
         let table = source.table;
         let slot = scan.last.and(scan.best.iter_after(self.range.end.checked_sub(1)?).next())?;
-        Some(self.cursor_at((scan.frozen.row(slot)?, table.key(slot)), None, at, source, dictionary))
+        Some(self.cursor_at(
+            (scan.frozen.row(slot)?, table.key(slot)),
+            None,
+            at,
+            source,
+            dictionary,
+        ))
     }
 
     /// Returns true if the query has a condition.

@@ -122,3 +122,20 @@ fn a_list_keeps_its_order_and_limit_and_sends_only_new_rows() {
     place("5", "rim");
     assert_eq!(next().1, json!([same(0, 1), ["o-5", "rim", null], same(1, 2)]));
 }
+
+#[test]
+fn a_change_of_only_the_number_of_stale_rows_is_sent() {
+    for path in ["/views/orders/changes", "/views/orders/changes?list=true"] {
+        let (node, mut events) = followed(path);
+
+        node.post("/events", &event("2", "ItemAdded", r#"{"price":"5 EUR"}"#));
+        assert_eq!(events.next().unwrap().1["stale"], 1, "{path}");
+        let (.., first) = node.follow(path).next().unwrap();
+        assert!(first.ends_with(r#","stale":1}"#), "{first}");
+        let csv = node.agent.get(node.address("/views/orders?format=csv")).call().unwrap();
+        assert_eq!(csv.headers()["everview-stale"], "1");
+
+        assert_eq!(node.put("/definitions", &ORDERS.replace("ItemAdded", "Other")).0, 202);
+        assert_eq!(events.next().unwrap().1.get("stale"), None, "{path}");
+    }
+}

@@ -4,6 +4,7 @@ mod caused;
 mod effects;
 mod leaks;
 mod memory;
+mod reading;
 mod rules;
 mod slices;
 mod stale;
