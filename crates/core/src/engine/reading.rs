@@ -175,7 +175,7 @@ impl Engine {
         now: Option<Timestamp>,
     ) -> Result<Found, ReadError> {
         let selection = &*self.resolve_cursor(selection)?;
-        let stale = self.count_stale(selection);
+        let stale_rows = self.count_stale(selection);
         let mut as_of = self.as_of(now);
         let mut source = RowSource::filled(selection, &self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
@@ -208,7 +208,7 @@ impl Engine {
                 next: None,
                 since: None,
                 left_out: LeftOut::of(errors.iter().map(|(_, error)| error), of_view),
-                stale,
+                stale: stale_rows,
                 errors,
                 explain: found.explain,
             })

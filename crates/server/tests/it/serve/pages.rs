@@ -223,9 +223,9 @@ fn rows_that_change_between_pages_neither_repeat_nor_hide_the_others() {
                 let id = if twins.rng.below(3) == 0 { twins.rng.below(ROWS + 4) } else { last };
                 changed.insert(id);
                 if twins.rng.below(4) == 0 {
-                    twins.delete(id)
+                    twins.delete(id);
                 } else {
-                    twins.set(id)
+                    twins.set(id);
                 }
                 // New definitions empty the cache of rows, as if the next request went to another node.
                 if twins.rng.below(3) == 0 {
