@@ -1,14 +1,19 @@
 //! Facts about the disk and the memory of a node, as far as its system tells them.
 
+mod lock;
 mod private;
+mod stop;
 
 use std::fs;
 use std::io;
 use std::path::Path;
 
+pub(crate) use lock::FileLock;
 pub(crate) use private::{create_folder_for_owner, for_owner, replace_for_owner, write_for_owner};
+pub(crate) use stop::stop_signal;
 
 /// Returns the free and all bytes of the file system with a folder. Free are those that any user gets.
+#[cfg_attr(not(unix), expect(unused_variables))]
 pub(crate) fn disk_bytes(folder: &Path) -> Option<[u64; 2]> {
     #[cfg(unix)]
     if let Ok(disk) = rustix::fs::statvfs(folder) {

@@ -1,7 +1,7 @@
 //! Opens a shared log for a command that is no node.
 
 use std::env;
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use tempfile::TempDir;
 
 use crate::cluster::{Replica, SharedLog};
 use crate::log::{COPY, LogError, LogKeys};
+use crate::machine::FileLock;
 use crate::tls;
 
 /// The beginning of the names of temporary folders.
@@ -85,7 +86,8 @@ fn remove_left_copies() {
     for entry in fs::read_dir(env::temp_dir()).into_iter().flatten().flatten() {
         let is_unused = || {
             let lock = entry.path().join(COPY).join("lock");
-            lock.is_file() && File::open(lock).is_ok_and(|lock| lock.try_lock().is_ok())
+            lock.is_file()
+                && matches!(FileLock::open(&lock).and_then(|it| it.try_acquire()), Ok(true))
         };
         if entry.file_name().to_string_lossy().starts_with(TEMPORARY) && is_unused() {
             // It may be that of another user.

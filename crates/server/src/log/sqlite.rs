@@ -46,7 +46,6 @@ mod watermark;
 mod wear;
 
 use std::cell::RefCell;
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -67,7 +66,7 @@ use self::terms::End;
 use self::watermark::Watermark;
 use self::wear::KeyWear;
 use super::{Draft, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
-use crate::machine::create_folder_for_owner;
+use crate::machine::{FileLock, create_folder_for_owner};
 pub(crate) use backup::restore;
 pub use backup::{RestoreOptions, Restored};
 pub(crate) use erased::ErasedStreams;
@@ -107,7 +106,7 @@ pub struct SqliteLog {
     /// Some from a start on a full disk until there is room.
     full_disk: Option<FullDisk>,
     /// Locks the folder while the log is open.
-    _lock: File,
+    _lock: FileLock,
 }
 
 /// The free space, in bytes, that a full log needs before it accepts events again.
@@ -153,7 +152,7 @@ impl SqliteLog {
 
     fn open_locked(
         folder: &Path,
-        lock: File,
+        lock: FileLock,
         keys: Option<Arc<LogKeys>>,
         watermark: Option<Watermark>,
     ) -> Result<Self, LogError> {

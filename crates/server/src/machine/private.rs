@@ -7,6 +7,7 @@ use std::path::Path;
 
 /// Returns the options for a file that only its owner can read.
 pub(crate) fn for_owner() -> OpenOptions {
+    #[cfg_attr(not(unix), expect(unused_mut))]
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);

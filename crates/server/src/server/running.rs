@@ -15,6 +15,7 @@ use crate::cluster::Copied;
 use crate::everview::Everview;
 use crate::http::{self, Allowed, Forwarder, Guard, Listener};
 use crate::logging;
+use crate::machine::stop_signal;
 use crate::node::{Action, Node};
 use crate::reactions::Working;
 use crate::tls::{Acceptor, Certificate};
@@ -225,9 +226,15 @@ impl Running {
         self.reloads.send_replace(());
     }
 
-    /// Blocks until the process receives Ctrl+C or SIGTERM.
+    /// Blocks until the process receives Ctrl+C or SIGTERM. On Windows, Ctrl+Break, the end of its
+    /// console and a shutdown count too.
     pub fn wait_for_signal(&self) {
-        self.runtime.block_on(signal());
+        self.runtime.block_on(async {
+            match stop_signal() {
+                Ok(stop) => stop.await,
+                Err(error) => logging::warn!("signals cannot be received: {error}"),
+            }
+        });
     }
 
     /// Accepts no more requests, answers the current ones, and ends the node.
@@ -257,23 +264,4 @@ async fn finish_audit(node: &Node) {
     } else if tokio::time::timeout(Duration::from_secs(1), flushed).await.is_err() {
         logging::warn!("the last events of the audit may be lost, since the shared log is away");
     }
-}
-
-#[cfg(unix)]
-async fn signal() {
-    use tokio::signal::unix::{SignalKind, signal};
-
-    let Ok(mut terminate) = signal(SignalKind::terminate()) else {
-        let _ = tokio::signal::ctrl_c().await;
-        return;
-    };
-    tokio::select! {
-        _ = tokio::signal::ctrl_c() => {}
-        _ = terminate.recv() => {}
-    }
-}
-
-#[cfg(not(unix))]
-async fn signal() {
-    let _ = tokio::signal::ctrl_c().await;
 }

@@ -6,6 +6,8 @@ use tokio::runtime::{Builder, Runtime};
 #[cfg(unix)]
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use crate::machine::stop_signal;
+
 pub(super) struct Signals {
     #[cfg(unix)]
     hangup: Signal,
@@ -27,23 +29,25 @@ impl Signals {
     #[cfg(unix)]
     pub(super) fn wait(mut self, begin: impl FnOnce(), mut reload: impl FnMut()) -> io::Result<()> {
         self.runtime.block_on(async {
-            let mut interrupt = signal(SignalKind::interrupt())?;
-            let mut terminate = signal(SignalKind::terminate())?;
+            let mut stop = std::pin::pin!(stop_signal()?);
             begin();
             loop {
                 tokio::select! {
-                    _ = interrupt.recv() => return Ok(()),
-                    _ = terminate.recv() => return Ok(()),
+                    () = &mut stop => return Ok(()),
                     _ = self.hangup.recv() => reload(),
                 }
             }
         })
     }
 
-    /// Calls `begin`, and waits for Ctrl+C.
+    /// Calls `begin`, and waits for a signal to stop. There is none to reload.
     #[cfg(not(unix))]
     pub(super) fn wait(self, begin: impl FnOnce(), _: impl FnMut()) -> io::Result<()> {
-        begin();
-        self.runtime.block_on(tokio::signal::ctrl_c())
+        self.runtime.block_on(async {
+            let stop = stop_signal()?;
+            begin();
+            stop.await;
+            Ok(())
+        })
     }
 }

@@ -1,6 +1,6 @@
 //! The file of a log: its tables, and how it is created, recognised and opened.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -12,7 +12,7 @@ use super::checkpointer::MOST_PAGES;
 use super::fingerprint::Fingerprint;
 use super::watermark;
 use crate::log::LogError;
-use crate::machine::{create_folder_for_owner, for_owner, write_for_owner};
+use crate::machine::{FileLock, create_folder_for_owner, for_owner, write_for_owner};
 
 /// The folder of the log in the data folder, and the name of its file.
 pub(super) const FOLDER: &str = "log";
@@ -278,20 +278,18 @@ impl From<io::Error> for LogError {
     }
 }
 
-/// Locks a folder for writing, until the returned file is dropped or the process ends.
+/// Locks a folder for writing, until the returned lock is dropped or the process ends.
 ///
 /// # Errors
 ///
 /// When another process has the lock, or the folder cannot be created.
-pub(super) fn lock(folder: &Path) -> Result<File, LogError> {
+pub(super) fn lock(folder: &Path) -> Result<FileLock, LogError> {
     create_folder_for_owner(folder)?;
-    let file = for_owner().create(true).append(true).open(folder.join("lock"))?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => {
-            Err(LogError::InUse { folder: folder.display().to_string() })
-        }
-        Err(TryLockError::Error(error)) => Err(error.into()),
+    let lock = FileLock::open(&folder.join("lock"))?;
+    if lock.try_acquire()? {
+        Ok(lock)
+    } else {
+        Err(LogError::InUse { folder: folder.display().to_string() })
     }
 }
 

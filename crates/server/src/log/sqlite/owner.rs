@@ -5,7 +5,7 @@
 //! locked while it runs: in containers, two folders may have one path. Once the owner is gone, as
 //! after the loss of a disk, the next copy takes its place.
 
-use std::fs::{self, File, TryLockError};
+use std::fs;
 use std::io::{self, Write as _};
 use std::path::Path;
 
@@ -14,13 +14,13 @@ use rusqlite::{Connection, OptionalExtension as _};
 use super::file;
 use super::locations::Locations;
 use crate::log::LogError;
-use crate::machine::for_owner;
+use crate::machine::{FileLock, for_owner};
 
 /// The right to destroy the secrets of a log.
 #[derive(Debug)]
 pub(super) struct Ownership {
     /// None if the folder of the secrets takes no other file.
-    _lock: Option<File>,
+    _lock: Option<FileLock>,
 }
 
 impl Ownership {
@@ -28,9 +28,8 @@ impl Ownership {
     pub(super) fn claim(log: &Connection, own: &Locations) -> Result<Self, LogError> {
         let slot = first_slot(log)?;
         let path = format!("{}.owner-{}", own.secrets, slot.unwrap_or_default());
-        let lock = for_owner().create(true).append(true).open(&path).ok();
-        let is_running =
-            matches!(lock.as_ref().map(File::try_lock), Some(Err(TryLockError::WouldBlock)));
+        let lock = FileLock::guarding(Path::new(&path)).ok();
+        let is_running = matches!(lock.as_ref().map(FileLock::try_acquire), Some(Ok(false)));
         let named: Option<Locations> =
             fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
         let noted = Locations::read(log);
@@ -45,8 +44,8 @@ impl Ownership {
             );
             return Err(LogError::NotOwner { secrets: own.secrets.clone(), folder });
         }
-        let naming = lock.as_ref().filter(|_| named.as_ref() != Some(own));
-        let naming = naming.map_or(Ok(()), |lock| write(lock, Path::new(&path), own));
+        let is_unnamed = lock.is_some() && named.as_ref() != Some(own);
+        let naming = if is_unnamed { write(Path::new(&path), own) } else { Ok(()) };
         let noting = if noted.as_ref() == Some(own) { Ok(()) } else { own.write(log) };
         // A full disk must keep neither a start nor an erasure from happening.
         if let Err(error) = naming.map_err(LogError::from).and(noting.map_err(LogError::from)) {
@@ -56,10 +55,11 @@ impl Ownership {
     }
 }
 
-fn write(mut lock: &File, path: &Path, own: &Locations) -> io::Result<()> {
-    lock.set_len(0)?;
-    lock.write_all(own.to_json().as_bytes())?;
-    lock.sync_all()?;
+/// Overwrites the file in its place, since a new file would not have the lock.
+fn write(path: &Path, own: &Locations) -> io::Result<()> {
+    let mut written = for_owner().write(true).create(true).truncate(true).open(path)?;
+    written.write_all(own.to_json().as_bytes())?;
+    written.sync_all()?;
     file::sync_folder_of(path)
 }
 

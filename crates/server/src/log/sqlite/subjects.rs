@@ -14,7 +14,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::file::sync_folder_of;
 use crate::log::LogError;
-use crate::machine::for_owner;
+use crate::machine::{FileLock, for_owner};
 
 /// The size of a secret.
 pub(crate) const SLOT_BYTES: usize = 32;
@@ -168,7 +168,7 @@ impl SubjectSecrets {
         let added = (own..all).map(|slot| Ok(other.get(slot)?.unwrap_or(*ERASED_SECRET)));
         let added = added.collect::<Result<Vec<_>, LogError>>()?;
         let append = |slots: &mut Slots| {
-            let mut file = self.open(slots)?;
+            let (mut file, _lock) = self.open(slots)?;
             // Another log with the same keys may have added slots, or a crash a part of one.
             if file.seek(SeekFrom::End(0))? != offset(slots.count) {
                 return Ok(false);
@@ -176,7 +176,6 @@ impl SubjectSecrets {
             file.write_all(added.as_flattened())?;
             file.sync_all()?;
             sync_folder_of(&self.file)?;
-            file.unlock()?;
             slots.count_added(file).map(|()| true)
         };
         Ok(added.is_empty() || append(&mut self.slots()).map_err(|error| self.failed(error))?)
@@ -205,7 +204,7 @@ impl SubjectSecrets {
 
     /// Adds a block of free slots to the end of the file.
     fn grow(&self, slots: &mut Slots) -> io::Result<()> {
-        let mut file = self.open(slots)?;
+        let (mut file, _lock) = self.open(slots)?;
         // Another log with the same keys may have added slots, or a crash a part of one.
         let found = usize::try_from(file.seek(SeekFrom::End(0))?).map_err(io::Error::other)?;
         let first = found.div_ceil(SLOT_BYTES);
@@ -214,7 +213,6 @@ impl SubjectSecrets {
         file.write_all(&added)?;
         file.sync_all()?;
         sync_folder_of(&self.file)?;
-        file.unlock()?;
         slots.count_added(file)?;
         slots.free = first..first + slots.block;
         slots.block = LARGEST_BLOCK.min(2 * slots.block);
@@ -235,15 +233,17 @@ impl SubjectSecrets {
 
     /// Opens the file to destroy secrets.
     pub(super) fn lock(&self) -> Result<LockedSecrets<'_>, LogError> {
-        let file = self.open(&self.slots()).map_err(|error| self.failed(error))?;
-        Ok(LockedSecrets { secrets: self, file })
+        let (file, lock) = self.open(&self.slots()).map_err(|error| self.failed(error))?;
+        Ok(LockedSecrets { secrets: self, file, lock })
     }
 
     /// Opens and locks the file for a change.
-    fn open(&self, slots: &Slots) -> io::Result<File> {
+    fn open(&self, slots: &Slots) -> io::Result<(File, FileLock)> {
+        let lock = FileLock::guarding(&self.file)?;
+        lock.acquire()?;
         let file = for_owner().read(true).write(true).create(true).open(&self.file)?;
-        file.lock()?;
-        if file.metadata()?.len() < offset(slots.count) { Err(shortened()) } else { Ok(file) }
+        let is_shorter = file.metadata()?.len() < offset(slots.count);
+        if is_shorter { Err(shortened()) } else { Ok((file, lock)) }
     }
 
     fn failed(&self, problem: impl std::fmt::Display) -> LogError {
@@ -255,12 +255,13 @@ impl SubjectSecrets {
 pub(super) struct LockedSecrets<'a> {
     secrets: &'a SubjectSecrets,
     file: File,
+    lock: FileLock,
 }
 
 impl LockedSecrets<'_> {
     /// Overwrites the secrets in these slots, on disk with one sync, and in memory.
     pub(super) fn destroy(self, erased: &[u32]) -> Result<(), LogError> {
-        let Self { secrets, mut file } = self;
+        let Self { secrets, mut file, lock } = self;
         let mut live = Vec::new();
         for &slot in erased {
             live.extend(secrets.get(slot)?.map(|_| slot));
@@ -270,12 +271,12 @@ impl LockedSecrets<'_> {
                 file.seek(SeekFrom::Start(offset(slot as usize)))?;
                 file.write_all(ERASED_SECRET)?;
             }
-            file.sync_all()?;
-            file.unlock()
+            file.sync_all()
         };
         overwrite().map_err(|error| {
             secrets.failed(format!("{error}. The next start completes the erasure"))
         })?;
+        drop(lock);
         let mut slots = secrets.slots();
         for slot in erased.iter().map(|slot| *slot as usize) {
             let (number, page) = &mut slots.pages[slot / PAGE_SLOTS % PAGES];
