@@ -1,6 +1,7 @@
 //! Requests, tasks and clocks on tokio.
 
 use std::error::Error;
+use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -32,14 +33,21 @@ pub(crate) async fn sleep(milliseconds: u32) {
     tokio::time::sleep(Duration::from_millis(milliseconds.into())).await;
 }
 
-/// An HTTP client, or the reason why there is none, with which each request then fails.
-pub(crate) struct NativeNetwork(Result<reqwest::Client, NativeError>);
+/// The HTTP clients, or the reason why there are none, with which each request then fails.
+pub(crate) struct NativeNetwork(Result<HttpClients, NativeError>);
+
+struct HttpClients {
+    /// It obeys `HTTP_PROXY` and its like.
+    proxied: reqwest::Client,
+    /// For this machine. A proxy would get the token in the clear, and take the address for its own.
+    direct: reqwest::Client,
+}
 
 pub(crate) struct NativeResponse(reqwest::Response);
 
 impl NativeNetwork {
     pub(crate) fn new() -> Self {
-        Self(http_client().map_err(|error| NativeError(error.into())))
+        Self(http_clients().map_err(|error| NativeError(error.into())))
     }
 
     /// Sends a `POST` if there is a body, or else a `GET`.
@@ -49,7 +57,8 @@ impl NativeNetwork {
         headers: &[(&str, String)],
         body: Option<String>,
     ) -> Result<NativeResponse, NativeError> {
-        let client = self.0.as_ref().map_err(NativeError::clone)?;
+        let clients = self.0.as_ref().map_err(NativeError::clone)?;
+        let client = if is_local(url) { &clients.direct } else { &clients.proxied };
         let mut request = body.map_or_else(|| client.get(url), |body| client.post(url).body(body));
         for (name, value) in headers {
             request = request.header(*name, value);
@@ -58,16 +67,28 @@ impl NativeNetwork {
     }
 }
 
-/// Returns a client that trusts the system's roots. It follows no redirect, which would lose the token.
-fn http_client() -> Result<reqwest::Client, Box<dyn Error>> {
+/// Returns true if a URL names this machine.
+fn is_local(url: &str) -> bool {
+    let is_local = |host: &str| match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(address) => address.to_canonical().is_loopback() || address.is_unspecified(),
+        Err(_) => host.trim_end_matches('.').rsplit('.').next() == Some("localhost"),
+    };
+    reqwest::Url::parse(url).is_ok_and(|url| url.host_str().is_some_and(is_local))
+}
+
+/// Returns clients that trust the system's roots. They follow no redirect, which would lose the token.
+fn http_clients() -> Result<HttpClients, Box<dyn Error>> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     let tls = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)
         .with_no_client_auth();
-    let builder = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
-    Ok(builder.tls_backend_preconfigured(tls).build()?)
+    let builder = || {
+        let builder = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
+        builder.tls_backend_preconfigured(tls.clone())
+    };
+    Ok(HttpClients { proxied: builder().build()?, direct: builder().no_proxy().build()? })
 }
 
 impl NativeResponse {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use crate::client;
+use crate::client::{self, Route};
 use crate::logging::{eprint_line, printable};
 use crate::tls::CertificateError;
 
@@ -62,7 +62,8 @@ impl EraseOptions {
             error: client::reason(&error),
         };
         let tls = client::tls(self.trust.as_deref(), self.tls.as_deref())?;
-        let client = client::blocking(client::builder(tls), None).map_err(unreachable)?;
+        let builder = client::builder(tls, Route::to(node));
+        let client = client::blocking(builder, None).map_err(unreachable)?;
         let request = match &self.subject[..] {
             // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.
             [subject] if !self.dry_run && !matches!(&**subject, "." | "..") => {

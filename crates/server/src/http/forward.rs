@@ -174,7 +174,7 @@ impl Forwarder {
         }
         let tls =
             config_for_nodes(self.trusted.as_deref(), self.own.clone(), self.shown.as_deref());
-        let builder = client::builder(tls.map_err(|error| unfit(&error))?).no_proxy();
+        let builder = client::builder(tls.map_err(|error| unfit(&error))?, client::Route::Direct);
         let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).build();
         let mut request = client
             .map_err(|error| unfit(&error))?

@@ -18,7 +18,7 @@ use reqwest::blocking::{Client, Response};
 use tokio_rustls::rustls::ClientConfig;
 
 use super::Region;
-use crate::client;
+use crate::client::{self, Route};
 use crate::clock;
 use crate::log::LogError;
 use crate::logging;
@@ -75,6 +75,8 @@ impl Exchange {
                 .map(|error| format!("{}: {error}", without_user(&self.settings.peers[0])));
             if problem.is_some() {
                 self.settings.peers.rotate_left(1);
+                // The next peer may need another route.
+                self.client = None;
             }
             let Some(before) =
                 node.upgrade().map(|node| node.exchange_problem.send_replace(problem.clone()))
@@ -144,7 +146,8 @@ impl Exchange {
     fn ask(&mut self) -> Result<Response, Box<dyn Error>> {
         let events = format!("{}/events", self.settings.peers[0].trim_end_matches('/'));
         let url = Url::parse_with_params(&events, [("after", &self.cursor)])?;
-        let new = || client::blocking(client::builder(self.tls.clone()), Some(ANSWER_TIMEOUT));
+        let builder = || client::builder(self.tls.clone(), Route::to(&events));
+        let new = || client::blocking(builder(), Some(ANSWER_TIMEOUT));
         let client = self.client.take().map_or_else(new, Ok)?;
         Ok(self.client.insert(client).get(url).headers(client::key()).send()?)
     }

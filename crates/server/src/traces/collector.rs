@@ -36,7 +36,7 @@ impl Collector {
     pub(super) fn new(mut tls: ClientConfig, is_grpc: bool, timeout: Duration) -> io::Result<Self> {
         tls.alpn_protocols = vec![if is_grpc { "h2" } else { "http/1.1" }.into()];
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let builder = client::builder(tls).no_proxy().timeout(timeout);
+        let builder = client::builder(tls, client::Route::Direct).timeout(timeout);
         let builder = if is_grpc { builder.http2_prior_knowledge() } else { builder };
         let client = builder.build().map_err(io::Error::other)?;
         Ok(Self { client, is_grpc, is_failing: false.into(), runtime })

@@ -19,7 +19,8 @@ use super::algorithm::Algorithm;
 use super::keys::{self, SigningKey};
 use super::settings::{TokenSettings, invalid};
 use crate::access::AccessError;
-use crate::{client, logging};
+use crate::client::{self, Route};
+use crate::logging;
 
 /// The seconds after which keys are fetched again, unless the file sets them.
 const RENEW_SECONDS: u32 = 300;
@@ -211,8 +212,7 @@ impl KeySource {
     fn get(&self, address: &Uri, deadline: Instant) -> Result<Value, String> {
         let get = || -> Result<Value, Box<dyn Error>> {
             let left = deadline.saturating_duration_since(Instant::now());
-            let builder = client::builder(self.tls.clone());
-            let builder = if is_loopback(address) { builder.no_proxy() } else { builder };
+            let builder = client::builder(self.tls.clone(), Route::to(&address.to_string()));
             let client = client::blocking(builder, None)?;
             let response = client.get(address.to_string()).timeout(left).send()?;
             if response.status() != 200 {

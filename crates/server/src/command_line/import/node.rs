@@ -9,9 +9,10 @@ use reqwest::blocking::{Client, Response};
 use reqwest::header::HeaderMap;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
+use tokio_rustls::rustls::ClientConfig;
 
 use super::{EventTarget, ImportError};
-use crate::client;
+use crate::client::{self, Route};
 use crate::log::{Arrival, MovedEvent};
 use crate::logging::printable;
 use crate::reactions::{ImportReceipt, ImportStep};
@@ -24,6 +25,8 @@ const PATIENCE: Duration = Duration::from_mins(1);
 const PAUSE: Duration = Duration::from_millis(250);
 
 pub(super) struct RunningNode {
+    tls: ClientConfig,
+    /// It has the route to `leader`.
     client: Client,
     /// The address that was given, and that of the node that takes writes.
     name: String,
@@ -39,9 +42,9 @@ impl RunningNode {
         own: Option<&[PathBuf]>,
     ) -> Result<Self, ImportError> {
         let name = address.trim_end_matches('/').to_owned();
-        let client = client::blocking(client::builder(client::tls(trust, own)?), Some(PATIENCE));
-        let client = client.map_err(|error| unreachable(&name, &error))?;
-        let mut node = Self { client, leader: name.clone(), name, head: 0 };
+        let tls = client::tls(trust, own)?;
+        let client = client_for(&name, &tls)?;
+        let mut node = Self { tls, client, leader: name.clone(), name, head: 0 };
         let answer =
             node.client.head(format!("{}/events", node.name)).headers(client::key()).send();
         let answer = answer.map_err(|error| unreachable(&node.name, &error))?;
@@ -51,8 +54,17 @@ impl RunningNode {
         Ok(node)
     }
 
+    fn set_leader(&mut self, leader: String) -> Result<(), ImportError> {
+        if Route::to(&leader) != Route::to(&self.leader) {
+            self.client = client_for(&leader, &self.tls)?;
+        }
+        self.leader = leader;
+        Ok(())
+    }
+
     fn has_reactions(&self) -> Result<bool, ImportError> {
-        let request = self.client.get(format!("{}/status", self.name)).headers(client::key());
+        let client = client_for(&self.name, &self.tls)?;
+        let request = client.get(format!("{}/status", self.name)).headers(client::key());
         let body =
             request.send().and_then(Response::bytes).map_err(|it| unreachable(&self.name, &it))?;
         let status: Value = serde_json::from_slice(&body).unwrap_or_default();
@@ -91,7 +103,7 @@ impl RunningNode {
                 Ok(answer) => answer,
                 Err(error) if !may_repeat => return Err(unreachable(&self.name, &error)),
                 Err(_) => {
-                    self.leader.clone_from(&self.name);
+                    self.set_leader(self.name.clone())?;
                     thread::sleep(PAUSE);
                     continue;
                 }
@@ -100,7 +112,7 @@ impl RunningNode {
             match (status.as_u16(), header(&headers, "location")) {
                 // A node passes a write with a key on itself, so the key goes to no other address.
                 (307, Some(leader)) if may_repeat && !has_key => {
-                    self.leader = leader.trim_end_matches(route).into();
+                    self.set_leader(leader.trim_end_matches(route).into())?;
                 }
                 (429 | 502..=504, _) if may_repeat => {}
                 (status, _) => {
@@ -152,6 +164,11 @@ impl EventTarget for RunningNode {
             _ => Err(self.refused(status, &answer)),
         }
     }
+}
+
+fn client_for(node: &str, tls: &ClientConfig) -> Result<Client, ImportError> {
+    let builder = client::builder(tls.clone(), Route::to(node));
+    client::blocking(builder, Some(PATIENCE)).map_err(|error| unreachable(node, &error))
 }
 
 fn unreachable(node: &str, error: &reqwest::Error) -> ImportError {

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use reqwest::{Client, Request};
-use url::{Host, Url};
 
 use super::NoResponse;
-use crate::client;
+use crate::client::{self, Route};
 
 #[derive(Clone)]
 pub(in crate::reactions) struct WebhookClient {
@@ -18,24 +17,18 @@ pub(in crate::reactions) struct WebhookClient {
 impl WebhookClient {
     pub(in crate::reactions) fn new(timeout: Duration) -> Result<Self, NoResponse> {
         let tls = client::tls(None, None).map_err(|it| NoResponse::NotReached(it.to_string()))?;
-        let builder = || client::builder(tls.clone()).timeout(timeout);
-        Ok(Self { proxied: builder().build()?, direct: builder().no_proxy().build()? })
+        let build = |route| client::builder(tls.clone(), route).timeout(timeout).build();
+        Ok(Self { proxied: build(Route::Proxied)?, direct: build(Route::Direct)? })
     }
 
     pub(in crate::reactions) async fn send(
         &self,
         request: Request,
     ) -> Result<reqwest::Response, NoResponse> {
-        let client = if is_loopback(request.url()) { &self.direct } else { &self.proxied };
+        let client = match Route::to(request.url().as_str()) {
+            Route::Direct => &self.direct,
+            Route::Proxied => &self.proxied,
+        };
         Ok(client.execute(request).await?)
-    }
-}
-
-pub(super) fn is_loopback(url: &Url) -> bool {
-    match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
     }
 }

@@ -7,10 +7,9 @@ use std::{env, fs, io};
 use percent_encoding::utf8_percent_encode;
 use serde::Deserialize;
 use serde_json::Value;
-use url::Url;
+use url::{Host, Url};
 
 use super::RESERVED;
-use super::client::is_loopback;
 use super::template::escape_markup;
 use crate::reactions::settings::{Unfit, address_of, is_at};
 
@@ -161,5 +160,14 @@ fn redact(value: Value, forms: &[String]) -> Value {
             members.into_iter().map(|(name, it)| (clean(name), redact(it, forms))).collect()
         }
         other => other,
+    }
+}
+
+fn is_loopback(url: &Url) -> bool {
+    match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
     }
 }

@@ -4,6 +4,7 @@ mod files;
 mod keys;
 mod logs;
 mod moment;
+mod proxy;
 mod repair;
 mod secrets;
 mod verify;
