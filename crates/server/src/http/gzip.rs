@@ -59,7 +59,14 @@ pub(super) fn accepts(headers: &HeaderMap, encoding: &str) -> bool {
         accepted.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
     names.any(|name| {
         let (name, weight) = name.split_once(';').unwrap_or((name, ""));
-        name.trim().eq_ignore_ascii_case(encoding) && !matches!(weight.trim(), "q=0" | "q=0.0")
+        name.trim().eq_ignore_ascii_case(encoding) && !is_zero(weight)
+    })
+}
+
+/// Returns true for a weight such as `q=0` or `Q=0.000`, which refuses an encoding (RFC 9110, 12.4.2).
+fn is_zero(weight: &str) -> bool {
+    weight.split_once('=').is_some_and(|(name, value)| {
+        name.trim().eq_ignore_ascii_case("q") && value.trim().parse() == Ok(0.0_f32)
     })
 }
 
@@ -161,6 +168,21 @@ mod tests {
         let mut bytes = vec![0; length];
         blake3::Hasher::new().update(&length.to_le_bytes()).finalize_xof().fill(&mut bytes);
         bytes.iter().map(|byte| byte & mask).collect()
+    }
+
+    #[test]
+    fn every_spelling_of_the_weight_zero_refuses_an_encoding() {
+        let accepts_brotli = |weight: &str| {
+            let value = HeaderValue::try_from(format!("gzip, br{weight}")).unwrap();
+            accepts(&HeaderMap::from_iter([(header::ACCEPT_ENCODING, value)]), "br")
+        };
+
+        for weight in [";q=0", ";q=0.", ";q=0.0", ";q=0.00", ";q=0.000", " ; Q=0"] {
+            assert!(!accepts_brotli(weight), "{weight}");
+        }
+        for weight in ["", ";q=0.001", ";q=1", ";q=1.000"] {
+            assert!(accepts_brotli(weight), "{weight}");
+        }
     }
 
     #[test]
