@@ -174,6 +174,10 @@ describe("a command", { concurrency: 2, timeout: 300_000 }, () => {
       const streams = (await log()).slice(before).map(({ subject }) => subject);
       assert.deepEqual(streams, outcome ? events.map(({ stream = "red-1" }) => stream) : []);
     }
+    const toErased = { events: [added("red-2"), added("gone")] };
+    assert.match((await send(ROOT, "Any", "red-1", toErased)).detail, /the stream `gone` is erased/);
+    const { text } = await send(ANN, "Any", "red-1", toErased);
+    assert.ok(text.includes("another stream") && !text.includes("gone"), text);
     assert.equal((await send(ANN, "Any", "blue-1", { events: [] })).code, "not-allowed");
     assert.equal((await send(ANN, "Tell", "red-1", {})).reason, '[{"id":"ann"},"user",["green","red"]]');
   });

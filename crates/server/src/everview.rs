@@ -15,13 +15,13 @@ use everview_core::{
 };
 use serde::de::DeserializeOwned;
 
-use crate::log::{EventLog, MemoryLog};
+use crate::log::{EventLog, LogError, MemoryLog};
 use crate::node::{DefinitionsText, Node, NodeSetup, Publication, Threads};
 use crate::reactions::ReactionSettings;
 use crate::reads;
 use crate::server::{Running, ServeError, Server, new_engine, open_log};
 use crate::views::{PastEngine, PointInTime};
-use crate::writer::{Append, NodeLog, as_line};
+use crate::writer::{Append, NodeLog, WriteError, as_line};
 pub use error::{Error, Result};
 pub use view::NamedView;
 
@@ -185,7 +185,12 @@ impl Everview {
         let events = events.into_iter().map(|event| as_line(&event));
         let append = Append { events: events.collect::<Result<_, _>>()?, expected: None };
         self.node().check_times(&append.events)?;
-        Ok(wait(self.node().writer.append(append))?.positions)
+        match wait(self.node().writer.append(append)) {
+            Ok(appended) => Ok(appended.positions),
+            // Programs of earlier releases match this error.
+            Err(error) if error.is_erased() => Err(WriteError::from(LogError::Erased).into()),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Returns a view.

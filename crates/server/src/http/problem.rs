@@ -236,6 +236,7 @@ impl From<WriteError> for Problem {
                      their groups",
                 ))
             }
+            WriteError::ErasedStream { stream, event } => Self::of_erased(stream, event, detail),
             WriteError::BreaksView(broken) => Self::of_broken_view(*broken, detail),
             WriteError::SourceTable(_) => Self::new(StatusCode::CONFLICT, "source-table", detail),
             WriteError::TwoRegions(_) => {
@@ -270,6 +271,17 @@ impl From<WriteError> for Problem {
 }
 
 impl Problem {
+    fn of_erased(stream: String, event: Option<usize>, detail: String) -> Self {
+        let problem = Self::new(StatusCode::GONE, "stream-erased", detail).with("stream", stream);
+        match event {
+            Some(number) => problem.with("event", number),
+            // The rules may have the name from a row of another tenant.
+            None => problem.for_limited(Some(
+                "the command also writes to another stream, which is erased: nothing was written",
+            )),
+        }
+    }
+
     fn of_broken_view(broken: BrokenView, detail: String) -> Self {
         let value = broken.value.and_then(|json| serde_json::from_str::<Value>(&json).ok());
         let discreet =

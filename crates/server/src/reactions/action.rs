@@ -240,7 +240,7 @@ impl From<WriteError> for Ending {
             WriteError::Log(cause) if matches!(**cause, LogError::Unavailable(_)) => {
                 Self::Postponed
             }
-            WriteError::Log(cause) => failed(&error, !matches!(**cause, LogError::Erased)),
+            _ if error.is_erased() => failed(&error, false),
             WriteError::Reserved(_)
             | WriteError::SourceTable(_)
             | WriteError::BreaksView(_)

@@ -175,7 +175,8 @@ fn append(node: &Node, events: &[(NewEvent, String)]) -> Result<(), WriteError> 
         return Ok(());
     };
     let is_final = match &error {
-        WriteError::Log(error) => matches!(**error, LogError::Erased | LogError::TooLarge { .. }),
+        _ if error.is_erased() => true,
+        WriteError::Log(error) => matches!(**error, LogError::TooLarge { .. }),
         other => matches!(other, WriteError::OtherEvent { .. }),
     };
     match events.len() {

@@ -47,8 +47,14 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let last = append.events.last().map(|(event, _)| event.subject.clone()).unwrap_or_default();
         let (start, mut positions) = (group.len(), Vec::with_capacity(append.events.len()));
         group.drafts.reserve(append.events.len());
-        for (event, json) in append.events {
-            let next = group.version(&event.subject, self.log.as_mut())? + 1;
+        for (number, (event, json)) in (1..).zip(append.events) {
+            let named = |error| match error {
+                LogError::Erased => {
+                    WriteError::ErasedStream { stream: event.subject.clone(), event: Some(number) }
+                }
+                other => other.into(),
+            };
+            let next = group.version(&event.subject, self.log.as_mut()).map_err(named)? + 1;
             let counts = event.subject == last;
             let known = self.find(group, &event, &json)?;
             let (position, own) = known.unwrap_or_else(|| (group.add(event, json, next), next));

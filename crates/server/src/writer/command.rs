@@ -305,8 +305,17 @@ impl DecisionLog<'_> {
 
 impl EventStore for DecisionLog<'_> {
     fn version(&self, stream: &str) -> u64 {
-        let version = self.read(|LogAndGroup { log, group, .. }| group.version(stream, &mut **log));
-        version.unwrap_or_default()
+        let LogAndGroup { log, group, .. } = &mut *self.log_and_group.borrow_mut();
+        group.version(stream, &mut **log).unwrap_or_else(|error| {
+            let error = match error {
+                LogError::Erased if stream != self.command.stream => {
+                    WriteError::ErasedStream { stream: stream.into(), event: None }
+                }
+                other => other.into(),
+            };
+            self.failure.borrow_mut().get_or_insert(error.into());
+            0
+        })
     }
 
     fn stream(&self, stream: &str) -> Vec<Event<'_>> {

@@ -73,6 +73,16 @@ pub enum WriteError {
         /// The group.
         group: String,
     },
+    /// One of several streams is erased. For the stream of a command itself, and from
+    /// [`Everview::append`](crate::Everview::append), the error is [`LogError::Erased`].
+    #[error("the stream `{stream}` is erased, and takes no more events: nothing was written")]
+    #[non_exhaustive]
+    ErasedStream {
+        /// The stream.
+        stream: String,
+        /// The number of its event in a batch, from 1. None for a command.
+        event: Option<usize>,
+    },
     /// A view that rights, rules or reactions read could not fold the events of a command.
     #[error("nothing was written, since {0}")]
     BreaksView(Box<BrokenView>),
@@ -119,6 +129,16 @@ pub enum WriteError {
     /// The node is stopping, or a function of the program has panicked on its thread.
     #[error("the node is stopping")]
     Stopped,
+}
+
+impl WriteError {
+    /// Returns true if an erased stream has refused the write.
+    pub(crate) fn is_erased(&self) -> bool {
+        match self {
+            Self::Log(error) => matches!(**error, LogError::Erased),
+            other => matches!(other, Self::ErasedStream { .. }),
+        }
+    }
 }
 
 impl From<LogError> for WriteError {

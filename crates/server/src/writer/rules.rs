@@ -9,7 +9,7 @@ use super::command::StreamEvent;
 use super::group::Group;
 use super::trial::UntriedCommand;
 use super::{CommandJob, Dispatch, WriteError, WriterThread, memo};
-use crate::log::{EventLog, LogError};
+use crate::log::EventLog;
 use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesStatus, development};
 use crate::{clock, logging};
 
@@ -76,7 +76,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 DispatchError::Undecided { .. } | DispatchError::UnreadableEvent { .. },
             ) => self.first_answer(group, &job.dispatch).ok_or(error),
             // The reason of a rejection may have erased data.
-            WriteError::Log(ref cause) if matches!(**cause, LogError::Erased) => {
+            _ if error.is_erased() => {
                 let first = self.first_answer(group, &job.dispatch);
                 first.filter(|it| matches!(it, Outcome::Accepted { .. })).ok_or(error)
             }

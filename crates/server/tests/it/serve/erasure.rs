@@ -80,6 +80,21 @@ fn an_erased_subject_is_nowhere_and_stays_erased_when_a_backup_is_restored() {
 }
 
 #[test]
+fn a_refused_batch_names_its_erased_stream_and_the_event() {
+    let node = filled();
+    erase(&node);
+    let batch = format!("[{},{}]", event("4", "ItemAdded", "{}"), marked("5"));
+
+    let (status, problem) = node.post("/events", &batch);
+
+    assert_eq!(
+        (status, &problem["stream"], &problem["event"]),
+        (410, &json!("a/marker"), &json!(2))
+    );
+    assert!(problem["detail"].as_str().unwrap().contains("`a/marker`"), "{problem}");
+}
+
+#[test]
 fn a_follower_is_sent_back_to_the_start_once() {
     let mut node = filled();
     let mut events = node.follow("/events").filter(|(name, ..)| name == "message");
