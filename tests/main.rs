@@ -37,6 +37,8 @@ mod timeline;
 #[cfg(not(target_family = "wasm"))]
 mod trial;
 #[cfg(not(target_family = "wasm"))]
+mod unmatched;
+#[cfg(not(target_family = "wasm"))]
 mod zones;
 
 /// Returns how many of so many random cases to try: all if `EVERVIEW_FULL` is set, otherwise a sample.

@@ -182,6 +182,8 @@ struct Program {
     streams: Option<Rc<dyn StreamReader>>,
     /// The views that a server's definitions read without declaring them.
     server_views: Vec<String>,
+    /// True if the log is a slice or a filtered part of another one.
+    is_partial: bool,
     /// None until the engine is given definitions.
     interpreter: Option<&'static Interpreter>,
 }

@@ -91,6 +91,8 @@ pub struct Log {
     base: Position,
     /// True if it has forgotten the streams of the events before `base`.
     is_window: bool,
+    /// True for the code of each type of which a window has forgotten an event without a shape.
+    forgot_shapeless: Vec<bool>,
     /// The events before `base`, if the snapshot had them.
     earlier: Option<Rc<Self>>,
     /// The epoch at `base`.

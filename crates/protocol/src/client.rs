@@ -202,6 +202,7 @@ impl Client {
     ///
     /// Returns [`MirrorError`] if the engine cannot have the server's log. Close the client then.
     pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
+        engine.set_partial(self.is_partial());
         self.check_splices(engine);
         let Some(mirror) = &mut self.mirror else { return Ok(Mirrored::default()) };
         let mut mirrored = mirror.apply(engine)?;

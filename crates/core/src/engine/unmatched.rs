@@ -8,7 +8,7 @@ use core::fmt;
 use super::Engine;
 use crate::closest::{closest, is_alike};
 use crate::sql::{Leaf, Name, PathStep, parse_expr};
-use crate::{Clause, TableDefinition, ViewDefinition};
+use crate::{Clause, Position, TableDefinition, ViewDefinition};
 
 /// An event type or a field that a view and the events spell differently.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,6 +55,10 @@ impl Engine {
     /// that the views read, types that resemble those of other events, and all types of a view that
     /// reads no event.
     ///
+    /// An engine that began with a snapshot, or has [a part of a log](Engine::set_partial), cannot
+    /// know what the other events have. It returns only the names that its events spell with other
+    /// capitals or punctuation.
+    ///
     /// ```
     /// use everview_core::Engine;
     ///
@@ -70,7 +74,17 @@ impl Engine {
                 self.check_table(view, table, &mut unmatched);
             }
         }
+        // A window still knows the types and shapes of the events that it has forgotten.
+        let has_snapshot = Position::START < self.log.base() && !self.log.is_window();
+        if has_snapshot || self.program.is_partial {
+            unmatched.retain(|it| it.closest.as_ref().is_some_and(|own| is_alike(own, &it.name)));
+        }
         unmatched
+    }
+
+    /// Tells the engine whether it gets only some events of a log, as from a slice or a filter.
+    pub const fn set_partial(&mut self, is_partial: bool) {
+        self.program.is_partial = is_partial;
     }
 
     fn check_table(&self, view: &str, table: &TableDefinition, unmatched: &mut Vec<Unmatched>) {
@@ -177,8 +191,7 @@ impl Engine {
             return is_missing.then_some(Missing::default());
         };
         if is("extension") && path.len() == 1 {
-            let is_it = |known: &String| first.is_field(known);
-            return (!self.log.attributes().iter().any(is_it)).then_some(Missing::default());
+            return (!self.log.has_attribute(first)).then_some(Missing::default());
         }
         if !root.eq_ignore_ascii_case("data") || self.log.has_field(types, path) {
             return None;

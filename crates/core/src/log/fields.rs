@@ -32,7 +32,8 @@ impl Log {
             shapeless[shape.event_type as usize] = false;
         }
         // Forgotten events without a shape may have had it.
-        if self.is_window && shapeless.contains(&true) {
+        let has_forgotten = self.forgot_shapeless.iter().zip(&types).any(|(a, b)| *a && *b);
+        if has_forgotten || self.is_window && shapeless.contains(&true) {
             return true;
         }
         let mut read = 0;
@@ -98,6 +99,23 @@ impl Log {
     pub(crate) fn has_subjects(&self) -> bool {
         self.is_window
             || self.streams().any(|(name, count)| count > 0 && self.sources.code(name).is_none())
+    }
+
+    /// Returns true if a record has a top-level field. Also returns true if that is unknown.
+    pub(crate) fn has_attribute(&self, name: &PathStep) -> bool {
+        if self.forgot_shapeless.contains(&true)
+            || self.storage.is_some()
+            || self.attributes().iter().any(|known| name.is_field(known))
+        {
+            return true;
+        }
+        let in_shapeless = (0..self.len).filter_map(|index| {
+            let (segment, within) = self.segment_at(index)?;
+            let (_, Kept::Whole(whole)) = segment.open(within)? else { return None };
+            let mut members = Json::from_checked(text(whole.raw)).members();
+            Some(members.any(|(known, _)| name.is_field(&known)))
+        });
+        in_shapeless.enumerate().any(|(read, is_there)| is_there || read == MOST_READ)
     }
 
     /// Returns the names of the top-level fields of the records, including their data.

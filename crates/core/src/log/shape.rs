@@ -355,6 +355,11 @@ impl Shapes {
         self.kinds[kind.0].trie.find(bytes, spans)
     }
 
+    /// Returns true if a record has a known shape, of any kind.
+    pub(super) fn has_shape_of(&self, record: &[u8]) -> bool {
+        self.kinds.iter().any(|kind| kind.trie.find(record, &mut Vec::new()).is_some())
+    }
+
     /// Learns the shape of a record. Returns `None` if the record has no shape, if the shape is
     /// known, or if there are too many.
     pub(super) fn learn(

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use super::parts::SegmentLocation;
 use super::past::TimeBlocks;
-use super::{EnvelopePaths, Log, NameTable, Seen, index_of, version_bits};
+use super::{EnvelopePaths, Kept, Log, NameTable, Seen, index_of, version_bits};
 use crate::pages::List;
 use crate::{ColdStorage, Epoch, Position, Timestamp};
 
@@ -21,7 +21,7 @@ pub(crate) struct LogImage {
     pub(crate) types: Vec<(String, u64)>,
     pub(crate) kinds: Vec<(EnvelopePaths, String)>,
     /// For each shape its kind, and its type, its source and an example. They tell which fields and
-    /// attributes there have been.
+    /// attributes there have been. A kind beyond `kinds` marks a type that also had events without a shape.
     pub(crate) shapes: Vec<(usize, [String; 3])>,
 }
 
@@ -54,6 +54,7 @@ impl Log {
     /// except for `kept`. Returns the new code of each stream that stays, by its old one.
     pub(crate) fn forget_up_to(&mut self, cut: Position, kept: &[u32]) -> Vec<Option<u32>> {
         let count = self.index(cut).map_or(0, |index| index + 1);
+        self.forgot_shapeless = self.shapeless_types(count);
         self.base_epoch = self.epoch_at(cut);
         self.epochs.retain(|(first, _)| count <= *first);
         self.epochs.iter_mut().for_each(|(first, _)| *first -= count);
@@ -82,6 +83,25 @@ impl Log {
         }
         self.latest = latest;
         codes
+    }
+
+    /// Returns true for the code of each type that has an event without a shape, such as a large one,
+    /// among the forgotten events and the first `count` kept ones. `count` ends a segment.
+    fn shapeless_types(&self, count: usize) -> Vec<bool> {
+        let mut shapeless = self.forgot_shapeless.clone();
+        shapeless.resize(self.types.len(), false);
+        for part in self.parts.iter().take_while(|part| part.first < count) {
+            let SegmentLocation::Here(segment) = &part.place else { continue };
+            for within in 0..segment.entries.len() {
+                // The first event of each shape is kept whole too.
+                if let Some((_, Kept::Whole(whole))) = segment.open(within)
+                    && let Some(is_marked @ false) = shapeless.get_mut(whole.event_type as usize)
+                {
+                    *is_marked = !self.shapes.has_shape_of(whole.raw);
+                }
+            }
+        }
+        shapeless
     }
 
     /// Gives the events after a position their versions, up to the last one.
@@ -128,6 +148,10 @@ impl Log {
             let names = (self.type_name(shape.event_type), self.source_name(shape.source));
             (kind, [names.0.to_string(), names.1.to_string(), shape.example()])
         };
+        let shapeless = self.types().zip(self.shapeless_types(self.len));
+        let marks = shapeless.filter(|(_, is_marked)| *is_marked).map(|((name, _), _)| {
+            (self.shapes.kinds().count(), [name.to_string(), String::new(), "null".to_string()])
+        });
         LogImage {
             head: self.head(),
             epoch: self.epoch(),
@@ -138,7 +162,7 @@ impl Log {
                 .kinds()
                 .map(|(paths, input)| (paths.clone(), input.into()))
                 .collect(),
-            shapes: self.shapes.iter().map(shape).collect(),
+            shapes: self.shapes.iter().map(shape).chain(marks).collect(),
         }
     }
 
@@ -152,10 +176,13 @@ impl Log {
         let kinds: Vec<_> =
             image.kinds.iter().map(|(paths, input)| log.shapes.kind(paths, input)).collect();
         for (kind, [event_type, source, example]) in &image.shapes {
-            let names =
-                ((log.types.add(event_type, 0), &**event_type), (log.source(source), &**source));
+            let code = log.types.add(event_type, 0);
             if let Some(kind) = kinds.get(*kind) {
+                let names = ((code, &**event_type), (log.source(source), &**source));
                 log.shapes.learn_example(*kind, example, names);
+            } else {
+                log.forgot_shapeless.resize(log.types.len(), false);
+                log.forgot_shapeless[code as usize] = true;
             }
         }
         log

@@ -13,6 +13,7 @@ use everview_core::{
 
 use super::DefinitionsError;
 use super::tree::{self, Fields, Node, Wrong};
+use crate::wire::AUDIT_TYPE;
 
 pub(super) const TABLE: [&str; 5] = ["key", "columns", "table", "indexes", "group"];
 const EVENTS: [&str; 6] = ["layout", "map", "columns", "order", "tenant", "table"];
@@ -224,12 +225,16 @@ pub(super) fn view(name: &str, fields: Fields<'_, '_>) -> Result<ViewDefinition,
 }
 
 /// Returns [`Engine::unmatched`] without the names in the views of tables. A node checks those against
-/// its database, and a table may be empty.
+/// its database, and a table may be empty. A log with only the events of a node itself, such as its
+/// audit, says nothing about names.
 pub fn unmatched(engine: &Engine) -> Vec<Unmatched> {
     let is_of_table = |name: &str| {
         matches!(engine.definitions().view(name), Some(ViewDefinition::Table(table))
             if table.on.first().is_some_and(|(types, _)| *types == written_types(name)))
     };
+    if engine.log().types().all(|(name, count)| count == 0 || name.starts_with(AUDIT_TYPE)) {
+        return Vec::new();
+    }
     let mut all = engine.unmatched();
     all.retain(|unmatched| !is_of_table(&unmatched.view));
     all

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use everview_core::{Concern, Engine, View, Warning};
 use everview_protocol::definitions::slices;
 use everview_protocol::definitions::sources;
-use everview_protocol::wire::AUDIT_STREAM;
 
 use super::Views;
 use crate::logging;
@@ -63,9 +62,7 @@ fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
         ViewsNotice::plain(text.clone(), text)
     });
     let warnings = engine.warnings().into_iter().map(ViewsNotice::of_warning);
-    // A log with only the node's own events says nothing about names.
-    let has_events = engine.log().version(AUDIT_STREAM) < engine.head().get();
-    let unmatched = if has_events { sources::unmatched(engine) } else { Vec::new() };
+    let unmatched = sources::unmatched(engine);
     let unmatched = unmatched.iter().map(|it| {
         ViewsNotice::plain(format!("{} {} {}", it.view, it.place, it.name), it.to_string())
     });
