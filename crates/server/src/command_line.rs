@@ -84,7 +84,7 @@ pub fn main() -> ExitCode {
                 println!("{key}");
                 Ok(())
             }
-            Err(error) => Err((error.to_string(), 1)),
+            Err(error) => Err((format!("{}: {error}", options.access.display()), 1)),
         },
         Command::Certificate(options) => match options.run() {
             Ok(file) => {

@@ -12,6 +12,11 @@ pub(crate) use lock::FileLock;
 pub(crate) use private::{create_folder_for_owner, for_owner, replace_for_owner, write_for_owner};
 pub(crate) use stop::stop_signal;
 
+/// Returns a function that puts the name of a file before an error. The system's errors have none.
+pub(crate) fn naming(file: &Path) -> impl Fn(io::Error) -> io::Error {
+    move |error| io::Error::new(error.kind(), format!("{}: {error}", file.display()))
+}
+
 /// Returns the free and all bytes of the file system with a folder. Free are those that any user gets.
 #[cfg_attr(not(unix), expect(unused_variables))]
 pub(crate) fn disk_bytes(folder: &Path) -> Option<[u64; 2]> {

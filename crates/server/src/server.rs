@@ -429,7 +429,7 @@ impl Server {
     fn checked_source(&self) -> Result<Option<Source>, ServeError> {
         let Some(mut source) = self.source.clone() else { return Ok(None) };
         if self.region.is_some() {
-            return Err(ServeError::Source("expected a source or a region, found both".into()));
+            return Err(ServeError::Source("expected --source or --region, found both".into()));
         }
         source.is_unguarded = self.is_unguarded;
         #[cfg(not(feature = "demo"))]

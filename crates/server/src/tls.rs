@@ -17,7 +17,7 @@ use tokio_rustls::rustls::server::{ClientHello, ParsedCertificate, ResolvesServe
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, InconsistentKeys, RootCertStore};
 
-use crate::machine::for_owner;
+use crate::machine::{for_owner, naming};
 use crate::watched::{Files, Watched};
 pub(crate) use acceptor::Acceptor;
 pub(crate) use trust::{Check, Trust, with_hint};
@@ -145,7 +145,8 @@ impl NewCertificate {
     /// Writes the two files, unless there are such files. Returns the name of the key's file.
     pub(crate) fn run(&self) -> io::Result<PathBuf> {
         let made = rcgen::generate_simple_self_signed(self.hosts.clone());
-        let made = made.map_err(|error| io::Error::other(error.to_string()))?;
+        let expected = "expected host names in ASCII, or addresses";
+        let made = made.map_err(|error| io::Error::other(format!("{expected}: {error}")))?;
         let key = self.out.with_extension("key");
         write_new(&key, &made.signing_key.serialize_pem())?;
         write_new(&self.out, &made.cert.pem())?;
@@ -162,5 +163,5 @@ fn write_new(file: &Path, text: &str) -> io::Result<()> {
         .create_new(true)
         .open(file)
         .and_then(|mut file| file.write_all(text.as_bytes()))
-        .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", file.display())))
+        .map_err(naming(file))
 }

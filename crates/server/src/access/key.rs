@@ -31,7 +31,7 @@ pub(crate) struct NewKey {
 
     /// The access file; it is created if it does not exist
     #[arg(long, value_name = "FILE", default_value = "access.toml")]
-    access: PathBuf,
+    pub(crate) access: PathBuf,
 }
 
 /// Returns the digest of an API key. A key is long and random, so it needs no slow hash.
@@ -60,7 +60,10 @@ impl NewKey {
         let mut table = toml::Table::new();
         let keys = toml::Table::from_iter([(self.name.clone(), entry.into())]);
         table.insert("keys".into(), keys.into());
-        let known = std::fs::read_to_string(&self.access).unwrap_or_default();
+        let known = match std::fs::read_to_string(&self.access) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
+            read => read?,
+        };
         let known: toml::Table = toml::from_str(&known)?;
         if known.get("keys").and_then(|keys| keys.get(&self.name)).is_some() {
             return Err(AccessError::Setting {

@@ -88,14 +88,33 @@ impl Restore {
         source::moment(&backup, until)
     }
 
+    /// Says which of the two logs an error is about.
+    fn explained(&self, error: LogError) -> LogError {
+        let text = match &error {
+            LogError::Exists { file } => format!(
+                "{file} already exists: add --replace, or choose another folder with --data"
+            ),
+            LogError::Damaged { .. } | LogError::Corrupt { .. } => {
+                format!("{}: {error}", self.file.display())
+            }
+            _ => return error,
+        };
+        LogError::Other(text.into())
+    }
+
     /// Runs `everview restore`.
     pub(crate) fn run(self) -> Result<(), LogError> {
         let folder = self.data.clone().unwrap_or_else(usual_folder);
         check_not_in_cluster(&folder)?;
+        if !self.file.is_file() {
+            let file = self.file.display();
+            return Err(LogError::Other(format!("expected the file of a backup at {file}").into()));
+        }
         let definitions = || fs::read(folder.join(CHOSEN)).ok();
         let before = definitions();
         let restored =
-            restore(&self.file, &folder, self.moment()?, self.replace, self.keys()?.as_ref())?;
+            restore(&self.file, &folder, self.moment()?, self.replace, self.keys()?.as_ref())
+                .map_err(|error| self.explained(error))?;
         let head = restored.head;
         eprint_line(&format!(
             "everview: restored the log in {} up to event {head}",

@@ -62,8 +62,8 @@ pub(crate) enum CapsuleFailure {
     Write(#[from] io::Error),
     #[error("the capsule does not contain its events, which are in {name}")]
     Elsewhere { name: String },
-    #[error(transparent)]
-    Capsule(#[from] CapsuleError),
+    #[error("{file}: {error}")]
+    Capsule { file: String, error: CapsuleError },
     #[error(transparent)]
     Events(#[from] StoredError),
     #[error("its definitions: {0}")]
@@ -81,7 +81,7 @@ impl CapsuleFailure {
             Self::File { .. } | Self::Write(_) => 1,
             Self::Replay(error) => error.exit_code(),
             Self::Elsewhere { .. } | Self::TooLarge => 2,
-            Self::Capsule(_) | Self::Events(_) | Self::Parse(_) | Self::Define(_) => 3,
+            Self::Capsule { .. } | Self::Events(_) | Self::Parse(_) | Self::Define(_) => 3,
             Self::Diverged(_) => 5,
         }
     }
@@ -112,7 +112,8 @@ fn make(sources: &Sources, out: &Path) -> Result<ReplayOutcome, CapsuleFailure> 
 
 /// Checks a capsule and writes the result to standard output.
 fn check(file: &Path) -> Result<(), CapsuleFailure> {
-    let capsule = Capsule::from_bytes(&read(file)?, MOST_BYTES)?;
+    let capsule = Capsule::from_bytes(&read(file)?, MOST_BYTES)
+        .map_err(|error| CapsuleFailure::Capsule { file: file.display().to_string(), error })?;
     let mut out = io::stdout().lock();
     writeln!(
         out,

@@ -17,7 +17,7 @@ use super::budget::BudgetOption;
 use super::input::{self, Input, InputError};
 use super::mapping::{self, FieldAssignment, MappingNeeded};
 use super::report::Report;
-use super::selection::Selection;
+use super::selection::{Selection, query_problem};
 use crate::log::{CHOSEN, SqliteLog};
 use crate::output::{self, Listing};
 use crate::views::{LogEngine, NotInLog, PointInTime};
@@ -134,13 +134,13 @@ pub(crate) enum ReplayError {
     MappingNeeded { file: String, error: MappingNeeded },
     #[error("--map: {0}")]
     Mapping(#[from] MappingError),
-    #[error("no view `{name}`, there are {known}")]
+    #[error("--view: no view `{name}`, there are {known}")]
     UnknownView { name: String, known: String },
     #[error("{what} one view, found {found}: choose one with --view")]
     SeveralViews { what: &'static str, found: usize },
-    #[error("the query: {0}")]
+    #[error("{}", query_problem(.0))]
     Query(#[from] QueryError),
-    #[error(transparent)]
+    #[error("--at: {0}")]
     Position(#[from] NotInLog),
     #[error("{file}: {error}")]
     Definitions { file: String, error: DefinitionsError },

@@ -1,6 +1,6 @@
 //! The query options of `everview replay`.
 
-use everview_core::{Engine, Read};
+use everview_core::{Engine, Read, ReadError};
 
 use super::replay::ReplayError;
 use crate::logging::{eprint_line, printable};
@@ -87,5 +87,16 @@ impl Selection {
             len: answer.rows.len(),
             rows: Box::new(answer.rows.into_iter()),
         })
+    }
+}
+
+/// Returns the text of an error, with the option that it is about.
+pub(super) fn query_problem(error: &ReadError) -> String {
+    match error {
+        ReadError::Sql { place: "where", problem } => format!("--where: {problem}"),
+        ReadError::Sql { place: "order by", problem } => format!("--order-by: {problem}"),
+        ReadError::Sql { place: "aggregates", problem } => format!("--aggregate: {problem}"),
+        ReadError::Cursor(problem) => format!("--after: {problem}"),
+        other => format!("the query: {other}"),
     }
 }

@@ -49,7 +49,7 @@ impl Allowed {
         let hosts = self.hosts.iter().map(|host| {
             let name = if host.parse::<IpAddr>().is_ok() { host } else { name_of(host) };
             let name = (is_host(host) && is_host(name)).then(|| name.to_owned());
-            name.ok_or_else(|| refusal("a host name such as shop.example", host))
+            name.ok_or_else(|| refusal("a host name such as shop.example for --allow-host", host))
         });
         let origins = self.origins.iter().map(|given| {
             let origin = given.trim_end_matches('/').to_ascii_lowercase();
@@ -59,7 +59,10 @@ impl Allowed {
                 // Apps and extensions have schemes of their own, and local files have `null`.
                 Some((_, host)) if is_host(host) => "",
                 _ if ["null", "file://"].contains(&given.as_str()) => return Ok(given.clone()),
-                _ => return Err(refusal("an origin such as https://shop.example", given)),
+                _ => {
+                    let expected = "an origin such as https://shop.example for --allow-origin";
+                    return Err(refusal(expected, given));
+                }
             };
             Ok(origin.strip_suffix(usual_port).unwrap_or(&origin).to_owned())
         });

@@ -90,7 +90,7 @@ pub enum ServeError {
         found: String,
     },
     /// A secret for signing posts has not the form that receivers expect.
-    #[error("expected a secret for webhooks as `whsec_` and 24 to 64 bytes in Base64")]
+    #[error("expected `whsec_` and 24 to 64 bytes in Base64 for --webhook-secret")]
     WebhookSecret,
     /// Other nodes could not send clients to this one.
     #[error("clients cannot connect to {address}: name the address of this node with --advertise")]
@@ -122,7 +122,8 @@ impl From<InvalidSetting> for ServeError {
     fn from(setting: InvalidSetting) -> Self {
         match setting {
             InvalidSetting::Host(found) => {
-                let expected = "a host such as hooks.shop.example or localhost:9000";
+                let expected =
+                    "a host such as hooks.shop.example or localhost:9000 for --allow-webhook";
                 Self::Allowed { expected, found }
             }
             InvalidSetting::Secret => Self::WebhookSecret,

@@ -49,7 +49,7 @@ async function dev(args: string[]): Promise<void> {
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
   const { port = "4300", "allow-webhook": allowWebhooks, source } = values;
   if (positionals.length > 1) throw new Error(`expected one application, found ${positionals.join(", ")}`);
-  if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected a port up to 65535, found ${port}`);
+  if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected up to 65535 for --port, found ${port}`);
   const session = await Session.start(".", { app: positionals[0], port: Number(port), allowWebhooks, source });
   await new Promise((end) => process.on("SIGINT", end).on("SIGTERM", end));
   await session.close();
@@ -65,7 +65,14 @@ async function buildOrTypes(): Promise<void> {
   else if (values.watch) throw new Error("expected --watch only with `build`");
   else {
     const out = values.out ?? "everview-types.ts";
-    writeFileSync(out, await declarations(await readOrigin(source, out)));
+    const text = await readOrigin(source, out)
+      .then(declarations)
+      .catch((error) => {
+        const message = String(error?.message ?? error);
+        // The errors of a node have its address already.
+        throw new Error(message.startsWith(source) ? message : `${source}: ${message}`);
+      });
+    writeFileSync(out, text);
     console.log(`The types are in ${out}`);
   }
 }

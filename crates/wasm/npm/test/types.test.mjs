@@ -84,6 +84,7 @@ test("the command says what is wrong", () => {
     [["wrong.toml"], /nothing/],
     [["none.toml"], /no such file/],
     [["empty.js"], /export default/],
+    [["out"], /^error: out: EISDIR/],
   ]) {
     const { status, stderr } = generate(...values);
     assert.equal(status, 1);

@@ -25,7 +25,7 @@ use super::reader::{PAGE, SqliteReader};
 use super::terms::{self, End};
 use super::tombstones::Tombstones;
 use crate::log::{LogError, epoch_of_clock, new_term};
-use crate::machine::{create_folder_for_owner, for_owner};
+use crate::machine::{create_folder_for_owner, for_owner, naming};
 
 /// Options for [`SqliteLog::restore`](super::SqliteLog::restore).
 #[derive(Debug, Clone, Default)]
@@ -113,7 +113,7 @@ pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     let contents = Contents::whole(from)?;
     for_owner().write(true).create_new(true).open(&part).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => exists(&part),
-        _ => error.into(),
+        _ => naming(to)(error).into(),
     })?;
     let copied = copy(from, &contents, &part, None).and_then(|_| {
         if let Some(definitions) = &contents.rewind.definitions {
@@ -146,7 +146,7 @@ pub(crate) fn restore(
     let new = folder.join("restoring");
     for left in [&new, &folder.join(file::RESTORED)] {
         if left.exists() {
-            fs::remove_dir_all(left)?;
+            fs::remove_dir_all(left).map_err(naming(left))?;
         }
     }
     create_folder_for_owner(&new)?;
@@ -206,7 +206,7 @@ pub(crate) fn restore(
 fn set_aside(log: &Path) -> io::Result<PathBuf> {
     let mut names = (1..=u32::MAX).map(|number| log.with_extension(number.to_string()));
     let kept = names.find(|kept| !kept.exists()).ok_or(io::ErrorKind::AlreadyExists)?;
-    fs::rename(log, &kept).map(|()| kept)
+    fs::rename(log, &kept).map(|()| kept).map_err(naming(log))
 }
 
 /// Returns the tombstones of the log that a backup replaces, unless it is another log.

@@ -12,7 +12,7 @@ use super::checkpointer::MOST_PAGES;
 use super::fingerprint::Fingerprint;
 use super::watermark;
 use crate::log::LogError;
-use crate::machine::{FileLock, create_folder_for_owner, for_owner, write_for_owner};
+use crate::machine::{FileLock, create_folder_for_owner, for_owner, naming, write_for_owner};
 
 /// The folder of the log in the data folder, and the name of its file.
 pub(super) const FOLDER: &str = "log";
@@ -284,9 +284,10 @@ impl From<io::Error> for LogError {
 ///
 /// When another process has the lock, or the folder cannot be created.
 pub(super) fn lock(folder: &Path) -> Result<FileLock, LogError> {
-    create_folder_for_owner(folder)?;
-    let lock = FileLock::open(&folder.join("lock"))?;
-    if lock.try_acquire()? {
+    create_folder_for_owner(folder).map_err(naming(folder))?;
+    let file = folder.join("lock");
+    let lock = FileLock::open(&file).map_err(naming(&file))?;
+    if lock.try_acquire().map_err(naming(&file))? {
         Ok(lock)
     } else {
         Err(LogError::InUse { folder: folder.display().to_string() })
@@ -299,7 +300,7 @@ pub(super) fn place(folder: &Path) -> io::Result<PathBuf> {
     let (log, restored) = (folder.join(FOLDER), folder.join(RESTORED));
     if !log.exists() && restored.exists() {
         watermark::reset(folder)?;
-        fs::rename(restored, &log)?;
+        fs::rename(&restored, &log).map_err(naming(&restored))?;
         sync_folder_of(&log)?;
     }
     Ok(log)

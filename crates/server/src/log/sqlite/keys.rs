@@ -26,7 +26,7 @@ use everview_core::{NewEvent, Timestamp};
 use super::fingerprint::{Fingerprint, Kind};
 use super::subjects::SubjectSecrets;
 use crate::log::{LogError, erased_json};
-use crate::machine::for_owner;
+use crate::machine::{for_owner, naming};
 
 /// The purposes of derived keys.
 const NAMES: &str = "everview 2026 names in a log";
@@ -96,7 +96,7 @@ impl LogKeys {
         if keys.is_empty() {
             return Err(failed(format!("expected a key in line {}", names.len() + 1)));
         }
-        let subjects = SubjectSecrets::read(file).map_err(|error| failed(error.to_string()))?;
+        let subjects = SubjectSecrets::read(file)?;
         Ok(Self { file: file.into(), keys: keys.into(), names, subjects })
     }
 
@@ -119,7 +119,7 @@ impl LogKeys {
         let file = for_owner().write(true).create_new(true).open(new);
         let mut file = file.map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => LogError::Exists { file: new.display().to_string() },
-            _ => error.into(),
+            _ => naming(new)(error).into(),
         })?;
         for names in &self.names {
             writeln!(file, "{RETIRED}{}", blake3::Hash::from_bytes(*names))?;
@@ -161,7 +161,7 @@ impl LogKeys {
     /// When the file has something else than keys, or cannot be written.
     pub fn add(file: &Path) -> Result<usize, LogError> {
         let known = if file.exists() { Self::read(file)?.count() } else { 0 };
-        write_new_key(for_owner().create(true).append(true).open(file)?)?;
+        write_new_key(for_owner().create(true).append(true).open(file).map_err(naming(file))?)?;
         Ok(known + 1)
     }
 

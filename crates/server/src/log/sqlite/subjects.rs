@@ -101,13 +101,13 @@ impl Slots {
 
 impl SubjectSecrets {
     /// Opens the secrets that belong to a key file.
-    pub(super) fn read(key_file: &Path) -> io::Result<Self> {
+    pub(super) fn read(key_file: &Path) -> Result<Self, LogError> {
         Self::at(key_file.with_added_extension("subjects"))
     }
 
     /// Opens the secrets in a file, which need not exist yet.
-    pub(super) fn at(file: PathBuf) -> io::Result<Self> {
-        let mut slots = Slots {
+    pub(super) fn at(file: PathBuf) -> Result<Self, LogError> {
+        let slots = Slots {
             file: None,
             count: 0,
             erased: 0,
@@ -117,10 +117,11 @@ impl SubjectSecrets {
             block: FIRST_BLOCK,
             of_cluster: None,
         };
-        if file.try_exists()? {
-            slots.count_added(File::open(&file)?)?;
+        let secrets = Self { file, slots: slots.into() };
+        match File::open(&secrets.file).and_then(|file| secrets.slots().count_added(file)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(secrets.failed(error)),
+            _ => Ok(secrets),
         }
-        Ok(Self { file, slots: slots.into() })
     }
 
     pub(crate) fn file(&self) -> &Path {

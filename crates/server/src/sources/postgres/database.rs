@@ -82,9 +82,7 @@ fn logins(source: &Source) -> Result<Vec<HostLogin>, SourceError> {
     let is_plain = |sign: u8| matches!(sign, b'a'..=b'z' | b'0'..=b'9' | b'_');
     if !prefix.starts_with(char::is_lowercase) || 40 < prefix.len() || !prefix.bytes().all(is_plain)
     {
-        return Err(SourceError::Settings(format!(
-            "expected a name of up to 40 of a-z, 0-9 and `_` that begins with a letter, found `{prefix}`"
-        )));
+        return Err(SourceError::Name(prefix.into()));
     }
     HostLogin::of_source(&source.url, source.is_unguarded).map_err(SourceError::of_login)
 }

@@ -13,6 +13,10 @@ use crate::writer::WriteError;
 pub(crate) enum SourceError {
     #[error("--source: {0}")]
     Settings(String),
+    #[error(
+        "--source-name: expected a name of up to 40 of a-z, 0-9 and `_` that begins with a letter, found `{0}`"
+    )]
+    Name(String),
     #[error("the definitions name tables of a database, and this node has none: add --source")]
     NoDatabase,
     #[error("the definitions name no table: `everview serve --check` proposes some")]

@@ -48,5 +48,5 @@ fn a_query_needs_one_view_and_known_columns() {
     assert!(run.err.contains("a query reads one view, found 2"), "{}", run.err);
     let run = shop(&["--view", "orders", "--where", "totl > 1"]);
     assert_eq!(run.code, 2);
-    assert!(run.err.contains("the query: where: no column `totl`"), "{}", run.err);
+    assert!(run.err.contains("--where: no column `totl`"), "{}", run.err);
 }

@@ -3,6 +3,7 @@
 mod files;
 mod keys;
 mod logs;
+mod messages;
 mod moment;
 mod proxy;
 mod repair;
