@@ -7,6 +7,7 @@ import process from "node:process";
 
 import { type BuildResult, context, type Message, type Plugin } from "esbuild";
 
+import { retryWhileBusy } from "./busy.js";
 import { mistakesOf } from "./check/mistakes.js";
 
 /** Builds an application, and prints the result. Returns false after an error. With `watch`, it builds at each change. */
@@ -15,9 +16,9 @@ export async function buildApp(source: string, given: string | undefined, watch:
   if (!identity(source)) throw new Error(`expected the file of an application, found nothing at ${source}`);
   checkNotAmong([source], out);
   let isBuilt = false;
-  const builder = await bundler(source, out, ({ text, errors }) => {
+  const builder = await bundler(source, out, async ({ text, errors }) => {
     try {
-      if (text !== undefined) write(out, text);
+      if (text !== undefined) await write(out, text);
     } catch (error) {
       errors.push((error as Error).message);
     }
@@ -137,12 +138,12 @@ function checkNotAmong(inputs: string[], out: string): void {
 }
 
 /** Replaces a file in one step, so that a node which watches it never reads a part. */
-function write(out: string, text: string): void {
+async function write(out: string, text: string): Promise<void> {
   const draft = `${out}.${process.pid}.tmp`;
   mkdirSync(dirname(out), { recursive: true });
   try {
     writeFileSync(draft, text);
-    renameSync(draft, out);
+    await retryWhileBusy(() => renameSync(draft, out));
   } finally {
     rmSync(draft, { force: true });
   }

@@ -1,6 +1,7 @@
 // A shelf in a folder, with a file for each record.
 
 import { coded } from "../border.js";
+import { retryWhileBusy } from "../busy.js";
 import { type Bytes, CIPHER, FORMAT, newer, type Shelf, USES } from "./shelf.js";
 
 /** The files that are written at a time, so that they wait for the disk together. */
@@ -50,11 +51,13 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
     const draft = `${name}~${crypto.randomUUID()}`;
     const file = await open(at(draft), "wx", 0o600);
     try {
-      await file.writeFile(content);
-      await file.sync();
-      await place(at(draft), at(name));
+      // While it is open here, no other process could replace it on Windows.
+      await file
+        .writeFile(content)
+        .then(() => file.sync())
+        .finally(() => file.close());
+      await retryWhileBusy(() => place(at(draft), at(name)));
     } finally {
-      await file.close();
       await remove(draft);
     }
   };

@@ -350,3 +350,29 @@ test("without `keep`, pending commands are listed too", async (context) => {
   assert.deepEqual([...new Set(seen)], ["PlaceOrder new-1 north false", "Own new-2 west false"]);
   assert.deepEqual([db.pending, db.storage], [[], undefined]);
 });
+
+test("a record is replaced although Windows refuses that while either file is open", async (context) => {
+  const { folder } = device(context);
+  const files = process.getBuiltinModule("fs/promises");
+  const opened = new Set();
+  let readers = 0;
+  context.mock.method(process, "getBuiltinModule", () => ({
+    ...files,
+    async open(path, ...rest) {
+      const file = await files.open(path, ...rest);
+      opened.add(path);
+      return file.on("close", () => opened.delete(path));
+    },
+    async rename(from, to) {
+      if (opened.has(from) || readers-- > 0) throw Object.assign(new Error("in use"), { code: "EPERM" });
+      await files.rename(from, to);
+    },
+  }));
+  const store = await Store.open({ user: "ann", folder });
+  await store.put(ROWS, "list", "old");
+
+  readers = 2;
+  await store.put(ROWS, "list", "new");
+
+  assert.deepEqual([...(await store.read(ROWS))], [["list", "new"]]);
+});
