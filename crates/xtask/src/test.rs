@@ -20,6 +20,7 @@ mod rust;
 mod step;
 mod tidy;
 mod wasm;
+mod windows;
 
 use std::process::ExitCode;
 use std::thread;

@@ -7,7 +7,7 @@ use anyhow::Result;
 use super::gate::Gate;
 use super::{
     analysis, deploy, e2e, javascript, manual, openapi, package, python, readme, released, rust,
-    tidy, wasm,
+    tidy, wasm, windows,
 };
 use crate::{api, bench, simulate};
 
@@ -94,6 +94,7 @@ pub(super) const FULL: &[Step] = &[
     step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
     step("openapi", "a node responds as /openapi.json says, by Schemathesis", openapi::run),
+    step("windows", "the command for Windows, under Wine", windows::run),
     step("readme", "the commands in README.md, with the packaged crates", readme::run),
     step("tutorial", "`npx everview init` and the tutorial, from the tarballs", e2e::tutorial),
     step("alerts", "the alert rules fire when they should, by promtool", deploy::alerts),
