@@ -15,23 +15,25 @@ concurrency:
   group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
+env:
+  # The version in Cargo.toml. A later Clippy has new lints, which would fail any change.
+  RUSTUP_TOOLCHAIN: "1.95"
+
 jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     env:
       NATS_VERSION: v2.15.1
-      # The version in Cargo.toml. A later Clippy has new lints, which would fail any change.
-      RUSTUP_TOOLCHAIN: "1.95"
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install --profile minimal -c clippy,rustfmt -t wasm32-unknown-unknown,x86_64-unknown-none "$RUSTUP_TOOLCHAIN"
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           # The oldest that the README promises.
           node-version: "20.19"
       # It fetches the programs of the static analysis, whose steps are skipped without it.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /home/runner/.local/bin/micromamba
       - uses: taiki-e/install-action@nextest
@@ -59,14 +61,17 @@ jobs:
       run:
         shell: bash
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
       - uses: Swatinem/rust-cache@v2
       - run: cargo build --locked --package everview-server
+      - if: runner.os == 'Windows'
+        run: EVERVIEW=target/debug/everview.exe node --test tests/windows/node.test.mjs
       - run: cargo test --locked --package everview-core --package everview-server
 
   # With the advisories of today, which need a network.
   licences-and-advisories:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - uses: EmbarkStudios/cargo-deny-action@v2

@@ -24,20 +24,32 @@ jobs:
             system: macos-15
           - platform: darwin-x64
             system: macos-15-intel
-          # The oldest Ubuntu, since the program needs at least the glibc of its build.
+          # In an old system, since the program needs at least the glibc of its build: 2.35.
           - platform: linux-arm64
-            system: ubuntu-22.04-arm
+            system: ubuntu-24.04-arm
+            container: buildpack-deps:22.04
           - platform: linux-x64
-            system: ubuntu-22.04
+            system: ubuntu-24.04
+            container: buildpack-deps:22.04
           - platform: win32-x64
             system: windows-2025
     runs-on: ${{ matrix.system }}
+    container: ${{ matrix.container }}
     timeout-minutes: 150
     env:
       PLATFORM: ${{ matrix.platform }}
+      # The version in Cargo.toml, which CI tests.
+      RUSTUP_TOOLCHAIN: "1.95"
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - name: Install rustup, which the container lacks
+        if: matrix.container
+        run: |
+          curl --fail --silent --show-error --proto =https https://sh.rustup.rs | sh -s -- -y --default-toolchain none
+          echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: rustup toolchain install --profile minimal -t wasm32-unknown-unknown "$RUSTUP_TOOLCHAIN"
+      - uses: actions/setup-node@v7
         with:
           node-version: "22"
       - run: echo "VERSION=$(node -p 'require("./package.json").version')" >> "$GITHUB_ENV"
@@ -64,7 +76,7 @@ jobs:
           else
             tar -czf "../../assets/$name.tar.gz" everview LICENSE-*
           fi
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.platform }}
           path: target/assets
@@ -76,11 +88,11 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - run: sha256sum everview-* > SHA256SUMS
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: .

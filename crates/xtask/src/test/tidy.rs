@@ -82,9 +82,17 @@ fn version_problems() -> Result<Vec<String>> {
         ("package.json", package["version"].as_str().unwrap_or("none").to_owned()),
     ];
     let others = copies.iter().filter(|(_, found)| *found != version);
-    Ok(others
+    let mut problems: Vec<_> = others
         .map(|(file, found)| format!("{file}: expected version {version}, found {found}"))
-        .collect())
+        .collect();
+    let rust = project::setting("Cargo.toml", &["workspace", "package", "rust-version"])?;
+    let toolchain = format!("RUSTUP_TOOLCHAIN: \"{rust}\"");
+    for file in [".github/workflows/ci.yml", ".github/workflows/release.yml"] {
+        if !project::read(file)?.contains(&toolchain) {
+            problems.push(format!("{file}: expected {toolchain}, as in Cargo.toml"));
+        }
+    }
+    Ok(problems)
 }
 
 fn file_problems(path: &Path, text: &str) -> Vec<String> {
