@@ -54,6 +54,7 @@ fn package_tests(gate: &mut Gate) -> Result<Command> {
     test.args(
         ["history", "receivers", "services"].map(|name| format!("test/reactions/{name}.test.mjs")),
     );
+    test.arg("test/options.test.mjs").env("XTASK", project::target("debug/xtask"));
     test.env("EVERVIEW", rust::server()?);
     Ok(test)
 }
