@@ -39,6 +39,8 @@ mod trial;
 #[cfg(not(target_family = "wasm"))]
 mod unmatched;
 #[cfg(not(target_family = "wasm"))]
+mod upcasters;
+#[cfg(not(target_family = "wasm"))]
 mod zones;
 
 /// Returns how many of so many random cases to try: all if `EVERVIEW_FULL` is set, otherwise a sample.

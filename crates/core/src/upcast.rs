@@ -2,7 +2,7 @@
 //!
 //! Versions are named like event types, for example `OrderPlaced.v1`. An [`Upcaster`] leads from
 //! one version to another, and an event goes on until no upcaster starts from its version. The log
-//! keeps what was recorded; only projectors see the converted event.
+//! keeps what was recorded; only projectors and deciders see the converted event.
 
 mod chain;
 mod recipe;
@@ -21,6 +21,7 @@ use crate::order;
 use crate::sql::{EvaluateError, Expr, Leaf, Name, PathStep, Scope, SqlError, parse_expr};
 use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value};
 use recipe::Recipe;
+pub(crate) use recipe::is_corrected;
 
 /// An upcaster that cannot be used: the version that it starts from, and what is wrong.
 #[derive(Debug, Clone, PartialEq, Eq)]

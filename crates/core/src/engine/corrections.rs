@@ -3,9 +3,9 @@
 use alloc::vec::Vec;
 
 use super::{Engine, ViewState};
-use crate::Value;
 use crate::sql::{Expr, Function, Leaf, ZoneStep};
 use crate::time::moment;
+use crate::{Value, upcast};
 
 /// A correction of results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,6 +14,8 @@ pub(super) enum Correction {
     Comparisons,
     /// `ILIKE` knows all scripts, and a local time stays one.
     LettersAndLocalTimes,
+    /// Upcasters compute objects and lists, and rename all fields at once.
+    Upcasters,
 }
 
 impl Correction {
@@ -24,6 +26,7 @@ impl Correction {
             Self::LettersAndLocalTimes => {
                 matches!(node, Expr::Call(Function::LikeInAnyCase, _)) || may_be_local(node)
             }
+            Self::Upcasters => false,
         }
     }
 }
@@ -32,6 +35,14 @@ impl Engine {
     /// Returns true if a correction may have changed an expression of a view.
     pub(super) fn is_corrected(&self, view: &ViewState, correction: Correction) -> bool {
         self.has_node(view, |node| correction.concerns(node))
+            || correction == Correction::Upcasters && self.reads_corrected_upcaster(view)
+    }
+
+    fn reads_corrected_upcaster(&self, view: &ViewState) -> bool {
+        self.definitions.upcasters.iter().any(|(from, upcaster)| {
+            self.views.upcasters.ends(from).iter().any(|end| view.clauses(end).is_some())
+                && upcast::is_corrected(upcaster)
+        })
     }
 
     pub(super) fn has_node(&self, view: &ViewState, is_it: impl Fn(&Expr<Leaf>) -> bool) -> bool {

@@ -98,7 +98,7 @@ impl fmt::Display for Warning {
             Concern::Outdated => write!(
                 f,
                 "view `{view}`: its rows come from a snapshot of a release that had wrong results for some \
-                 comparisons, for ILIKE or for local times; read the events again to be sure"
+                 comparisons, for ILIKE, for local times or for upcasters; read the events again to be sure"
             ),
             Concern::MixedTimes { column } => write!(
                 f,

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use super::{Lookup, UpcastProblem, UpcastScope, Wrong, compile, part, wrong};
 use crate::cell::Dictionary;
 use crate::json::{Json, quote};
-use crate::sql::Expr;
+use crate::sql::{EvaluateError, Expr, Function};
 use crate::{Event, Split, Upcaster, UpcasterProblem};
 
 /// A compiled declared upcaster. All its expressions see the event as it was before.
@@ -63,14 +63,17 @@ impl Recipe {
         for (name, value) in data.members() {
             fields.put(&name, value.text().into());
         }
-        for (from, to) in &self.rename {
-            if let Some(value) = fields.take(from) {
-                fields.put(to, value);
-            }
+        // All renamed fields are taken out first, so that one may get the former name of another.
+        let renamed: Vec<_> =
+            self.rename.iter().filter_map(|(from, to)| Some((to, fields.take(from)?))).collect();
+        for (name, value) in renamed {
+            fields.put(name, value);
         }
         for (field, split) in &self.split {
-            fields.take(field);
-            split_text(data.get(field), field, split, &mut fields)?;
+            let taken = fields.take(field);
+            // A field that was renamed may still be split under its former name.
+            let value = taken.as_deref().map(Json::from_checked).or_else(|| data.get(field));
+            split_text(value, field, split, &mut fields)?;
         }
         for (field, expr) in &self.default {
             if fields.get(field).is_none_or(|value| *value == "null") {
@@ -87,11 +90,11 @@ impl Recipe {
     }
 }
 
-fn split_text<'e>(
-    value: Option<Json<'e>>,
+fn split_text(
+    value: Option<Json<'_>>,
     field: &str,
     split: &Split,
-    fields: &mut ObjectFields<'e>,
+    fields: &mut ObjectFields<'_>,
 ) -> Result<(), UpcastProblem> {
     let text = match value.filter(|value| !value.is_null()) {
         None => None,
@@ -112,23 +115,89 @@ fn split_text<'e>(
     Ok(())
 }
 
-/// Returns the value of an expression as JSON. A part of the event that is only copied stays as it
-/// is, whatever it holds.
+/// Returns the value of a computed field as JSON.
 fn json<'e>(
     verb: &str,
     field: &str,
     expr: &Expr<Lookup>,
     scope: &mut UpcastScope<'e>,
 ) -> Result<Cow<'e, str>, UpcastProblem> {
-    if let Expr::Leaf(Lookup::Data(name)) = expr {
-        return Ok(part(scope.event, name).map_or("null", Json::text).into());
+    evaluate_json(expr, scope)
+        .map_err(|error| UpcastProblem::Evaluate { place: format!("{verb}.{field}"), error })
+}
+
+/// Returns the value of an expression as JSON. A part of the event that is only copied stays as it
+/// is, whatever it holds.
+///
+/// SQL holds objects and lists as texts, and only the expression that gave a text tells whether the
+/// text is JSON. So this function follows the branch that a choice takes for the event.
+fn evaluate_json<'e>(
+    expr: &Expr<Lookup>,
+    scope: &mut UpcastScope<'e>,
+) -> Result<Cow<'e, str>, EvaluateError> {
+    match expr {
+        Expr::Leaf(Lookup::Data(name)) => {
+            Ok(part(scope.event, name).map_or("null", Json::text).into())
+        }
+        Expr::Case(arms, otherwise) => {
+            for (when, then) in arms {
+                if when.is_true("WHEN", scope)? {
+                    return evaluate_json(then, scope);
+                }
+            }
+            evaluate_json(otherwise, scope)
+        }
+        Expr::Call(Function::Coalesce, arguments) => {
+            for argument in arguments {
+                if !argument.evaluate(scope)?.is_null() {
+                    return evaluate_json(argument, scope);
+                }
+            }
+            Ok("null".into())
+        }
+        Expr::Call(Function::NullIf, arguments) if !expr.evaluate(scope)?.is_null() => {
+            evaluate_json(&arguments[0], scope)
+        }
+        _ => {
+            let cell = expr.evaluate(scope)?;
+            let mut json = String::new();
+            scope.dictionary.value(cell).write_json(makes_json(expr), &mut json);
+            Ok(json.into())
+        }
     }
-    let cell = expr
-        .evaluate(scope)
-        .map_err(|error| UpcastProblem::Evaluate { place: format!("{verb}.{field}"), error })?;
-    let mut json = String::new();
-    scope.dictionary.value(cell).write_json(false, &mut json);
-    Ok(json.into())
+}
+
+const fn makes_json(expr: &Expr<Lookup>) -> bool {
+    matches!(expr, Expr::Call(Function::Part | Function::Json(..), _))
+}
+
+/// Returns true if an expression may give an object or a list in another way than by one copied field.
+fn may_compute_json(expr: &Expr<Lookup>) -> bool {
+    let may_be_json = |branch: &Expr<Lookup>| {
+        matches!(branch, Expr::Leaf(Lookup::Data(_))) || may_compute_json(branch)
+    };
+    match expr {
+        Expr::Case(arms, otherwise) => {
+            arms.iter().any(|(_, then)| may_be_json(then)) || may_be_json(otherwise)
+        }
+        Expr::Call(Function::Coalesce | Function::NullIf, arguments) => {
+            arguments.iter().any(may_be_json)
+        }
+        _ => makes_json(expr),
+    }
+}
+
+/// Returns true if an earlier release may have made other data with an upcaster. Those releases wrote
+/// computed objects and lists as texts, and lost a field that was renamed to one that is renamed or split.
+pub(crate) fn is_corrected(upcaster: &Upcaster) -> bool {
+    let Ok(Recipe { rename, split, default, compute, .. }) = Recipe::compile(upcaster) else {
+        return false;
+    };
+    let is_moved_on = |name: &String| {
+        rename.iter().any(|(from, _)| from == name) || split.iter().any(|(field, _)| field == name)
+    };
+    rename.iter().any(|(_, to)| is_moved_on(to))
+        || default.iter().chain(&compute).any(|(_, expr)| may_compute_json(expr))
 }
 
 /// The fields of an object in their order, with their values as JSON.

@@ -72,6 +72,48 @@ fn an_event_goes_through_every_version_to_the_last() {
 }
 
 #[test]
+fn a_computed_field_is_json_if_the_branch_that_gave_it_is() {
+    let data = r#"{"list":[1],"object":{"name":"Ada"},"text":"[1]","price":5.0}"#;
+    for (expression, expected) in [
+        ("json_object('a', json(data.list), 'b', data.price > 1)", r#"{"a":[1],"b":true}"#),
+        ("json_array(data.text, NULL)", r#"["[1]",null]"#),
+        ("json(data.text)", "[1]"),
+        ("json_array_length(data.list)", "1"),
+        ("data.object -> 'name'", r#""Ada""#),
+        ("data -> 'object'", r#"{"name":"Ada"}"#),
+        ("data ->> 'list'", r#""[1]""#),
+        ("coalesce(data.missing, data.list)", "[1]"),
+        ("coalesce(data.text, json_array())", r#""[1]""#),
+        ("coalesce(data.missing, json_array())", "[]"),
+        ("coalesce(data.price, 0)", "5.0"),
+        ("coalesce(data.missing, NULL)", "null"),
+        ("CASE WHEN data.price > 9 THEN json_array() ELSE '{}' END", r#""{}""#),
+        ("iif(data.price > 1, data.object, 'none')", r#"{"name":"Ada"}"#),
+        ("nullif(data.list, '[]')", "[1]"),
+        ("nullif(data.list, '[1]')", "null"),
+    ] {
+        let remove = ["list", "object", "text", "price"].map(String::from).into();
+        let upcaster = Upcaster { compute: pairs(&[("new", expression)]), remove, ..to("B") };
+        let found = lift(&mut compile(&[("A", upcaster)]).unwrap(), "A", data);
+        assert_eq!(found, alloc::format!(r#"B {{"new":{expected}}}"#), "{expression}");
+    }
+}
+
+#[test]
+fn a_renamed_field_may_take_the_name_of_another_or_be_split() {
+    let into = alloc::vec!["first".into(), "last".into()];
+    let upcaster = Upcaster {
+        rename: pairs(&[("from", "to"), ("to", "from"), ("who", "name")]),
+        split: alloc::vec![("name".into(), Split { by: " ".into(), into })],
+        ..to("B")
+    };
+    assert_eq!(
+        lift(&mut compile(&[("A", upcaster)]).unwrap(), "A", r#"{"from":1,"to":2,"who":"A K"}"#),
+        r#"B {"to":1,"from":2,"first":"A","last":"K"}"#
+    );
+}
+
+#[test]
 fn the_version_may_be_a_field_of_the_event() {
     let version = |number: u64, next: &str| {
         let version = Some("data.version".into());

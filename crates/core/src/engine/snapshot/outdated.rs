@@ -14,12 +14,13 @@ use crate::engine::corrections::Correction;
 use crate::engine::{Engine, RestoreError};
 
 /// The names of the marks.
-const MARKS: [(Correction, &str); 2] = [
+const MARKS: [(Correction, &str); 3] = [
     (Correction::Comparisons, "everview:rules"),
     (Correction::LettersAndLocalTimes, "everview:rules:2"),
+    (Correction::Upcasters, "everview:rules:upcasters"),
 ];
 
-/// Returns the number of a mark. A release that does not know the second mark copies it into its own
+/// Returns the number of a mark. A release that does not know a later mark copies it into its own
 /// snapshots, so that one holds only at the position that it names.
 fn number(correction: Correction, head: Position) -> u64 {
     if correction == Correction::Comparisons { 1 } else { head.get() }
@@ -38,7 +39,7 @@ pub(super) fn take_marks(
 }
 
 impl Engine {
-    /// Returns the marks for a snapshot. The second is left out where it says nothing.
+    /// Returns the marks for a snapshot. The later ones are left out where they say nothing.
     pub(super) fn marks(&self) -> impl Iterator<Item = (&str, Option<u64>)> {
         let is_current = !self.views.all.iter().any(|view| view.is_outdated);
         let is_needed = move |(correction, _): &(Correction, &str)| {

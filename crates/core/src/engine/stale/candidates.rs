@@ -117,6 +117,8 @@ impl Engine {
             engine.receive(&mut reader, [json, "\n"].concat().as_bytes());
             engine.seek_tables(next);
             let event = engine.log.get(next)?;
+            let lifted = engine.lift(&event).ok().flatten();
+            let data = lifted.as_ref().map_or(&*event.data, |lifted| &lifted.data);
             let table = &mut engine.views.all[index].table;
             table.aside.truncate(Position::START);
             for slot in slots..table.slots() {
@@ -126,7 +128,7 @@ impl Engine {
                 let mut values = vec![Value::text(event.subject)];
                 // An event that makes a row of a new key has told what it means.
                 if slots == table.slots() {
-                    view.add_names("", Json::from_checked(&event.data), &mut values, search);
+                    view.add_names("", Json::from_checked(data), &mut values, search);
                 }
                 let keys = if table.key_width() == 1 { &values[..] } else { &values[..1] };
                 let key = |value: &Value| (vec![value.clone(); table.key_width()], *position);
