@@ -129,6 +129,8 @@ pub(crate) struct Views {
     /// A permit for each byte that further commits may take in the queue.
     queue_bytes: Arc<Semaphore>,
     pub(crate) slices: Arc<Slices>,
+    /// The types from and to which each upcaster in Rust converts.
+    pub(crate) rust_upcasters: Arc<[(String, String)]>,
 }
 
 impl Views {
@@ -141,31 +143,29 @@ impl Views {
         let (messages, received) = mpsc::channel();
         let (sender, state) = watch::channel(ViewsState::default());
         let (alive, begun) = mpsc::channel::<()>();
-        let (refused, refusal) = mpsc::channel();
+        let (made, outcome) = mpsc::channel();
         let slices = Arc::<Slices>::default();
         let shared = Arc::clone(&slices);
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
                 Err(error) => {
-                    let _ = refused.send(error);
+                    let _ = made.send(Err(error));
                     return;
                 }
             };
-            drop(refused);
+            let _ = made.send(Ok(engine.rust_upcasters()));
             let folding = Folding::start(engine, archive, (sender, Relations::new(shared)));
             drop(alive);
             folding.run(&received);
         };
         let thread = thread::Builder::new().name("views".into()).spawn(run);
         let thread = thread.map_err(|error| LogError::Other(error.into()))?;
-        if let Ok(error) = refusal.recv() {
-            return Err(error);
-        }
+        let rust_upcasters = outcome.recv().ok().transpose()?.unwrap_or_default().into();
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
         let queue_bytes = Arc::new(Semaphore::new(MAX_WAITING_BYTES));
-        Ok((Self { messages, state, queue_bytes, slices }, thread))
+        Ok((Self { messages, state, queue_bytes, slices, rust_upcasters }, thread))
     }
 
     /// Runs a closure on an engine with all events, which must end with its playhead at the head.

@@ -20,6 +20,7 @@ mod rules;
 mod shared;
 mod source;
 mod trial;
+mod upcasters;
 mod user;
 
 use std::sync::mpsc::{Receiver, channel};

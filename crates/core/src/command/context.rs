@@ -162,6 +162,17 @@ impl<'a> Context<'a> {
         self.log().map_or(Ok(None), |log| log.upcast(event))
     }
 
+    /// Returns true if the log can be read on this thread.
+    pub(super) fn has_log_here(&self) -> bool {
+        self.log.is_some_and(|log| log.get().is_some())
+    }
+
+    /// Returns true if upcasters may give an event one of these types in the end.
+    pub(super) fn may_lift_to(&self, event: &Event<'_>, types: &[&str]) -> bool {
+        let ends = self.log().map(|log| log.upcast_types(event.event_type)).unwrap_or_default();
+        ends.iter().any(|end| types.contains(&end.as_str()))
+    }
+
     /// Returns the log. On another thread it returns none, and tells the bus.
     fn log(&self) -> Option<&'a dyn EventStore> {
         let log = self.log?.get();

@@ -324,8 +324,9 @@ pub(super) fn read_command<C: Message>(
         .map_err(|error| DispatchError::InvalidCommand { command_type: command_type.into(), error })
 }
 
-/// Reads a typed event: as it was recorded, or upcast if the decider knows only the later version.
-/// Returns none if it knows neither, since others may write to the stream too.
+/// Reads a typed event. The event is upcast, unless the decider has a variant of its own for the
+/// recorded version. Returns none if the decider knows no version of the event, since others may write
+/// to the stream too.
 pub(super) fn read_event<E: Message>(
     event: &Event<'_>,
     context: &Context<'_>,
@@ -335,13 +336,26 @@ pub(super) fn read_event<E: Message>(
         E::read(event_type, data).map(Some).map_err(|error| unreadable(event, &error))
     };
     if E::TYPES.contains(&event.event_type) {
-        return read(event.event_type, &event.data);
+        let recorded = || read(event.event_type, &event.data);
+        // An upcaster with a `version` converts events that have the latest type already.
+        return match context.has_log_here().then(|| context.lift(event)) {
+            // A decider that knows only the old fields keeps getting those.
+            Some(Ok(Some(Draft { event_type, data }))) if event_type == event.event_type => {
+                read(&event_type, &data).or_else(|error| recorded().map_err(|_| error))
+            }
+            Some(Err(error)) if context.may_lift_to(event, &[event.event_type]) => {
+                Err(unreadable(event, &error))
+            }
+            _ => recorded(),
+        };
     }
     match context.lift(event) {
         Ok(Some(Draft { event_type, data })) if E::TYPES.contains(&&*event_type) => {
             read(&event_type, &data)
         }
-        Err(error) if E::TYPES.contains(&&*error.to) => Err(unreadable(event, &error)),
+        Err(error) if E::TYPES.contains(&&*error.to) || context.may_lift_to(event, E::TYPES) => {
+            Err(unreadable(event, &error))
+        }
         _ => Ok(None),
     }
 }

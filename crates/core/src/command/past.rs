@@ -1,7 +1,7 @@
 //! A log as it was at an earlier position, to decide commands from.
 
 use alloc::borrow::Cow;
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::store::{EventStore, StoreError};
@@ -142,6 +142,10 @@ impl EventStore for Past<'_> {
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
         self.views.map_or(Ok(None), |engine| EventStore::upcast(engine, event))
+    }
+
+    fn upcast_types(&self, event_type: &str) -> Vec<String> {
+        self.views.map(|engine| engine.upcast_types(event_type)).unwrap_or_default()
     }
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {

@@ -1,7 +1,7 @@
 //! The log as the command bus sees it.
 
 use alloc::boxed::Box;
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::cell::Cell;
 
@@ -70,6 +70,13 @@ pub trait EventStore {
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
         let _ = event;
         Ok(None)
+    }
+
+    /// Returns the types that upcasters may give events of a type in the end.
+    #[doc(hidden)]
+    fn upcast_types(&self, event_type: &str) -> Vec<String> {
+        let _ = event_type;
+        Vec::new()
     }
 
     /// Returns true if [`EventStore::append_all`] may get events of several streams. Nobody else may
@@ -225,6 +232,10 @@ impl EventStore for Engine {
         Ok(lifted.map(|it| Draft { event_type: it.event_type.into(), data: it.data }))
     }
 
+    fn upcast_types(&self, event_type: &str) -> Vec<String> {
+        self.lifted_to(event_type).into_iter().map(Into::into).collect()
+    }
+
     fn has_event(&mut self, source: &str, id: &str) -> bool {
         self.log_mut().has_event(source, id)
     }
@@ -329,6 +340,10 @@ impl EventStore for UserStore<'_> {
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
         EventStore::upcast(&*self.engine, event)
+    }
+
+    fn upcast_types(&self, event_type: &str) -> Vec<String> {
+        self.engine.upcast_types(event_type)
     }
 
     fn receipt(&self, key: &str) -> Option<Receipt> {

@@ -49,6 +49,24 @@ impl Engine {
         self.views.upcasters.lift(event)
     }
 
+    /// Returns the types that upcasters may give events of a type in the end.
+    pub(crate) fn lifted_to(&self, event_type: &str) -> Vec<&str> {
+        self.views.upcasters.ends(event_type)
+    }
+
+    /// Returns the types from and to which each upcaster of [`Engine::upcast`] converts, in their order.
+    #[doc(hidden)]
+    pub fn rust_upcasters(&self) -> Vec<(String, String)> {
+        self.program.upcasters.iter().map(|it| (it.from.clone(), it.to.clone())).collect()
+    }
+
+    /// Returns the result of the upcaster of [`Engine::upcast`] that starts from an event's type.
+    #[doc(hidden)]
+    pub fn run_rust_upcaster(&self, event: &Event<'_>) -> Option<Result<String, String>> {
+        let upcaster = self.program.upcasters.iter().find(|it| it.from == event.event_type)?;
+        Some((upcaster.code)(event))
+    }
+
     /// Returns true if it has views or upcasters beside those of its definitions.
     pub fn has_code(&self) -> bool {
         !self.program.projectors.is_empty() || !self.program.upcasters.is_empty()

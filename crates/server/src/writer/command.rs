@@ -83,7 +83,9 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             let found = group.version(&command.stream, self.log.as_mut())?;
             return Err(WriteError::Precondition { stream: command.stream.clone(), found }.into());
         }
-        self.fold_ahead(group, dispatch)?;
+        let folded = self.fold_ahead(group, dispatch);
+        self.views.check_upcasters().map_err(Halt::NotYet)?;
+        folded?;
         let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);
         if command.expected_version.is_none() && !precondition.is_empty() {
             let found = group.version(&command.stream, self.log.as_mut())?;
@@ -99,7 +101,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let epoch = self.log.as_mut().history().epoch();
         let (bus, mut store) = self.bus_and_store(group, right);
         let outcome = bus.dispatch_envelope(&mut store, epoch, now, &envelope);
-        let failure = store.failure.take();
+        let failure = store.failure.take().or(self.views.check_upcasters().err().map(Halt::NotYet));
         self.close_transaction(group, start)?;
         match failure {
             // The command was decided without some events, rows or receipts, so neither its events nor its
@@ -194,6 +196,11 @@ impl StreamEvent {
         let event = record.stored_event()?;
         let Record { position, epoch, version, json } = record;
         Ok(Self { position, epoch, version, event, json })
+    }
+
+    pub(super) fn copy_of(event: &Event<'_>) -> Self {
+        let Event { position, epoch, version, .. } = *event;
+        Self { position, epoch, version, event: event.to_new(), json: event.raw.to_string() }
     }
 
     pub(super) fn as_event(&self) -> Event<'_> {
@@ -362,6 +369,10 @@ impl EventStore for DecisionLog<'_> {
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
         EventStore::upcast(&self.views.borrow().upcasters, event)
+    }
+
+    fn upcast_types(&self, event_type: &str) -> Vec<String> {
+        self.views.borrow().upcasters.upcast_types(event_type)
     }
 
     fn append_all(

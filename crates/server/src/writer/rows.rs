@@ -3,6 +3,7 @@
 //! The views have every event that is written, but not those of the open group. So a row is read only
 //! if no event of the group can change its view. Otherwise the group is written first.
 
+use std::rc::Rc;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -12,10 +13,11 @@ use everview_core::{Definitions, Engine, Key, Stale, Value};
 use everview_protocol::definitions;
 
 use super::group::Group;
+use super::upcasters::UpcasterProxies;
 use crate::views::{RangeScans, Views};
 
 /// How long the writer waits for a row. It also renews the lease, so it cannot wait long.
-const PATIENCE: Duration = Duration::from_millis(100);
+pub(super) const PATIENCE: Duration = Duration::from_millis(100);
 
 /// Why a command cannot be decided now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,8 +43,9 @@ pub(crate) struct NeededRow {
 /// The views as the writer sees them.
 pub(super) struct WriterViews {
     pub(super) views: Views,
-    /// An engine without views and events, which has the upcasters of the definitions.
+    /// An engine without views and events, which has the upcasters of the definitions and of the program.
     pub(super) upcasters: Engine,
+    proxies: Option<Rc<UpcasterProxies>>,
     /// The views of the definitions. In a cluster, the thread of the views learns of them later.
     names: Vec<String>,
     /// Alive until the views reach the writer's last task. If it has given up on that, nobody waits meanwhile.
@@ -51,7 +54,19 @@ pub(super) struct WriterViews {
 
 impl WriterViews {
     pub(super) fn new(views: Views) -> Self {
-        Self { views, upcasters: Engine::default(), names: Vec::new(), missed: Weak::new() }
+        let mut upcasters = Engine::default();
+        let proxies = Some(UpcasterProxies::add_to(&mut upcasters, &views));
+        Self { upcasters, proxies, ..Self::without_rust_upcasters(views) }
+    }
+
+    pub(super) fn without_rust_upcasters(views: Views) -> Self {
+        let upcasters = Engine::default();
+        Self { views, upcasters, proxies: None, names: Vec::new(), missed: Weak::new() }
+    }
+
+    /// Returns an error if an upcaster in Rust could not be reached since the last call.
+    pub(super) fn check_upcasters(&self) -> Result<(), NotYet> {
+        self.proxies.as_deref().map_or(Ok(()), UpcasterProxies::check)
     }
 
     /// Takes the upcasters of definitions. Returns true if they are others than before.

@@ -32,6 +32,7 @@ mod stale;
 mod status;
 mod times;
 mod transactions;
+mod upcasters;
 mod views;
 mod views_file;
 

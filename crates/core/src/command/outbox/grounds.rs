@@ -165,6 +165,10 @@ impl EventStore for RecordingStore<'_, '_> {
         self.store.upcast(event)
     }
 
+    fn upcast_types(&self, event_type: &str) -> Vec<String> {
+        self.store.upcast_types(event_type)
+    }
+
     fn receipt(&self, key: &str) -> Option<Receipt> {
         self.store.receipt(key)
     }
