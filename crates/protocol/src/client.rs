@@ -12,6 +12,7 @@ mod following;
 mod keeping;
 mod line;
 mod message;
+mod older_types;
 mod opening;
 mod outdated;
 mod phase;
@@ -37,6 +38,7 @@ use line::Line;
 pub use message::{
     AnswerHead, ClientError, ClientInput, ClientOutput, FeedPace, Fetch, Progress, Status, Target,
 };
+use older_types::OlderTypes;
 use opening::Opening;
 pub use phase::{Phase, Signal, TRANSITIONS};
 pub use predictions::{Ahead, CommandStage, Predictions};
@@ -86,6 +88,7 @@ pub struct Client {
     nodes: Vec<String>,
     /// The path of the events that pass a filter; none for the whole log.
     filter: Option<String>,
+    older_types: OlderTypes,
     /// The owner of the key or token, as the nodes have last told it.
     identity: Identity,
     /// The number of times that the log was loaded anew, and the earliest time of the next one.
@@ -120,6 +123,7 @@ impl Client {
             heard: now,
             nodes: Vec::new(),
             filter: None,
+            older_types: OlderTypes::default(),
             identity: Identity::default(),
             reloads: (0, now),
             exchanges: Vec::new(),
@@ -174,6 +178,7 @@ impl Client {
         if self.mirror.is_some() && self.phase != Phase::Closed {
             self.go_on_from_kept();
             self.repair_slice();
+            self.repair_filter();
             self.follow();
             self.ask_for_definitions();
             self.send();

@@ -29,7 +29,7 @@ const RELOAD_MS: i64 = 600_000;
 pub(super) struct Agreement {
     /// The server's definitions, and what they say if they can be read.
     pub(super) text: String,
-    theirs: Option<Rc<Definitions>>,
+    pub(super) theirs: Option<Rc<Definitions>>,
     /// The last of the server's definitions that the engine had.
     shared: Option<Rc<Definitions>>,
     /// True if the server's have changed since the start, and since the engine was last looked at.
@@ -106,6 +106,7 @@ impl Client {
     /// while its views are at the last event of the server, and show no predictions.
     pub fn compare(&mut self, engine: &Engine) {
         self.check_own_views(engine);
+        self.note_upcasters(engine);
         let (is_live, agreement) = (self.status() == Status::Live, &mut self.agreement);
         let Some(link) = self.mirror.as_ref().map(crate::wire::Mirror::link) else { return };
         let are_own =

@@ -55,8 +55,8 @@ impl Client {
     fn new_link(&mut self) -> Link {
         let (seed, now) = (self.line.rng.next_u64(), Timestamp::from_millis(self.now));
         let mut link = Link::new(self.nodes.clone(), seed, now);
-        if let Some(path) = &self.filter {
-            link.narrow(path.clone());
+        if let Some(path) = self.widened_filter() {
+            link.narrow(path);
         } else if self.needs_slice() {
             link.narrow_to_slice();
         }
@@ -76,6 +76,7 @@ impl Client {
         self.renewal.is_under_way = false;
         self.abort(&is_events);
         (self.feed.next, self.opening.goal) = (None, Some(self.position()));
+        self.older_types.requested = self.needed_older_types();
         let link = self.new_link();
         if let Some(mirror) = &mut self.mirror {
             mirror.start_over(link);

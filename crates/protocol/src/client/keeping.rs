@@ -66,6 +66,7 @@ impl Client {
         }
         self.nodes.first()?;
         self.filter = text_at(head, "filter");
+        self.older_types.requested = text_at(head, "older_types");
         let has_slice = head.get("slice").is_some();
         self.identity =
             Identity { name: text_at(head, "user"), has_slice, tag: text_at(head, "tag") };
@@ -99,6 +100,7 @@ impl Client {
         for (member, text) in [
             (",\"definitions\":", Some(&self.agreement.text)),
             (",\"filter\":", self.filter.as_ref()),
+            (",\"older_types\":", self.older_types.requested.as_ref()),
             (",\"user\":", name.as_ref()),
             (",\"tag\":", tag.as_ref()),
             (",\"app\":", self.target.app.as_ref().filter(|_| !self.agreement.is_of_other_page)),

@@ -204,6 +204,7 @@ impl Client {
             self.agreement.begin(&definitions);
             self.outputs.push_back(ClientOutput::Opened { definitions, commands });
             self.signal(Signal::Answer);
+            self.older_types.requested = self.needed_older_types();
             self.begin_feed();
         }
     }

@@ -95,6 +95,8 @@ fn is_upcast_otherwise(engine: &Engine, theirs: &Definitions, view: View<'_>) ->
             && [from, old, new].into_iter().any(|it| basis.reads(it))
             && (old != new
                 || upcaster.version.is_none()
+                // A later upcaster may move the fields of this one into those that the view reads.
+                || own.upcasters.iter().any(|(next, _)| *next == upcaster.to)
                 || fields(upcaster).into_iter().any(reads_field))
     })
 }
@@ -111,7 +113,7 @@ fn is_shared(own: &Definitions, theirs: &Definitions, from: &str) -> bool {
 }
 
 /// Returns `Paid` for `Paid.v2`.
-fn type_of(version: &str) -> &str {
+pub(super) fn type_of(version: &str) -> &str {
     let numbered = version.rsplit_once(".v").filter(|(_, number)| number.parse::<u32>().is_ok());
     numbered.map_or(version, |(name, _)| name)
 }
@@ -127,6 +129,8 @@ fn fields(Upcaster { rename, split, default, compute, remove, .. }: &Upcaster) -
 
 #[cfg(test)]
 mod tests {
+    use alloc::format;
+
     use super::*;
     use crate::definitions::parse;
 
@@ -164,5 +168,22 @@ mod tests {
                 "{theirs}"
             );
         }
+    }
+
+    #[test]
+    fn another_upcaster_early_in_a_chain_outdates_the_views_at_its_end() {
+        let with_factor = |factor: u32| {
+            let chain = format!(
+                "[upcasters]
+                'Spent.v1' = {{ to = 'Spent.v2', version = 'data.v', compute.sum = 'data.n * {factor}' }}
+                'Spent.v2' = {{ to = 'Spent', version = 'data.v', rename.sum = 'cents' }}"
+            );
+            parse(&[PAGE, &chain].concat()).unwrap()
+        };
+        let mut engine = Engine::default();
+        engine.define(&with_factor(10)).unwrap();
+
+        assert_eq!(views(&engine, &with_factor(10), true).join(" "), "");
+        assert_eq!(views(&engine, &with_factor(100), true).join(" "), "total debts");
     }
 }
