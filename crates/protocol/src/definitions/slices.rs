@@ -51,12 +51,32 @@ pub fn notices(definitions: &Definitions) -> Vec<String> {
             "`retain` goes by the events of the slice"
         } else if expressions(table).any(|expression| names_position(expression)) {
             "`position` counts the events of the slice"
+        } else if reads_upcast_position(table, definitions) {
+            "`position` in an upcaster counts the events of the slice"
         } else {
             return None;
         };
         Some(format!("the view `{name}` has other rows in a slice than on the server: {reason}"))
     };
     definitions.views.iter().filter_map(notice).collect()
+}
+
+/// Returns true if a view reads events that have passed an upcaster which uses `position`.
+fn reads_upcast_position(table: &TableDefinition, definitions: &Definitions) -> bool {
+    let upcasters = &definitions.upcasters;
+    let is_read = |version: &String| {
+        let mut types = table.on.iter().flat_map(|(types, _)| types.split(',')).map(str::trim);
+        types.any(|name| name == "*" || name == version)
+    };
+    upcasters.iter().any(|(_, upcaster)| {
+        let computed = upcaster.default.iter().chain(&upcaster.compute).map(|(_, text)| text);
+        let chain = core::iter::successors(Some(&upcaster.to), |version| {
+            upcasters.iter().find(|(from, _)| from == *version).map(|(_, next)| &next.to)
+        });
+        computed.chain(&upcaster.version).any(|expression| names_position(expression))
+            // Definitions that no engine has checked may have a cycle.
+            && chain.take(upcasters.len()).any(is_read)
+    })
 }
 
 pub(crate) fn expressions(table: &TableDefinition) -> impl Iterator<Item = &String> {
@@ -175,6 +195,8 @@ mod tests {
             ("on.Moved.when = \"data.kind = 'a position here'\"", 0),
             ("on.Moved.max.at = 'abs(position)'", 1),
             ("retain.rows = 5", 1),
+            ("[upcasters.A]\nto = 'B'\ncompute.at = 'position'", 0),
+            ("on.C = {}\n[upcasters]\nA = { to = 'B', compute.at = 'position' }\nB.to = 'C'", 1),
         ] {
             assert_eq!(notices(&parse(&[VIEWS, more].concat()).unwrap()).len(), count, "{more}");
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use everview_cluster::clock::{HybridTime, Region, Stamp};
 use everview_cluster::conflict::{Change, Deed, Policy, Row, Write};
+use everview_core::command::EventStore;
 use everview_core::{
     Engine, NewEvent, Position, TableDefinition, Timestamp, Value, ViewDefinition, Written,
 };
@@ -70,8 +71,10 @@ fn change(
 ) -> Option<Change> {
     let event = engine.log().get(written.position)?;
     let EventStamp { time, region, seen } = EventStamp::of(&event.raw)?;
+    let upcast = EventStore::upcast(engine, &event).ok()?;
+    let event_type = upcast.as_ref().map_or(event.event_type, |it| &it.event_type);
     let applies =
-        |types: &str| types.split(',').any(|name| ["*", event.event_type].contains(&name.trim()));
+        |types: &str| types.split(',').any(|name| ["*", event_type].contains(&name.trim()));
     let sets =
         table.on.iter().filter(|(types, _)| applies(types)).flat_map(|(_, clause)| &clause.set);
     let after = written.delta.after.as_ref()?;
@@ -92,4 +95,34 @@ fn change(
         event: NewEvent::from_json(&event.raw).ok()?.into(),
         deed: Deed::write(set.map(|column| (&*columns[column], Write::Put(after[column].clone())))),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use everview_core::{Format, Limits, Mapping, Reader};
+    use everview_protocol::definitions::parse;
+
+    use super::*;
+
+    #[test]
+    fn an_old_event_conflicts_like_the_one_that_it_is_upcast_to() {
+        let views = "upcasters.Called.to = 'Named'
+            views.names = { key = 'subject', on.Named.set.name = 'data.name' }";
+        let mut engine = Engine::default();
+        engine.define(&parse(views).unwrap()).unwrap();
+        let mut reader =
+            Reader::new(Format::Ndjson, &Mapping::cloud_events(), "log", Limits::default())
+                .unwrap();
+        for (region, event_type) in [(1_u8, "Called"), (2, "Named")] {
+            let json = format!(
+                r#"{{"specversion":"1.0","id":"{region}","source":"/s","type":"{event_type}","subject":"a","data":{{"name":{region}}}}}"#
+            );
+            let stamped = EventStamp { time: region.into(), region, seen: 0 }.on(&json);
+            engine.read(&mut reader, (stamped + "\n").as_bytes());
+        }
+
+        let found = conflicts(&mut engine).into_iter().map(|it| (it.field, it.versions.len()));
+
+        assert_eq!(found.collect::<Vec<_>>(), [(Some("name".into()), 2)]);
+    }
 }
