@@ -4,6 +4,7 @@
 //! folded in parts, and commands of a type that was slow come one at a time. Meanwhile such commands
 //! wait outside the writer, in [`RulesStatus::wait`].
 
+mod ambiguity;
 mod compatibility;
 mod console;
 mod decider;
@@ -29,6 +30,7 @@ use serde_json::Value;
 use tokio::sync::{Mutex, OwnedMutexGuard, watch};
 
 use crate::log::LogError;
+pub(crate) use ambiguity::VersionAmbiguity;
 pub(crate) use compatibility::CommandChange;
 use decider::{AppDecider, Loaded, key_of};
 pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
@@ -62,6 +64,8 @@ pub(crate) struct RulesStatus {
     pub(crate) schemas: BTreeMap<String, Value>,
     /// The file and line of each command's decide function. Only [`development`] has them.
     pub(crate) places: BTreeMap<String, String>,
+    /// The kinds of events whose version the module's upcasters cannot tell.
+    pub(crate) ambiguities: Vec<VersionAmbiguity>,
     /// Why the node cannot run the module of its definitions.
     pub(crate) trouble: Option<String>,
     pub(crate) abandoned: Abandoned,
@@ -168,6 +172,7 @@ impl Rules {
             for name in std::mem::take(&mut status.schemas).keys() {
                 bus.unregister(name);
             }
+            status.ambiguities.clear();
         });
         self.stage = Stage::Due(Instant::now());
     }
@@ -233,6 +238,7 @@ impl Rules {
         let schemas =
             description.commands().map(|it| (it.name.clone(), it.schema.clone())).collect();
         self.status.send_modify(|status| (status.schemas, status.trouble) = (schemas, None));
+        self.status.send_modify(|status| status.ambiguities.clone_from(&description.ambiguities));
         if development::is_on() {
             let commands = description.commands();
             let places = commands.map(|it| (it.name.clone(), module.locate("", Some(it.place))));

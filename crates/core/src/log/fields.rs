@@ -61,6 +61,34 @@ impl Log {
         false
     }
 
+    /// Returns true if an event of a type passes a test. The test gets the event's source, and a function
+    /// that says whether its data has a field. Forgotten events count if they had a shape.
+    #[doc(hidden)]
+    pub fn has_event_with(
+        &self,
+        event_type: &str,
+        passes: impl Fn(&str, &dyn Fn(&str) -> bool) -> bool,
+    ) -> bool {
+        let types = self.among(&[event_type]);
+        let shape_passes = |shape: &Shape| {
+            let has =
+                |field: &str| shape.find(&[PathStep::Field(field.into())]) != Finding::Nothing;
+            passes(self.source_name(shape.source), &has)
+        };
+        let shapeless = (0..self.len).filter_map(|index| {
+            let (segment, within) = self.segment_at(index)?;
+            let (_, Kept::Whole(whole)) = segment.open(within)? else { return None };
+            types[whole.event_type as usize].then(|| {
+                let data = text(whole.raw).get(whole.data.0..whole.data.1).unwrap_or("null");
+                let has = |field: &str| Json::from_checked(data).get(field).is_some();
+                passes(self.source_name(whole.source), &has)
+            })
+        });
+        self.shapes_of(&types).any(shape_passes)
+            // Spilled segments are not read back for this.
+            || self.storage.is_none() && shapeless.take(MOST_READ).any(|has_passed| has_passed)
+    }
+
     /// Returns the fields that events of these types have at the first step of a path that they
     /// lack.
     pub(crate) fn fields_beside(&self, types: &[&str], path: &[PathStep]) -> FieldsBeside {

@@ -161,6 +161,7 @@ pub(super) async fn list(
     let with_streams = reach.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
     let slice = with_streams.filter(|_| node.region.is_none()).map(|reach| slices.of(reach));
     let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
+    let ambiguities = node.writer.rules.borrow().ambiguities.clone();
     let views = node.views.run_on_latest(move |engine| {
         let position = engine.position().get();
         let named = |view: View<'_>| ListedView {
@@ -182,12 +183,13 @@ pub(super) async fn list(
             ..named(view)
         };
         let progress = |Progress { done, total }| BuildProgress { done, total };
+        let of_views = notices(engine, &slices, &ambiguities);
         ViewList {
             position,
             digest: Some(engine.digest().to_string()),
             views: engine.views().map(describe).collect(),
             building: Some(engine.building().map(progress)),
-            notices: Some(of_source.chain(of_reactions).chain(notices(engine, &slices)).collect()),
+            notices: Some(of_source.chain(of_reactions).chain(of_views).collect()),
         }
     });
     let views = axum::Json(views.await?);

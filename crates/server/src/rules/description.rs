@@ -7,6 +7,7 @@ use everview_protocol::definitions::{self, DefinitionsError};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::VersionAmbiguity;
 use super::module::{AppModule, ModulePlace};
 use super::sandbox::{Abandoned, RulesError, Sandbox};
 use crate::log::is_reserved;
@@ -17,6 +18,7 @@ pub(crate) struct AppDescription {
     pub(crate) definitions: String,
     pub(super) deciders: Vec<DeciderDescription>,
     pub(super) critical: Vec<String>,
+    pub(super) ambiguities: Vec<VersionAmbiguity>,
 }
 
 #[derive(Debug, Deserialize)]

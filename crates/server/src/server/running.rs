@@ -130,7 +130,8 @@ impl Entrance {
         #[cfg(not(feature = "demo"))]
         runtime.spawn(crate::sources::postgres::run(Arc::clone(node)));
         let views = node.views.clone();
-        runtime.spawn(async move { views.print_notices().await });
+        let rules = node.writer.rules.clone();
+        runtime.spawn(async move { views.print_notices(rules).await });
         runtime.spawn(crate::slices::sample_slices(node.views.clone(), node.readers.clone()));
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());

@@ -7,10 +7,12 @@ use std::time::{Duration, Instant};
 use everview_core::{Concern, Engine, View, Warning};
 use everview_protocol::definitions::slices;
 use everview_protocol::definitions::sources;
+use tokio::sync::watch;
 
 use super::Views;
 use crate::logging;
 use crate::logging::printable;
+use crate::rules::{RulesStatus, VersionAmbiguity};
 use crate::slices::Slices;
 
 /// The most notices at a time, and the most that are printed in the life of a node.
@@ -24,8 +26,12 @@ const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_FACTOR: u32 = 100;
 
 /// Returns a sentence for each thing that is wrong with the views, or may be.
-pub(crate) fn notices(engine: &Engine, slices: &Slices) -> Vec<String> {
-    found(engine, slices).into_iter().map(|notice| notice.text).collect()
+pub(crate) fn notices(
+    engine: &Engine,
+    slices: &Slices,
+    ambiguities: &[VersionAmbiguity],
+) -> Vec<String> {
+    found(engine, slices, ambiguities).into_iter().map(|notice| notice.text).collect()
 }
 
 struct ViewsNotice {
@@ -56,7 +62,7 @@ impl ViewsNotice {
     }
 }
 
-fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
+fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> Vec<ViewsNotice> {
     let refused = engine.build_error().map(|error| {
         let text = format!("the new definitions were not applied: {error}");
         ViewsNotice::plain(text.clone(), text)
@@ -100,19 +106,22 @@ fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
     let line = "errors close streams or groups of slices: see /views";
     let closed = slices.notices().into_iter();
     let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });
-    let first = refused.into_iter().chain(closed).chain(differing);
+    let ambiguous = ambiguities.iter().filter(|it| it.occurs_in(engine.log()));
+    let ambiguous = ambiguous.map(|it| ViewsNotice::plain(it.notice.clone(), it.notice.clone()));
+    let first = refused.into_iter().chain(closed).chain(differing).chain(ambiguous);
     first.chain(warnings).chain(unmatched).chain(left_out).chain(stale).take(MAX_NOTICES).collect()
 }
 
 impl Views {
     /// Prints each notice once, until the node stops.
-    pub(crate) async fn print_notices(&self) {
+    pub(crate) async fn print_notices(&self, mut rules: watch::Receiver<RulesStatus>) {
         let (mut states, mut printed) = (self.states(), BTreeSet::new());
         while printed.len() < MAX_PRINTED {
             let slices = Arc::clone(&self.slices);
+            let ambiguities = rules.borrow_and_update().ambiguities.clone();
             let look = self.run_on_latest(move |engine| {
                 let start = Instant::now();
-                (found(engine, &slices), start.elapsed())
+                (found(engine, &slices, &ambiguities), start.elapsed())
             });
             let Ok((notices, took)) = look.await else { return };
             let new = notices.into_iter().filter(|notice| printed.insert(notice.name.clone()));
@@ -120,7 +129,11 @@ impl Views {
                 logging::unpaced!(WARN, "{}", printable(&line));
             }
             tokio::time::sleep(PAUSE.max(took * PAUSE_FACTOR)).await;
-            if states.changed().await.is_err() {
+            let changed = tokio::select! {
+                changed = states.changed() => changed,
+                changed = rules.changed() => changed,
+            };
+            if changed.is_err() {
                 return;
             }
         }

@@ -32,6 +32,7 @@ import { type Running, start } from "./start.js";
 import type { Asked, Table } from "./table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./typing.js";
 import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./typing.js";
+import { upcastersOf } from "./versions.js";
 import { Warnings } from "./warnings.js";
 
 type AnyQuery = RowQuery<AnyRow, Condition> | SelectQuery;
@@ -344,7 +345,7 @@ export class Everview<Types extends AppTypes = any> {
   async define<const Given extends string | Views>({ views, upcasters }: { views: Given; upcasters?: Upcasters | undefined }): Promise<
     Everview<{ views: RowsOf<Given>; commands: Types["commands"] }>
   > {
-    const { text, projectors } = definitionsOf(views, upcasters);
+    const { text, projectors } = definitionsOf(views, upcastersOf({ ...this.#app, views, upcasters }));
     if (text === undefined || projectors.length > 0) {
       throw coded("argument-invalid", "expected a text or an object without functions for `views`: those of `open` stay");
     }

@@ -26,6 +26,8 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
     "~checkEvent": events && eventChecker(events),
     "~versions": (type: string) => versionedTypes(type, conversions),
     "~writes": writes,
+    // A node tells by this that the module was not built by an earlier package: see `detectionOf`.
+    "~anySource": true,
   };
   return deciders.map((decider) => {
     // The engine says what is wrong with a decider.

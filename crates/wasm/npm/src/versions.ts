@@ -35,7 +35,7 @@ export function converted(type: string, version: number, data: unknown, conversi
   return converted(type, version + 1, JSON.parse(next), conversions);
 }
 
-interface UpcasterSteps {
+export interface UpcasterSteps {
   to: string;
   version?: string | undefined;
   rename?: object | undefined;
@@ -45,9 +45,11 @@ interface UpcasterSteps {
   remove?: readonly string[] | undefined;
 }
 
-interface Upcasting<Upcaster> {
+/** The parts of an application that decide which events its upcasters convert. */
+export interface Upcasting<Upcaster = UpcasterSteps> {
   upcasters?: Readonly<Record<string, Upcaster>> | undefined;
   deciders?: readonly { source: string }[] | undefined;
+  views?: unknown;
 }
 
 const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
@@ -66,42 +68,139 @@ export function madeFields(steps: UpcasterSteps): string[] {
   ];
 }
 
+/** The parts that the first release did not have. Its upcasters never told versions apart by fields. */
+const LATER_PARTS = ["events", "conversions", "writes", "critical", "tables", "eventTables"];
+
 /**
- * Returns the upcasters of an application, so that they convert the old events of its deciders too. Such an event
- * has no number, and a stored one cannot get any. So its fields tell its version.
+ * The ways in which the fields of an event tell its version:
+ *
+ * - `never`: not at all, as in the first release.
+ * - `cautious`: only if the event has an old field and none of those that replace it. The application may have been
+ *   written for the first release, which let it use an old field again.
+ * - `deciders`: for the events of the deciders' sources, as in the second release.
+ * - `all`: for events of any source.
  */
-export function upcastersOf<Upcaster extends UpcasterSteps>({ upcasters, deciders = [] }: Upcasting<Upcaster>) {
-  if (!upcasters || deciders.length === 0) return upcasters;
-  const sources = [...new Set(deciders.map((decider) => literal(String(decider?.source))))].sort();
-  const numberOf = (from: string) => Number(from.match(/\.v(\d+)$/)?.[1] ?? 0);
-  // An event takes the first upcaster that fits, and an old one has the marks of later versions too.
-  const all = Object.entries(upcasters).sort(([one], [other]) => numberOf(one) - numberOf(other));
-  const withVersion = (from: string, upcaster: Upcaster): Upcaster => {
-    const type = plainType(from);
-    if (type === from || plainType(String(upcaster?.to)) !== type || upcaster.version !== undefined) return upcaster;
-    const later = all.filter(([other]) => plainType(other) === type && numberOf(other) >= numberOf(from));
-    const marks = marksOf(
-      upcaster,
-      later.map(([, steps]) => steps),
-    ).join(" OR ");
-    return marks
-      ? { ...upcaster, version: `CASE WHEN source IN (${sources}) AND (${marks}) THEN ${numberOf(from)} END` }
-      : upcaster;
-  };
-  return Object.fromEntries(all.map(([from, upcaster]) => [from, withVersion(from, upcaster)]));
+type Detection = "never" | "cautious" | "deciders" | "all";
+
+/** Returns the way for an application. A module keeps that of the package which built it, and so its rows. */
+export function detectionOf(app: Upcasting<unknown>): Detection {
+  const { deciders = [] } = app;
+  // `decidersOf` of each release has left its own properties.
+  const has = (property: string) => property in Object(deciders[0]);
+  if (has("~check") && !has("~anySource")) return has("~versions") ? "deciders" : "never";
+  if (LATER_PARTS.some((part) => Reflect.get(app, part) !== undefined)) return "all";
+  return deciders.length > 0 ? "cautious" : "never";
 }
 
-/** Returns conditions that hold for no event which has passed an upcaster. `chain` has it and the later ones. */
-function marksOf(upcaster: UpcasterSteps, chain: UpcasterSteps[]): string[] {
+/** The fields by which an event without a number is known to need an upcaster. */
+export interface VersionMarks {
+  /** The fields that only old events have. */
+  oldFields: string[];
+  /** The fields that the upcaster and the later ones make of those. */
+  replacements: string[];
+  /** The fields that only old events lack. */
+  defaults: string[];
+}
+
+const numberOf = (from: string) => Number(from.match(/\.v(\d+)$/)?.[1] ?? 0);
+
+/** Returns the fields of an event that expressions read. `part` is one expression, or an object with some. */
+function fieldsIn(part: unknown): string[] {
+  if (typeof part !== "string") return Object.values(part ?? {}).flatMap(fieldsIn);
+  const paths = part.matchAll(/\bdata(?:\.|\s*->>?\s*'(?:\$\.)?)(?:"([^"]+)"|([\w\x80-\uffff]+))/gi);
+  return Array.from(paths, (path) => path[1] ?? path[2]);
+}
+
+/** Returns the fields that declared views read of a type of event. */
+export function fieldsReadByViews({ views }: Upcasting<unknown>, type: string): string[] {
+  const applies = (types: string) => types.split(",").some((name) => [type, "*"].includes(name.trim()));
+  return Object.values(views ?? {}).flatMap((view) => {
+    const clauses = Object.entries(view?.on ?? {}).filter(([types]) => applies(types));
+    return clauses.length > 0 ? fieldsIn([view.key, view.each, clauses]) : [];
+  });
+}
+
+/** Returns the marks for the upcaster from a version such as `Spent.v1`. It has none if it leads to another type. */
+export function marksOf(upcasters: Readonly<Record<string, UpcasterSteps>>, from: string): VersionMarks {
+  const type = plainType(from);
+  const upcaster = upcasters[from];
+  if (type === from || plainType(String(upcaster?.to)) !== type)
+    return { oldFields: [], replacements: [], defaults: [] };
+  const chain = inOrder(upcasters)
+    .filter(([other]) => plainType(other) === type && numberOf(other) >= numberOf(from))
+    .map(([, steps]) => steps);
   const made = chain.flatMap(madeFields);
-  const path = (field: string) => `data."${field.replaceAll('"', '""')}"`;
-  const present = takenFields(upcaster).filter((field) => !made.includes(field));
+  const oldFields = takenFields(upcaster).filter((field) => !made.includes(field));
   // A new event may lack a field too. That does no harm only if all else leaves such an event as it is.
   const isHarmless = chain.every(
     (steps) => !steps.compute && !steps.split && !takenFields(steps).some((it) => made.includes(it)),
   );
-  const absent = isHarmless ? Object.keys(upcaster.default ?? {}) : [];
+  const defaults = isHarmless ? Object.keys(upcaster.default ?? {}) : [];
+  return { oldFields, replacements: replacementsOf(oldFields, chain), defaults };
+}
+
+function inOrder<Upcaster>(upcasters: Readonly<Record<string, Upcaster>>): [string, Upcaster][] {
+  // An event takes the first upcaster that fits, and an old one has the marks of later versions too.
+  return Object.entries(upcasters).sort(([one], [other]) => numberOf(one) - numberOf(other));
+}
+
+/** Returns the new fields that a chain of upcasters makes of some fields, directly or in several steps. */
+function replacementsOf(fields: string[], chain: UpcasterSteps[]): string[] {
+  const derived = new Set(fields);
+  /** The fields that an upcaster needs before one has made them. Old events have these too. */
+  const inputs = new Set(fields);
+  for (const steps of chain) {
+    const computed = { ...steps.default, ...steps.compute };
+    const sources: [string, string[]][] = [
+      ...Object.entries(steps.rename ?? {}).map(([old, name]): [string, string[]] => [name, [old]]),
+      ...Object.entries(steps.split ?? {}).flatMap(([old, { into }]) =>
+        [into].flat().map((name): [string, string[]] => [name, [old]]),
+      ),
+      ...Object.entries(computed).map(([name, expression]): [string, string[]] => [name, fieldsIn(expression)]),
+    ];
+    for (const field of sources.flatMap(([, read]) => read)) if (!derived.has(field)) inputs.add(field);
+    for (const [name, read] of sources) if (read.some((field) => derived.has(field))) derived.add(name);
+  }
+  return [...derived].filter((field) => !inputs.has(field));
+}
+
+/**
+ * Returns the upcasters of an application, so that they also convert old events without a number in their type. A
+ * decider writes such events, and a stored one cannot get any number. So its fields tell its version.
+ */
+export function upcastersOf<Upcaster extends UpcasterSteps>(app: Upcasting<Upcaster>) {
+  const { upcasters } = app;
+  if (!upcasters || detectionOf(app) === "never") return upcasters;
+  const withVersion = (from: string, upcaster: Upcaster): Upcaster => {
+    const condition = upcaster?.version === undefined && conditionOf(app, plainType(from), marksOf(upcasters, from));
+    return condition ? { ...upcaster, version: `CASE WHEN ${condition} THEN ${numberOf(from)} END` } : upcaster;
+  };
+  return Object.fromEntries(inOrder(upcasters).map(([from, upcaster]) => [from, withVersion(from, upcaster)]));
+}
+
+/** Returns the SQL that holds for the old events of a type, or an empty text if nothing tells them. */
+function conditionOf(app: Upcasting<unknown>, type: string, marks: VersionMarks): string {
+  const { oldFields, replacements, defaults } = marks;
   // Unlike a path, `->` tells a field with null from a missing one.
-  const has = (field: string) => `data -> ${literal(`$."${field}"`)} IS NOT NULL`;
-  return [...present.map(has), ...absent.map((it) => `${path(it)} IS NULL`)];
+  const member = (field: string) => `data -> ${literal(`$."${field}"`)}`;
+  const hasOld = oldFields.map((field) => `${member(field)} IS NOT NULL`);
+  const lacksDefault = defaults.map((field) => `data."${field.replaceAll('"', '""')}" IS NULL`);
+  const anyMark = [...hasOld, ...lacksDefault].join(" OR ");
+  const lacksNew = replacements.map((field) => ` AND ${member(field)} IS NULL`).join("");
+  const detection = detectionOf(app);
+  if (detection === "cautious") {
+    const isUsedAgain = fieldsReadByViews(app, type).some((field) => oldFields.includes(field));
+    return lacksNew && !isUsedAgain ? `(${hasOld.join(" OR ")})${lacksNew}` : "";
+  }
+  if (!anyMark) return "";
+  const sources = [...new Set(app.deciders?.map((decider) => literal(String(decider?.source))))].sort();
+  // Pages of the second release compare this text with their own.
+  const ofDeciders = `source IN (${sources}) AND (${anyMark})`;
+  if (detection === "deciders") return ofDeciders;
+  // Other writers were always free to use an old field again. An erased event lacks all fields in any version.
+  const ofAnySource = [
+    ...(hasOld.length > 0 ? [`(${hasOld.join(" OR ")})${lacksNew}`] : []),
+    ...lacksDefault.map((lacks) => `${lacks} AND source <> '$everview'`),
+  ];
+  return [...(sources.length > 0 ? [ofDeciders] : []), ...ofAnySource].join(" OR ");
 }

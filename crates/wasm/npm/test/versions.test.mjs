@@ -188,17 +188,16 @@ test("a job sends a command from a snapshot, also with slices and upcasters", as
 });
 
 test("the fields of an event tell its version only where a new event cannot be taken for an old one", async () => {
-  const { upcastersOf } = await inPackage("versions.js");
+  const { marksOf } = await inPackage("versions.js");
   const marks = (first, second) => {
     const upcasters = { "A.v2": { to: "A", ...second }, "A.v1": { to: "A.v2", ...first } };
-    return Object.values(upcastersOf({ upcasters, deciders: [{ source: "/" }] })).map(
-      ({ version }) => version?.match(/AND \((.*)\)/)[1],
-    );
+    return ["A.v1", "A.v2"].map((from) => {
+      const { oldFields, replacements, defaults } = marksOf(upcasters, from);
+      return `${oldFields}/${replacements}/${defaults}`;
+    });
   };
-  assert.deepEqual(marks({ default: { c: "1" } }, { rename: { a: "b" } }), [
-    'data."c" IS NULL',
-    `data -> '$."a"' IS NOT NULL`,
-  ]);
-  assert.deepEqual(marks({ default: { c: "1" } }, { compute: { a: "2 * data.a" } }), [undefined, undefined]);
-  assert.deepEqual(marks({ rename: { a: "b" } }, { rename: { b: "a" } }), [undefined, `data -> '$."b"' IS NOT NULL`]);
+  assert.deepEqual(marks({ default: { c: "1" } }, { rename: { a: "b" } }), ["//c", "a/b/"]);
+  assert.deepEqual(marks({ default: { c: "1" } }, { compute: { a: "2 * data.a" } }), ["//", "//"]);
+  assert.deepEqual(marks({ rename: { a: "b" } }, { rename: { b: "a" } }), ["//", "b/a/"]);
+  assert.deepEqual(marks({ rename: { a: "b" } }, { compute: { c: "data.b", d: "data.d + data.b" } }), ["a/b,c/", "//"]);
 });

@@ -1,5 +1,6 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
+import { ambiguitiesOf } from "../../../../wasm/npm/src/ambiguities.js";
 import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/cell.js";
 import { decidersOf } from "../../../../wasm/npm/src/deciders.js";
 import { checkDeclarations, PARTS } from "../../../../wasm/npm/src/declarations.js";
@@ -131,7 +132,12 @@ export function start(natives: Natives) {
           })),
         ),
       }));
-      return JSON.stringify({ definitions: definitionsOf(app), deciders: described, critical: app.critical ?? [] });
+      return JSON.stringify({
+        definitions: definitionsOf(app),
+        deciders: described,
+        critical: app.critical ?? [],
+        ambiguities: ambiguitiesOf(app, (type) => describe(app.events?.[type])),
+      });
     },
 
     /** Folds at least one event, and more until the node has other work. Returns their number. */

@@ -5,6 +5,7 @@ import { SourceMap } from "node:module";
 import { join } from "node:path";
 import { createContext, runInContext } from "node:vm";
 
+import type { VersionAmbiguity } from "../ambiguities.js";
 import type { App } from "../app.js";
 
 /** The longest time for the module's own code, in milliseconds. */
@@ -29,6 +30,7 @@ export interface LoadedApp {
   app: App;
   /** The text of the definitions that a node would take. */
   definitions: string;
+  ambiguities: VersionAmbiguity[];
   describe(schema: object): JsonSchema;
 }
 
@@ -58,7 +60,8 @@ export function load(text: string, folder = "."): LoadedApp {
   const { open, describe } = start({ print() {}, parseUrl, isStopped: () => false });
   try {
     const app = run(text, "built-module");
-    return { app, definitions: JSON.parse(open(app)).definitions, describe };
+    const { definitions, ambiguities } = JSON.parse(open(app));
+    return { app, definitions, ambiguities, describe };
   } catch (error) {
     throw new Error(`${placeOf(error as Error, text, folder)}a node cannot load the module: ${error}`);
   }

@@ -4,7 +4,7 @@ import "../zones.js";
 import { definitionsOf, type TableView } from "../definitions.js";
 import { Engine, init } from "../index.js";
 import { isRowEvent } from "../tables.js";
-import { madeFields, plainType, takenFields, upcastersOf } from "../versions.js";
+import { madeFields, plainType, takenFields } from "../versions.js";
 import { type JsonSchema, type LoadedApp, load } from "./load.js";
 
 /** The calls that fail in a node. */
@@ -21,7 +21,7 @@ const NO_CODE = /"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*'|\/\/.*|\/\*[\s\S]*?\*\//g;
 export async function mistakesOf(text: string, folder: string): Promise<{ errors: string[]; warnings: string[] }> {
   const loaded = load(text, folder);
   const mistakes = [...(await inSql(loaded)), ...inViews(loaded), ...inRules(loaded, text), ...inUpcasters(loaded)];
-  const doubts = [...skippedEvents(loaded)];
+  const doubts = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
   if (loaded.app.events) return { errors: mistakes, warnings: doubts };
   return { errors: [], warnings: [...mistakes, ...doubts, ...unmatchedEvents(loaded)] };
 }
@@ -129,21 +129,6 @@ function* inUpcasters({ app: { events = {}, upcasters = {} }, describe }: Loaded
     for (const field of schema ? madeFields(upcaster) : []) {
       if (!taken.includes(field) && !hasPath(describe(schema), [field]))
         yield `upcasters.${from}: the event has no field \`${field}\``;
-    }
-  }
-}
-
-/** Yields the upcasters that cannot tell all old events from new ones. */
-function* skippedEvents({ app, describe }: LoadedApp): Generator<string> {
-  for (const [from, upcaster] of Object.entries((app.deciders?.length && upcastersOf(app)) || {})) {
-    const type = plainType(from);
-    if (type === from || app.upcasters?.[from].version !== undefined) continue;
-    const { properties = {}, required = [] } = app.events?.[type] ? describe(app.events[type]) : {};
-    const renamed = takenFields(upcaster).map((field) => upcaster.rename?.[field] ?? field);
-    if (upcaster.version === undefined) {
-      yield `the upcaster \`${from}\` leaves events of the type \`${type}\` as they are, since no field tells old ones from new ones: let it rename or remove one, or give it a \`version\``;
-    } else if (upcaster.compute && renamed.every((field) => field in properties && !required.includes(field))) {
-      yield `the upcaster \`${from}\` computes nothing for old events without ${takenFields(upcaster).join(", ")}: give it a \`version\``;
     }
   }
 }

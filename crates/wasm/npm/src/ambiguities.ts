@@ -1,0 +1,98 @@
+// Finds the events that could be of an old version or of the latest, so that only a `version` in their upcaster can
+// tell. The server runs this file. The build prints the likely kinds, and a node those that its log has.
+
+import {
+  detectionOf,
+  fieldsReadByViews,
+  marksOf,
+  plainType,
+  takenFields,
+  type Upcasting,
+  type VersionMarks,
+} from "./versions.js";
+
+/** A kind of events whose version an upcaster cannot tell. */
+export interface VersionAmbiguity {
+  notice: string;
+  eventType: string;
+  /** The fields that such an event has, and those that it lacks. */
+  present: string[];
+  absent: string[];
+  /** The sources whose events are not meant. */
+  exceptSources: string[];
+  /** True if the application itself suggests that there are such events. */
+  isLikely: boolean;
+}
+
+/** The fields that the schema of an event has, as its JSON Schema lists them. */
+export interface EventFields {
+  properties?: object | undefined;
+  required?: string[] | undefined;
+}
+
+type Found = Partial<VersionAmbiguity> & Pick<VersionAmbiguity, "notice" | "isLikely">;
+
+/** Returns the ambiguities of all upcasters without a `version`. `fieldsOf` describes a type of event. */
+export function ambiguitiesOf(app: Upcasting, fieldsOf: (type: string) => EventFields): VersionAmbiguity[] {
+  const { upcasters = {} } = app;
+  return Object.keys(upcasters).flatMap((from) => {
+    const eventType = plainType(from);
+    // The reader of definitions says what is wrong with an upcaster.
+    if (eventType === from || !upcasters[from] || upcasters[from].version !== undefined) return [];
+    const marks = marksOf(upcasters, from);
+    const found = [...ofFields(app, from, marks, fieldsOf(eventType)), ...ofOtherSources(app, from, marks)];
+    return found.map((it) => ({ eventType, present: [], absent: [], exceptSources: [], ...it }));
+  });
+}
+
+function* ofFields(app: Upcasting, from: string, marks: VersionMarks, schema: EventFields): Generator<Found> {
+  const { oldFields, replacements, defaults } = marks;
+  const { properties = {}, required = [] } = schema;
+  const type = plainType(from);
+  const hasDeciders = Boolean(app.deciders?.length);
+  const cannotTell = (fields: string) =>
+    `the upcaster \`${from}\` cannot tell whether an event of the type \`${type}\` ${fields} is old or new: give it a \`version\``;
+  if (oldFields.length + defaults.length === 0) {
+    const notice = `the upcaster \`${from}\` leaves events of the type \`${type}\` as they are, since no field tells old ones from new ones: let it rename or remove one, or give it a \`version\``;
+    if (hasDeciders || detectionOf(app) === "all") yield { notice, isLikely: hasDeciders };
+    return;
+  }
+  if (["never", "cautious"].includes(detectionOf(app))) {
+    for (const field of oldFields)
+      yield { notice: cannotTell(`with \`${field}\``), present: [field], isLikely: hasDeciders };
+    for (const field of hasDeciders ? defaults : []) {
+      yield { notice: cannotTell(`without \`${field}\``), absent: [field], isLikely: true };
+    }
+    return;
+  }
+  for (const field of oldFields) {
+    if (field in properties || fieldsReadByViews(app, type).includes(field)) {
+      yield { notice: cannotTell(`with \`${field}\``), present: [field], isLikely: true };
+      continue;
+    }
+    for (const other of replacements) {
+      yield { notice: cannotTell(`with \`${field}\` and \`${other}\``), present: [field, other], isLikely: false };
+    }
+  }
+  const upcaster = app.upcasters?.[from];
+  const taken = upcaster?.compute ? takenFields(upcaster) : [];
+  const renamed = taken.map((field): string => Reflect.get(upcaster?.rename ?? {}, field) ?? field);
+  if (taken.length > 0 && renamed.every((field) => field in properties && !required.includes(field))) {
+    const notice = `the upcaster \`${from}\` computes nothing for old events without ${taken.join(", ")}: give it a \`version\``;
+    yield { notice, absent: [...taken, ...replacements], isLikely: true };
+  }
+}
+
+/** Yields the old events that a module leaves as they are because the second release built it. */
+function* ofOtherSources(app: Upcasting, from: string, { oldFields, defaults }: VersionMarks): Generator<Found> {
+  if (detectionOf(app) !== "deciders") return;
+  const exceptSources = app.deciders?.map(({ source }) => source) ?? [];
+  const notice = (fields: string) =>
+    `the upcaster \`${from}\` leaves events ${fields} as they are if no decider has their source, since an earlier package built the module: build it again, or give the upcaster a \`version\``;
+  for (const field of oldFields) {
+    yield { notice: notice(`with \`${field}\``), present: [field], exceptSources, isLikely: false };
+  }
+  for (const field of defaults) {
+    yield { notice: notice(`without \`${field}\``), absent: [field], exceptSources, isLikely: false };
+  }
+}
