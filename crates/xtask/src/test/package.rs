@@ -38,6 +38,7 @@ fn package_tests(gate: &mut Gate) -> Result<Command> {
             "first",
             "rows",
             "versions",
+            "upcasters",
             "queue",
             "connections",
             "testing",
