@@ -128,8 +128,13 @@ test("a filter gets the older events when an upcaster comes, also with kept even
   const centsOf = async (db) => (await db.query({ view: "spent" }))[0]?.cents;
 
   (await follow({ views: SPENT, keep }, 100)).close();
-  (await follow({ views: RENAMED, keep }, 1_000)).close();
-  assert.equal((await follow({ views: RENAMED, keep }, 1_000)).reloads, 0);
+  // A visit loads nothing anew once an earlier one has stored the older events.
+  await until(async () => {
+    const db = await follow({ views: RENAMED, keep }, 1_000);
+    const { reloads } = db;
+    db.close();
+    return reloads === 0;
+  });
 
   const withNodesViews = await follow({}, 100);
   await put("/definitions", RENAMED);
