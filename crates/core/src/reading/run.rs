@@ -20,6 +20,7 @@ use crate::query::{Query, Term};
 use crate::sql::{Expr, Function, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position};
+use reference::PageEnd;
 pub(crate) use reference::ReferenceCache;
 pub(crate) use scan::ScanState;
 pub(super) use scan::compare;
@@ -175,8 +176,9 @@ impl Compiled {
         let table = source.table;
         let following = rows.following?;
         let last = *rows.slots.last()?;
-        let row = (self.sorted_cells(source, last)?, table.key(last));
-        Some(self.cursor_at(row, Some(following), at, source, dictionary))
+        let cells = self.sorted_cells(source, last)?;
+        let end = PageEnd { cells, key: table.key(last), following: Some(following) };
+        Some(self.cursor_at(end, at, source, dictionary))
     }
 
     /// Returns true if a row meets the condition.

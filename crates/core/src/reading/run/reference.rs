@@ -46,13 +46,21 @@ impl ReferenceCache {
     }
 }
 
+/// The last row of a page.
+#[derive(Clone, Copy)]
+pub(super) struct PageEnd<'a> {
+    /// Its [sorted cells](Compiled::sorted_cells).
+    pub(super) cells: &'a [Cell],
+    pub(super) key: &'a [Cell],
+    /// The first row of the next page, which a hidden order needs.
+    pub(super) following: Option<Slot>,
+}
+
 impl Compiled {
-    /// Returns the cursor for the page after a row, which is given by its
-    /// [sorted cells](Compiled::sorted_cells) and its key. A hidden order needs the row that follows.
+    /// Returns the cursor for the next page.
     pub(super) fn cursor_at(
         &self,
-        (cells, key): (&[Cell], &[Cell]),
-        following: Option<Slot>,
+        PageEnd { cells, key, following }: PageEnd<'_>,
         (position, digest): (Position, Digest),
         source: &mut ReadSource<'_>,
         dictionary: &Dictionary,

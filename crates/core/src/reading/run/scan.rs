@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::ops::ControlFlow;
 
-use super::{Compiled, Cursor, Last, ReadOrder, ReadSource, Wanted};
+use super::{Compiled, Cursor, Last, PageEnd, ReadOrder, ReadSource, Wanted};
 use crate::cell::{Cell, Dictionary};
 use crate::query::{Query, Term};
 use crate::sorted::Sorted;
@@ -162,13 +162,8 @@ impl Compiled {
     ) -> Option<String> {
         let table = source.table;
         let slot = scan.last.and(scan.best.iter_after(self.range.end.checked_sub(1)?).next())?;
-        Some(self.cursor_at(
-            (scan.frozen.row(slot)?, table.key(slot)),
-            None,
-            at,
-            source,
-            dictionary,
-        ))
+        let end = PageEnd { cells: scan.frozen.row(slot)?, key: table.key(slot), following: None };
+        Some(self.cursor_at(end, at, source, dictionary))
     }
 
     /// Returns true if the query has a condition.
