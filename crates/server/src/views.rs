@@ -143,18 +143,18 @@ impl Views {
         let (messages, received) = mpsc::channel();
         let (sender, state) = watch::channel(ViewsState::default());
         let (alive, begun) = mpsc::channel::<()>();
-        let (made, outcome) = mpsc::channel();
+        let (report, outcome) = mpsc::channel();
         let slices = Arc::<Slices>::default();
         let shared = Arc::clone(&slices);
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
                 Err(error) => {
-                    let _ = made.send(Err(error));
+                    let _ = report.send(Err(error));
                     return;
                 }
             };
-            let _ = made.send(Ok(engine.rust_upcasters()));
+            let _ = report.send(Ok(engine.rust_upcasters()));
             let folding = Folding::start(engine, archive, (sender, Relations::new(shared)));
             drop(alive);
             folding.run(&received);

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Weak;
 use std::time::{Duration, Instant};
 
-use everview_core::{AtTime, Engine, Position};
+use everview_core::{AtTime, Engine, Position, View};
 
 use super::second::{Purpose, SecondEngine, has_more_failures};
 use super::{Archive, NotInLog, PointInTime, Stopped, snapshot};
@@ -56,7 +56,7 @@ impl PastQuestion {
     /// Answers from the engine that serves the latest rows, which has the position.
     fn answer_in_window(self, latest: &mut Engine, found: (Position, Option<AtTime>)) {
         // Table views do not grow by going back.
-        let may_grow = found.0 != latest.position() && latest.views().any(|it| it.is_derived());
+        let may_grow = found.0 != latest.position() && latest.views().any(View::is_derived);
         if self.engine == PastEngine::Shared || !may_grow {
             return self.answer(latest, found);
         }

@@ -59,13 +59,13 @@ pub(super) fn read_latest(
     shared: &Shared,
 ) -> Result<Indexer, LogError> {
     // The event at which the index ends may be damaged. Then all entries are built anew.
-    let indexed = salvage::unless_damaged(index::indexed(connection).map_err(LogError::from))?;
-    let indexed = indexed.unwrap_or_default();
+    let index_end = salvage::unless_damaged(index::indexed(connection).map_err(LogError::from))?;
+    let index_end = index_end.unwrap_or_default();
     let head = shared.head();
     // Another process may have written since the head was read.
-    let indexed = indexed.min(head);
+    let index_end = index_end.min(head);
     let checked = checked_after(connection, head);
-    let first = indexed.min(checked);
+    let first = index_end.min(checked);
     let middle = Position::new(first.get().midpoint(checked.get()));
     let (earlier, later) = if checked.get() - first.get() < FEWEST_SHARED {
         (entries(connection, shared, (first, checked), false)?, Vec::new())
@@ -79,9 +79,9 @@ pub(super) fn read_latest(
         })?
     };
     let last = entries(connection, shared, (checked, head), true)?;
-    let mut indexer = Indexer::new(indexed);
+    let mut indexer = Indexer::new(index_end);
     let all = [earlier, later, last].into_iter().flatten();
-    let lacking = all.filter(|([(_, position), _], _)| indexed.get() < position.cast_unsigned());
+    let lacking = all.filter(|([(_, position), _], _)| index_end.get() < position.cast_unsigned());
     shared.recent.add_all(lacking.flat_map(|(entries, bytes)| {
         indexer.add_bytes(bytes);
         entries

@@ -88,9 +88,12 @@ async fn a_cached_decider_gets_only_the_new_events_of_a_long_stream() {
 async fn outcomes(seed: u64, is_cached: bool) -> Vec<Option<Outcome>> {
     let folder = tempfile::tempdir().unwrap();
     let TestWriter { writer, disk, published: _published, .. } =
-        start_with(folder.path(), move |bus| match is_cached {
-            true => bus.register(Account::default().cached()).unwrap(),
-            false => bus.register(Account::default()).unwrap(),
+        start_with(folder.path(), move |bus| {
+            if is_cached {
+                bus.register(Account::default().cached()).unwrap();
+            } else {
+                bus.register(Account::default()).unwrap();
+            }
         });
     let mut rng = Rng::new(seed);
     let mut outcomes = Vec::new();
@@ -105,7 +108,7 @@ async fn outcomes(seed: u64, is_cached: bool) -> Vec<Option<Outcome>> {
                 .await
                 .unwrap();
         }
-        let mut send = |name: &str| {
+        let mut deposit = |name: &str| {
             let amount = i64::try_from(rng.below(100)).unwrap() - 60;
             writer.dispatch(command(
                 "Amount",
@@ -119,9 +122,9 @@ async fn outcomes(seed: u64, is_cached: bool) -> Vec<Option<Outcome>> {
         let (_, first, second, third, ()) = tokio::join!(
             biased;
             writer.with_bus(move |_| released.recv()),
-            send("a"),
-            send("b"),
-            send("c"),
+            deposit("a"),
+            deposit("b"),
+            deposit("c"),
             async move { drop(release) },
         );
         outcomes.extend([first.ok(), second.ok(), third.ok()]);

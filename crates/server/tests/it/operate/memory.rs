@@ -59,8 +59,8 @@ const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
 fn the_largest_events_wait_for_each_other_and_stay_within_the_memory() {
     let machine = Machine::new();
     let node = start(&machine);
-    let note = "x".repeat(BODY_BYTES);
-    let event = |id| format!(r#"{{"id":"{id}","source":"/s","type":"Noted","data":"{note}"}}"#);
+    let text = "x".repeat(BODY_BYTES);
+    let event = |id| format!(r#"{{"id":"{id}","source":"/s","type":"Noted","data":"{text}"}}"#);
     let events: Vec<_> = (0..8).map(event).collect();
 
     assert_eq!(node.send_all("POST /streams/s/events", &JSON, &events), [201; 8]);

@@ -417,16 +417,6 @@ impl WholeIndex {
             follower.lose();
         }
     }
-
-    pub(super) fn erase(&mut self, name: &str) {
-        let Some(&number) = self.numbers.get(name) else { return };
-        let stream = &mut self.streams[number];
-        for follower in self.followers.values_mut().filter(|it| it.has(stream)) {
-            follower.note(number, stream);
-            follower.lose();
-        }
-        self.catalogue.edit(number, stream, |stream| stream.version = 0);
-    }
 }
 
 #[derive(Debug, Default)]

@@ -28,7 +28,7 @@ fn append(shop: &Shop, events: &[(&str, &str, Value)]) {
             "type": event_type, "subject": stream, "data": data,
         })
     });
-    let body = Value::from_iter(events).to_string();
+    let body = events.collect::<Value>().to_string();
     assert_eq!(shop.json(&admin(), "POST /events", JSON, &body).0, 201);
 }
 
@@ -120,7 +120,10 @@ fn the_effects_are_the_differences_between_the_rows_before_and_after() {
             ("active", [0, revived.min(1), 0]),
         ];
         let expected = expected.into_iter().filter(|(_, counts)| *counts != [0; 3]);
-        assert_eq!(reported, Value::from_iter(expected.map(|(view, counts)| effect(view, counts))));
+        assert_eq!(
+            reported,
+            expected.map(|(view, counts)| effect(view, counts)).collect::<Value>()
+        );
         assert_eq!(preview, reported);
     }
 }

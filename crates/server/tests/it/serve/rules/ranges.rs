@@ -23,7 +23,7 @@ const BOOKINGS: &str = "export default {
 fn of_commands_that_race_through_a_long_range_one_gets_each_hour() {
     let node = Node::with_app(BOOKINGS);
     for first in [0, 10_000, 20_000] {
-        let data = json!({ "hours": Vec::from_iter(first..first + 10_000) }).to_string();
+        let data = json!({ "hours": (first..first + 10_000).collect::<Vec<_>>() }).to_string();
         assert_eq!(node.post("/events", &event(&first.to_string(), "Booked", &data)).0, 201);
     }
 
