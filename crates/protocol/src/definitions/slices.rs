@@ -31,10 +31,15 @@ pub fn groups_of(view: &str) -> String {
     format!("views.{view}.group")
 }
 
+/// Returns true for a name that [`groups_of`] gives.
+#[doc(hidden)]
+pub fn is_of_groups(view: &str) -> bool {
+    view.strip_prefix("views.").and_then(|it| it.strip_suffix(".group")).is_some()
+}
+
 /// Returns true if a view says who sees what.
 pub fn is_about_rights(view: &str) -> bool {
-    let is_of_groups = view.strip_prefix("views.").and_then(|it| it.strip_suffix(".group"));
-    [STREAMS, MEMBERS, READERS, EVERYONE].contains(&view) || is_of_groups.is_some()
+    [STREAMS, MEMBERS, READERS, EVERYONE].contains(&view) || is_of_groups(view)
 }
 
 /// Returns a name as SQL quotes it.

@@ -7,13 +7,14 @@
 use std::collections::BTreeMap;
 
 use everview_core::{Changeover, Delta, Engine, Value, View};
+use everview_protocol::definitions::slices;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::ErasurePlan;
 use crate::log::erased_name;
 
-/// The rows of a view that an erasure changes. A row whose key is an erased stream counts only if it appears.
+/// The rows of a view that an erasure changes. A row of an erased stream counts only if it appears.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub(crate) struct ErasureEffect {
     /// The name of the view.
@@ -36,6 +37,7 @@ pub(in crate::views) fn effects(
     slots.extend(plan.slots.values().map(|slot| (erased_name(*slot), *slot)));
     // A view that has failed has no rows to compare.
     let views = engine.views().filter(|view| view.failure().is_none());
+    let views = views.filter(|view| !slices::is_of_groups(view.name()));
     views.filter_map(|view| effect_on(view, changeover.deltas(view.name())?, &slots)).collect()
 }
 
@@ -53,7 +55,10 @@ fn effect_on<'a>(
     let mut gained_rows = BTreeMap::<u32, i64>::new();
     for Delta { key, before, after } in deltas {
         let owner = key.iter().take(owning_parts).find_map(|part| match part {
-            Value::Text(text) => slots.get(&**text),
+            // If a row still has the old name afterwards, the name comes from the data of other streams.
+            Value::Text(text) => {
+                slots.get(&**text).filter(|slot| after.is_none() || **text == erased_name(**slot))
+            }
             _ => None,
         });
         match (owner, before.is_some(), after.is_some()) {

@@ -76,6 +76,23 @@ fn a_row_that_comes_back_is_in_the_dry_run_the_response_and_the_audit() {
 }
 
 #[test]
+fn a_row_of_another_stream_counts_although_its_key_is_the_erased_name() {
+    let views = r#"
+        [views.consent]
+        key = "data.user"
+        on.SignedUp.set.agrees = "TRUE"
+        on.OptedOut.set.agrees = "FALSE"
+    "#;
+    let (shop, user) = (Shop::start("", views), json!({ "user": "u-1" }));
+    append(&shop, &[("form-1", "SignedUp", user.clone()), ("u-1", "OptedOut", user)]);
+
+    let named = views_named_by(&shop, "POST /erasures", &["u-1"]);
+
+    assert_eq!(rows(&shop, "consent"), [json!({ "user": "u-1", "agrees": true })]);
+    assert_eq!(named, json!([effect("consent", [0, 1, 0])]));
+}
+
+#[test]
 fn a_limited_admin_learns_nothing_of_the_views() {
     let shop = with_a_cancelled_subscriber();
     let limited = token(json!({ "streams": ["p-1"] }));
