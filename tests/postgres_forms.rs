@@ -148,6 +148,23 @@ fn an_operator_that_sees_only_texts_is_named_and_ordinary_uses_are_not() {
     assert!(warnings(merging).contains("`||`"));
 }
 
+#[test]
+fn a_spelling_in_an_upcaster_is_told_once_and_blames_no_view() {
+    let upcaster = "[upcasters.Old]\nto = 'New'\ncompute.n = '2.5::int'\n";
+    let views = format!("[views.second]\nkey = 'subject'\non.New = {{}}\n{upcaster}");
+    let told: Vec<_> = engine(&views, &DAYS).warnings().iter().map(ToString::to_string).collect();
+    assert!(matches!(&*told, [only] if only.starts_with("upcaster `Old`: unlike")), "{told:?}");
+}
+
+#[test]
+fn greatest_gets_no_warning_where_null_is_tested() {
+    let data = [r#"{"v":1}"#, r#"{"w":1}"#];
+    let count = |sql| engine(&query("q", sql), &data).warnings().len();
+    assert_eq!(count("SELECT greatest(v, 0) FROM t WHERE w IS NOT NULL"), 1);
+    assert_eq!(count("SELECT greatest(v, 0) FROM t WHERE v IS NOT NULL"), 0);
+    assert_eq!(count("SELECT CASE WHEN v IS NULL THEN 0 ELSE greatest(v, 0) END FROM t"), 0);
+}
+
 /// Resumes a snapshot that `fixtures/corrected/local/make.mjs` made before the corrections.
 fn resumed(snapshot: &[u8]) -> Engine {
     let definitions = parse(include_str!("fixtures/corrected/local/views.toml")).unwrap();

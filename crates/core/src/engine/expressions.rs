@@ -2,28 +2,48 @@
 
 use super::Engine;
 use super::unmatched::expressions;
-use crate::ViewDefinition;
 use crate::sql::{Expr, Leaf, parse_expr, parse_select};
+use crate::{Upcaster, ViewDefinition};
 
 impl Engine {
     /// Calls `see` with each node of the expressions that decide the rows of a view, and with the
     /// text that has it. For a table view, those of the upcasters count too.
     pub(super) fn for_each_node(&self, view: &str, see: &mut dyn FnMut(&Expr<Leaf>, &str)) {
+        if let Some(ViewDefinition::Table(_)) = self.definitions.view(view) {
+            for (_, upcaster) in &self.definitions.upcasters {
+                for_each_in_upcaster(upcaster, see);
+            }
+        }
+        self.for_each_own_node(view, see);
+    }
+
+    /// Does the same without the upcasters.
+    pub(super) fn for_each_own_node(&self, view: &str, see: &mut dyn FnMut(&Expr<Leaf>, &str)) {
         match self.definitions.view(view) {
             Some(ViewDefinition::Table(table)) => {
-                let upcasters = self.definitions.upcasters.iter();
-                let lifted = upcasters.flat_map(|(_, it)| it.compute.iter().chain(&it.default));
                 let clauses = table.on.iter().flat_map(|(_, clause)| expressions(clause));
-                let texts = lifted.map(|(_, text)| text).chain(&table.key).map(|text| &**text);
-                for text in texts.chain(clauses.map(|(_, text)| text)) {
-                    if let Ok(expr) = parse_expr(text) {
-                        expr.for_each_node(&mut |node| see(node, text));
-                    }
+                let keys = table.key.iter().map(|text| &**text);
+                for text in keys.chain(clauses.map(|(_, text)| text)) {
+                    for_each_in_expr(text, &mut |node| see(node, text));
                 }
             }
             Some(ViewDefinition::Query(sql)) => for_each_in_select(sql, &mut |node| see(node, sql)),
             None => {}
         }
+    }
+}
+
+/// Calls `see` with each node of the expressions of an upcaster, and with the text that has it.
+pub(super) fn for_each_in_upcaster(upcaster: &Upcaster, see: &mut dyn FnMut(&Expr<Leaf>, &str)) {
+    for (_, text) in upcaster.compute.iter().chain(&upcaster.default) {
+        for_each_in_expr(text, &mut |node| see(node, text));
+    }
+}
+
+/// Calls `see` with each node of one expression.
+pub(super) fn for_each_in_expr(text: &str, see: &mut dyn FnMut(&Expr<Leaf>)) {
+    if let Ok(expr) = parse_expr(text) {
+        expr.for_each_node(see);
     }
 }
 

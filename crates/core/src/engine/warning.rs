@@ -67,6 +67,13 @@ pub enum Concern {
         /// The meaning of the spelling here, and the form to write instead.
         advice: &'static str,
     },
+    /// An upcaster has such a spelling. That concerns all table views, and the warning names the first.
+    OtherMeaningInUpcaster {
+        /// The type of event that it converts.
+        from: String,
+        /// The meaning of the spelling here, and the form to write instead.
+        advice: &'static str,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -108,6 +115,9 @@ impl fmt::Display for Warning {
             Concern::OtherMeaning { advice } => {
                 write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
             }
+            Concern::OtherMeaningInUpcaster { from, advice } => {
+                write!(f, "upcaster `{from}`: unlike in PostgreSQL, {advice}")
+            }
         }
     }
 }
@@ -130,6 +140,10 @@ impl Engine {
                 .chain(self.mixed_times(view))
                 .chain(self.other_meanings(view));
             warnings.extend(concerns.map(|concern| Warning { view: view.name.clone(), concern }));
+        }
+        if let Some(view) = self.views().find(|view| !view.is_derived()) {
+            let concerns = self.other_meanings_in_upcasters().into_iter();
+            warnings.extend(concerns.map(|concern| Warning { view: view.name().into(), concern }));
         }
         warnings
     }

@@ -56,6 +56,9 @@ impl ViewsNotice {
             Concern::NumberAsText { example, .. } | Concern::TextBesideNumber { example, .. } => {
                 *example = "…".into();
             }
+            Concern::OtherMeaning { .. } | Concern::OtherMeaningInUpcaster { .. } => {
+                return Self::plain(text.clone(), text);
+            }
             _ => {}
         }
         Self { name, text, line: warning.to_string() }

@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use super::Concern;
 use super::operands::{OperandKind, OperandSampler};
 use super::operators::{BOOLEAN_AS_TEXT, JSON_ORDER};
-use crate::engine::expressions::for_each_in_select;
+use crate::engine::expressions::{for_each_in_expr, for_each_in_select, for_each_in_upcaster};
 use crate::engine::{Engine, ViewState};
+use crate::sql::parse_select;
 use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, Reads};
-use crate::sql::{parse_expr, parse_select};
 use crate::{Selection, Value, ViewDefinition, query};
 
 const BACKSLASH: &str = "a backslash in LIKE is a character like any other; write ESCAPE '\\'";
@@ -28,7 +28,7 @@ impl Engine {
     pub(super) fn other_meanings(&self, view: &ViewState) -> Vec<Concern> {
         let views = self.read_by(view);
         let mut concerns = Vec::new();
-        self.for_each_node(&view.name, &mut |node, text| {
+        self.for_each_own_node(&view.name, &mut |node, text| {
             let concern =
                 self.advice(&views, node, text).map(|advice| Concern::OtherMeaning { advice });
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
@@ -37,6 +37,20 @@ impl Engine {
             let concern =
                 self.order_advice(&views, sql).map(|advice| Concern::OtherMeaning { advice });
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
+        }
+        concerns
+    }
+
+    /// Returns a concern for each kind of such spellings in each upcaster.
+    pub(super) fn other_meanings_in_upcasters(&self) -> Vec<Concern> {
+        let mut concerns = Vec::new();
+        for (from, upcaster) in &self.definitions.upcasters {
+            for_each_in_upcaster(upcaster, &mut |node, text| {
+                let advice = self.advice(&[], node, text);
+                let concern = advice
+                    .map(|advice| Concern::OtherMeaningInUpcaster { from: from.clone(), advice });
+                concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
+            });
         }
         concerns
     }
@@ -65,10 +79,8 @@ impl Engine {
             all.extend(self.advice(&views, node, text).filter(|advice| !all.contains(advice)));
         };
         for_each_in_select(sql, &mut |node| see(node, sql));
-        if let Some(text) = &selection.read.filter
-            && let Ok(condition) = parse_expr(text)
-        {
-            condition.for_each_node(&mut |node| see(node, text));
+        if let Some(text) = &selection.read.filter {
+            for_each_in_expr(text, &mut |node| see(node, text));
         }
         all.extend(self.order_advice(&views, sql).filter(|advice| !all.contains(advice)));
         all
@@ -124,7 +136,9 @@ impl Engine {
             Expr::Call(function @ (Function::Greatest | Function::Least), arguments) => (
                 NULL_DECIDES,
                 is_spelt(function.name())
-                    && arguments.iter().any(|argument| has(argument, |it| *it == Value::Null)),
+                    && arguments.iter().any(|argument| {
+                        has(argument, |it| *it == Value::Null) && !tests_for_null(text, argument)
+                    }),
             ),
             Expr::Call(Function::Cast(CastType::Integer), arguments) => (
                 FRACTION_IS_CUT,
@@ -141,6 +155,17 @@ impl Engine {
         };
         applies.then_some(advice)
     }
+}
+
+/// Returns true if a `SELECT` or an expression asks whether an operand is NULL. Its author has then thought of that.
+fn tests_for_null(text: &str, operand: &Expr<Leaf>) -> bool {
+    let mut is_tested = false;
+    let mut see = |node: &Expr<Leaf>| {
+        is_tested |= matches!(node, Expr::IsNull(tested) if **tested == *operand);
+    };
+    for_each_in_select(text, &mut see);
+    for_each_in_expr(text, &mut see);
+    is_tested
 }
 
 fn names_boolean(expr: &Expr<Leaf>) -> bool {
