@@ -96,9 +96,10 @@ const questions = [
 export const EXAMPLES = {
   "GET /inquiry": { question: questions.map((question) => JSON.stringify(question)) },
   "GET /views/{view}": {
-    view: ["orders", "overflows", "orders", "orders", "orders"],
-    at: ["2100-01-01", "2100-01-01", "2025-03-06", "2100-01-01", "2100-01-01"],
-    format: ["json", "json", "json", "ndjson", "csv"],
+    view: ["orders", "overflows", "orders", "orders", "orders", "orders"],
+    where: ["TRUE", "TRUE", "TRUE", "TRUE", "TRUE", "items = '2.0'"],
+    at: ["2100-01-01", "2100-01-01", "2025-03-06", "2100-01-01", "2100-01-01", "2100-01-01"],
+    format: ["json", "json", "json", "ndjson", "csv", "json"],
     limit: [1],
     count: [true],
   },

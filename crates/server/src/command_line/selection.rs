@@ -70,6 +70,9 @@ impl Selection {
             Some(aggregates) => engine.find_aggregates(&selection, aggregates, None)?,
             None => engine.find(&selection, None)?,
         };
+        for advice in engine.spelling_advice(&selection) {
+            eprint_line(&format!("--where: unlike in PostgreSQL, {advice}"));
+        }
         if self.explain {
             eprint_line(&format!("found by: {}", answer.explain));
         }

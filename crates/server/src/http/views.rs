@@ -238,6 +238,8 @@ struct RowsPage {
     left_out: Option<u64>,
     /// A sentence about those events.
     notice: Option<String>,
+    /// If no row matches: the spellings in `where` that mean something else in `PostgreSQL`. A limited key gets none.
+    warnings: Option<Vec<String>>,
 }
 
 /// Returns rows of a view, either the latest ones or those at an earlier position.
@@ -280,6 +282,9 @@ pub(super) async fn read(
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
     let past_engine = PastEngine::for_caller(limited.0);
+    // The advice comes from all rows of the view.
+    let advised =
+        (read.filter.is_some() && form == RowFormat::Json && !limited.0).then(|| read.clone());
     let selection = paged(read, query.offset, query.count, limited);
     // The previous page may have come from a node that is ahead of this one.
     if let Some(position) = selection.cursor_position() {
@@ -291,7 +296,14 @@ pub(super) async fn read(
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
     }
     let (found, at_time) = found?;
-    Ok(write(found, at_time.filter(|at| at.left_out > 0), form))
+    // Looking at the columns takes longer than most reads, so only an empty result is explained.
+    let advice = match advised.filter(|_| found.rows.is_empty()) {
+        Some(read) => {
+            node.views.run_on_latest(|engine| engine.spelling_advice(&read.into())).await?
+        }
+        None => Vec::new(),
+    };
+    Ok(write(found, at_time.filter(|at| at.left_out > 0), &advice, form))
 }
 
 /// Returns a caller's read with the parameters `offset` and `count`.
@@ -360,7 +372,7 @@ async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
 }
 
 /// Returns the response with the rows. `lacking` tells of events that the views at a time leave out.
-fn write(found: Found, lacking: Option<AtTime>, form: RowFormat) -> Response {
+fn write(found: Found, lacking: Option<AtTime>, advice: &[&str], form: RowFormat) -> Response {
     let (position, digest) = (found.as_of.position, found.as_of.digest);
     let mut out = String::new();
     let kind = match form {
@@ -380,6 +392,10 @@ fn write(found: Found, lacking: Option<AtTime>, form: RowFormat) -> Response {
             if let Some(at) = lacking {
                 let notice = quoted(&at.to_string());
                 let _ = write!(out, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
+            }
+            if !advice.is_empty() {
+                let warnings = advice.iter().map(|it| format!("unlike in PostgreSQL, {it}"));
+                let _ = write!(out, ",\"warnings\":{}", warnings.collect::<Value>());
             }
             out.push_str("}\n");
             "application/json"

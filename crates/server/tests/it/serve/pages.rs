@@ -242,6 +242,20 @@ fn rows_that_change_between_pages_neither_repeat_nor_hide_the_others() {
 }
 
 #[test]
+fn an_empty_page_tells_of_a_spelling_that_postgresql_reads_otherwise() {
+    let node = Node::without_definitions();
+    assert_eq!(node.put("/definitions", "[views.t]\nkey = 'id'\non.T.set.price = '2.5'").0, 202);
+    let event = r#"{"specversion":"1.0","id":"1","source":"/s","type":"T","subject":"a"}"#;
+    assert_eq!(node.post("/events", event).0, 201);
+    let warnings = |literal| {
+        node.get(&format!("/views/t?after=1&where=price={literal}")).1["warnings"].clone()
+    };
+
+    assert!(warnings("'2.50'")[0].as_str().unwrap().contains("without quotes"));
+    assert!(warnings("3").is_null());
+}
+
+#[test]
 fn groups_joins_unions_and_windows_are_read_in_pages_too() {
     let selects = [
         "SELECT MIN(id) AS id FROM t GROUP BY w ORDER BY COUNT(*) DESC, MAX(x) NULLS LAST, MIN(id)",
