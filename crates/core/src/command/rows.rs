@@ -90,7 +90,9 @@ pub enum LookupError {
         column: String,
     },
     /// The range of this view has too many rows.
-    #[error("expected at most {MAX_ROWS} rows in a range of `{0}`, found more: give it a limit")]
+    #[error(
+        "expected at most {MAX_ROWS} rows in a range of `{0}`, found more: give it a limit up to that"
+    )]
     TooManyRows(String),
     /// The range is no valid query, or cannot be computed for a row.
     #[error(transparent)]

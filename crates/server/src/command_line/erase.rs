@@ -45,7 +45,9 @@ pub(crate) enum EraseError {
         "{node} did not answer: {error}. Name the running node with --node, and its certificate with --trust"
     )]
     Unreachable { node: String, error: String },
-    #[error("nothing was erased: put the key of an admin into the variable EVERVIEW_KEY")]
+    #[error(
+        "nothing was erased: the variable EVERVIEW_KEY has no key that the node accepts. Put an admin's there"
+    )]
     Unknown,
     #[error("nothing was erased, the answer is {status}: {detail}")]
     Refused { status: u16, detail: String },
@@ -66,7 +68,7 @@ impl EraseOptions {
         let client = client::blocking(builder, None).map_err(unreachable)?;
         let request = match &self.subject[..] {
             // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.
-            [subject] if !self.dry_run && !matches!(&**subject, "." | "..") => {
+            [subject] if !self.dry_run && !matches!(&**subject, "" | "." | "..") => {
                 let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
                 client.delete(format!("{node}/streams/{subject}"))
             }
@@ -86,7 +88,9 @@ impl EraseOptions {
             (200, Some(0)) => "the subjects are erased already".to_owned(),
             (200, Some(1)) => "erased 1 event".to_owned(),
             (200, Some(events)) => format!("erased {events} events"),
-            _ if answer["code"] == "stream-erased" => "the subject is erased already".to_owned(),
+            _ if answer["code"] == "stream-erased" => {
+                format!("the subject `{}` is erased already", printable(&self.subject[0]))
+            }
             (401, _) => return Err(EraseError::Unknown),
             (status, _) => {
                 let detail = answer["detail"].as_str().unwrap_or("this is no Everview node");

@@ -137,11 +137,11 @@ impl SubjectSecrets {
         let mut slots = self.slots();
         let secret = slots.get(slot as usize).map_err(|error| self.failed(error))?;
         let secret = secret.ok_or_else(|| {
+            let found = if self.file.exists() { slots.len().to_string() } else { "no file".into() };
             self.failed(format!(
-                "expected the keys of more than {slot} subjects, found {}: put back the latest \
+                "expected the keys of more than {slot} subjects, found {found}: put back the latest \
                  copy of this file, or name it with --log-subjects (--secrets for a log that is \
-                 imported or verified)",
-                slots.len()
+                 imported or verified)"
             ))
         })?;
         Ok(Some(secret).filter(|secret| secret != ERASED_SECRET && !slots.hidden.contains(&slot)))
