@@ -56,6 +56,24 @@ export const erasuresAtOnce = {
   },
 };
 
+/** The name of an account is a row whose key is from the data. A dry run tells that it would go, and leaves it there. */
+export const previewedErasure = {
+  needs,
+  isQuiet: true,
+  async run(world) {
+    const account = await world.openAccount(EVERYBODY);
+    const name = world.newName("name");
+    world.keepingPage.send("Claim", account, { name });
+    await check(world);
+
+    const { views } = await world.bank.post("/erasures/dry-run", { streams: [account] });
+
+    assert.equal(views.find(({ view }) => view === "names")?.removed, 1, JSON.stringify(views));
+    assert.ok((await world.bank.demand("/views/names?limit=100000")).text.includes(name));
+    await erase(world, account);
+  },
+};
+
 export const erasureDuringRelease = {
   needs,
   async run(world) {
