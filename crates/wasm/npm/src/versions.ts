@@ -184,11 +184,12 @@ function conditionOf(app: Upcasting<unknown>, type: string, marks: VersionMarks)
   // Unlike a path, `->` tells a field with null from a missing one.
   const member = (field: string) => `data -> ${literal(`$."${field}"`)}`;
   const hasOld = oldFields.map((field) => `${member(field)} IS NOT NULL`);
-  const lacksDefault = defaults.map((field) => `data."${field.replaceAll('"', '""')}" IS NULL`);
+  const isEmpty = (field: string) => `data."${field.replaceAll('"', '""')}" IS NULL`;
+  const lacksDefault = defaults.map(isEmpty);
   const anyMark = [...hasOld, ...lacksDefault].join(" OR ");
-  const lacksNew = replacements.map((field) => ` AND ${member(field)} IS NULL`).join("");
   const detection = detectionOf(app);
   if (detection === "cautious") {
+    const lacksNew = replacements.map((field) => ` AND ${member(field)} IS NULL`).join("");
     const isUsedAgain = fieldsReadByViews(app, type).some((field) => oldFields.includes(field));
     return lacksNew && !isUsedAgain ? `(${hasOld.join(" OR ")})${lacksNew}` : "";
   }
@@ -197,9 +198,11 @@ function conditionOf(app: Upcasting<unknown>, type: string, marks: VersionMarks)
   // Pages of the second release compare this text with their own.
   const ofDeciders = `source IN (${sources}) AND (${anyMark})`;
   if (detection === "deciders") return ofDeciders;
+  // An imported table has the old columns and the new ones, so a new field with null counts as missing.
+  const hasNoNew = replacements.map((field) => ` AND ${isEmpty(field)}`).join("");
   // Other writers were always free to use an old field again. An erased event lacks all fields in any version.
   const ofAnySource = [
-    ...(hasOld.length > 0 ? [`(${hasOld.join(" OR ")})${lacksNew}`] : []),
+    ...(hasOld.length > 0 ? [`(${hasOld.join(" OR ")})${hasNoNew}`] : []),
     ...lacksDefault.map((lacks) => `${lacks} AND source <> '$everview'`),
   ];
   return [...(sources.length > 0 ? [ofDeciders] : []), ...ofAnySource].join(" OR ");

@@ -227,6 +227,18 @@ for (const [name, parts, rows, notices] of [
   });
 }
 
+test("an imported row with both columns is old if the new one is empty", async (context) => {
+  const db = await open(context, { app: defineApp(shop({ readsAmount: false, conversions: {} })) });
+  const row = (id, data) => ({ ...event(id, "Placed", id, { currency: "NOK", ...data }), source: "file" });
+  await db.add([row("old", { amount: 2, cents: null }), row("recent", { amount: null, cents: 3 })]);
+
+  const rows = await db.query({ view: "orders", orderBy: "subject" });
+  assert.deepEqual(
+    rows.map(({ cents }) => cents),
+    [2, 3],
+  );
+});
+
 test("the build asks for a version if the application suggests that an event could be old or new", (context) => {
   const project = new Project(context);
   const warnings = (parts) => {
