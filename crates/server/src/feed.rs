@@ -27,6 +27,9 @@ pub(crate) use uniform::{for_followers, uniform};
 /// The most memory of the commits that are kept, in bytes.
 const MAX_RECENT_BYTES: usize = 16 << 20;
 
+/// Larger events are not kept. Followers read them from the log, where their copies are counted.
+pub(crate) const LARGE_EVENT_BYTES: usize = 1 << 20;
+
 /// The bytes of a server-sent event beside its JSON.
 const FRAME_BYTES: usize = 70;
 
@@ -95,6 +98,7 @@ impl Commit {
     fn fits(drafts: &[Draft]) -> bool {
         let bytes = |draft: &Draft| draft.json.len() + FRAME_BYTES + size_of::<CommittedEvent>();
         drafts.iter().map(bytes).sum::<usize>() <= MAX_RECENT_BYTES
+            && drafts.iter().all(|draft| draft.json.len() <= LARGE_EVENT_BYTES)
     }
 
     /// Creates a commit of the events that were appended after a position.

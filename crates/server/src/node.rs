@@ -7,6 +7,7 @@ mod definitions;
 mod erasure;
 mod health;
 mod membership;
+mod paging;
 mod releases;
 mod setup;
 mod vitals;
@@ -23,8 +24,8 @@ use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
-use crate::feed::{EventFilter, Feed, Hold, LogChange, Publisher};
-use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogKeys, Readers, Record};
+use crate::feed::{Feed, Hold, LogChange, Publisher};
+use crate::log::{EventLog, Histories, LogError, LogKeys, Readers};
 use crate::metrics::Metrics;
 use crate::reactions::Reactions;
 use crate::reads::SharedLists;
@@ -41,6 +42,8 @@ pub(crate) use definitions::{
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use health::NodeTrouble;
+pub(crate) use paging::Pager;
+use paging::ResponseMemory;
 pub(crate) use releases::{KEPT_BYTES, Publication};
 pub(crate) use setup::NodeSetup;
 
@@ -59,6 +62,7 @@ pub(crate) struct Node {
     /// Locked while a board is computed, so that only one takes memory.
     pub(crate) computing_tiles: tokio::sync::Mutex<()>,
     pub(crate) readers: Readers,
+    response_memory: ResponseMemory,
     pub(crate) metrics: Metrics,
     pub(crate) reactions: Reactions,
     pub(crate) source: SourceWatch,
@@ -160,6 +164,7 @@ impl Node {
             computing_tiles: tokio::sync::Mutex::default(),
             lists: SharedLists::default(),
             readers,
+            response_memory: ResponseMemory::new(budget),
             metrics,
             reactions: Reactions::new(setup.reactions, definitions.text(), head),
             source,
@@ -253,19 +258,6 @@ impl Node {
         self.audit
             .record(&Action::LogTakenOver { epoch, log_keys, erased, definitions, access })
             .await;
-    }
-
-    /// Returns the next events of a range, among them all that a filter lets through, and the position
-    /// to go on after.
-    pub(crate) async fn page(
-        &self,
-        wanted: &EventFilter,
-        range: (Position, Position),
-    ) -> Result<(Vec<Record>, Position), LogError> {
-        // The log's index has an erased stream by its earlier name, and may lack damaged events.
-        let is_indexed =
-            |stream: &String| !stream.starts_with(ERASED_STREAM) && self.writer.trouble().is_none();
-        self.readers.page(wanted.stream.clone().filter(is_indexed), range).await
     }
 
     /// Ends the connections of all followers, or accepts them again.

@@ -22,7 +22,7 @@ use super::guard::{Caller, Limited, Within};
 use super::{Problem, event_stream, intake, slice};
 use crate::feed::{EventFilter, Followed, cursor_at};
 use crate::log::LogError;
-use crate::node::Node;
+use crate::node::{Node, Pager};
 use crate::slices::Slice;
 use crate::status::Visitor;
 use crate::writer::{Append, Appended, ClusterJob, Precondition};
@@ -213,30 +213,32 @@ fn listing(
     wanted: EventFilter,
 ) -> Response {
     let (cursor, region) = (cursor_at(history, head), node.region);
-    let pages = stream::unfold(after, move |after| {
-        let (node, wanted) = (Arc::clone(&node), wanted.clone());
+    let chunks = stream::unfold((Pager::new(node), after), move |(mut pager, after)| {
+        let wanted = wanted.clone();
         async move {
             if head <= after {
                 return None;
             }
-            let (records, last) = match node.page(&wanted, (after, head)).await {
-                Ok(page) => page,
-                Err(error) => return Some((Err(error), head)),
+            pager.wait_for_memory().await;
+            let (records, last) = match pager.page(&wanted, (after, head)).await {
+                Ok(page) => page.unwrap_or((Vec::new(), after)),
+                Err(error) => return Some((Err(error), (pager, head))),
             };
             let mut lines = String::new();
             for record in records {
                 if wanted.has_record(&record) {
+                    lines.reserve(record.json.len() + 1);
                     lines.push_str(&record.json);
                     lines.push('\n');
                 }
             }
-            Some((Ok(Piece::data(Bytes::from(lines))), last))
+            Some((Ok(Piece::data(Bytes::from(lines))), (pager, last)))
         }
     });
     // After a restore or an erasure, the same version stands for other events.
     let kind =
         [(header::CONTENT_TYPE, "application/x-ndjson"), (header::CACHE_CONTROL, "no-store")];
-    let mut response = (kind, Body::new(StreamBody::new(pages))).into_response();
+    let mut response = (kind, Body::new(StreamBody::new(chunks))).into_response();
     if let Ok(cursor) = HeaderValue::from_str(&cursor) {
         response.headers_mut().insert("everview-cursor", cursor);
     }

@@ -15,14 +15,14 @@ use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::guard::Limited;
 use super::{event_stream, slice};
 use crate::feed::{EventFilter, Followed, Next, frames, pieces};
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
-use crate::node::Node;
+use crate::node::{Node, Pager};
 use crate::slices::Slice;
 use crate::status::{Connected, Visitor};
 
@@ -32,6 +32,7 @@ pub(super) struct FollowerStream {
     /// The history that the follower was told. The connection ends with it.
     history: History,
     wanted: EventFilter,
+    pager: Pager,
     /// True if the follower reads pieces.
     pub(super) takes_pieces: bool,
     limited: Limited,
@@ -80,6 +81,7 @@ impl FollowerStream {
         let connected = node.connect(visitor, reads, position);
         let has_failed = false;
         Self {
+            pager: Pager::new(Arc::clone(&node)),
             node,
             history,
             wanted,
@@ -125,6 +127,7 @@ impl FollowerStream {
             return Some(answer);
         }
         loop {
+            self.pager.release();
             if self.heartbeat <= Instant::now() {
                 if self.node.feed.head() <= self.position && !self.node.is_in_touch() {
                     return None;
@@ -151,6 +154,10 @@ impl FollowerStream {
                     continue;
                 }
                 Next::Older => {
+                    // Without heartbeats, the follower would take the node for dead.
+                    if timeout_at(self.heartbeat, self.pager.wait_for_memory()).await.is_err() {
+                        continue;
+                    }
                     let bytes = self.read().await.unwrap_or_else(|error| {
                         self.has_failed = true;
                         event_stream::problem(error.into(), self.limited).into()
@@ -188,7 +195,9 @@ impl FollowerStream {
     /// Reads the next events from the log, because the feed no longer has them.
     async fn read(&mut self) -> Result<Bytes, LogError> {
         let range = (self.position, self.node.feed.head());
-        let (mut records, mut last) = self.node.page(&self.wanted, range).await?;
+        let Some((mut records, mut last)) = self.pager.page(&self.wanted, range).await? else {
+            return Ok(Bytes::new());
+        };
         let mut is_end = last == range.1;
         // Otherwise the follower might wait for an end through all pages.
         if !is_end

@@ -63,9 +63,10 @@ impl Readers {
         &self,
         stream: Option<String>,
         (after, until): (Position, Position),
+        max_events: usize,
     ) -> Result<(Vec<Record>, Position), LogError> {
         let left = usize::try_from(until.get().saturating_sub(after.get()));
-        let most = left.map_or(PAGE_EVENTS, |left| left.clamp(1, PAGE_EVENTS));
+        let most = left.unwrap_or(usize::MAX).min(max_events).clamp(1, PAGE_EVENTS);
         let mut records = match stream {
             Some(stream) => self.lend(move |reader| reader.stream(&stream, after, most)).await?,
             None => self.read(after, most).await?,

@@ -114,7 +114,7 @@ impl Inquired {
             let mut after = Position::START;
             while after < until {
                 let (page, last) =
-                    self.node.readers.page(Some(name.clone()), (after, until)).await?;
+                    self.node.readers.page(Some(name.clone()), (after, until), usize::MAX).await?;
                 bytes += page.iter().map(|record| record.json.len()).sum::<usize>();
                 records.extend(page);
                 if MOST.0 < records.len() || MOST.1 < bytes {

@@ -19,7 +19,7 @@ use crate::http::following::{heartbeat, spread, until_next_history};
 use crate::http::guard::Limited;
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
-use crate::node::Node;
+use crate::node::{Node, Pager};
 use crate::slices::{Following, Missing, SliceChange};
 use crate::status::{Connected, Visitor};
 
@@ -36,6 +36,7 @@ pub(super) struct Sending {
     /// The history that the follower was told. The connection ends with it.
     history: History,
     following: Following,
+    pager: Pager,
     /// True if the follower reads pieces.
     pub(super) takes_pieces: bool,
     /// The first change, until it is begun, with the sum that the follower claims to have.
@@ -70,6 +71,7 @@ impl Sending {
         Self {
             followed: node.metrics.follow(),
             connected: node.connect(visitor, "its slice", position),
+            pager: Pager::new(Arc::clone(&node)),
             node,
             history,
             following,
@@ -113,6 +115,7 @@ impl Sending {
     async fn next(&mut self) -> Option<Bytes> {
         let mut text = String::new();
         while text.is_empty() && !self.is_ended {
+            self.pager.release();
             if let Err(error) = self.step(&mut text).await {
                 self.is_ended = true;
                 text = event_stream::problem(error.into(), Limited(true));
@@ -238,8 +241,8 @@ impl Sending {
             self.write(&String::from_utf8_lossy(&json), (&mut piece, &mut last), text);
         }
         if bytes == 0 {
-            let wanted = self.unsent.iter().rev().take(PIECE_EVENTS).cloned().collect();
-            for record in node.readers.at(wanted, PIECE_BYTES).await? {
+            let wanted: Vec<_> = self.unsent.iter().rev().take(PIECE_EVENTS).cloned().collect();
+            for record in self.pager.at(&wanted).await? {
                 let json = for_followers(record.position, &record.json);
                 self.write(&json, (&mut piece, &mut last), text);
             }

@@ -1,11 +1,13 @@
 //! The peak of a node's resident memory under the largest requests, as Linux counts it.
 
-use std::{fs, thread};
+use std::sync::Barrier;
+use std::{fs, io, thread};
 
 use super::{Machine, Node, VIEWS};
 
 const MEMORY_MIB: u64 = 384;
 const BODY_BYTES: usize = 15 << 20;
+const READERS: usize = 32;
 
 fn start(machine: &Machine) -> Node {
     machine.write("views.toml", VIEWS);
@@ -65,6 +67,30 @@ fn the_largest_events_wait_for_each_other_and_stay_within_the_memory() {
 
     assert_eq!(node.send_all("POST /streams/s/events", &JSON, &events), [201; 8]);
 
+    node.assert_peak_fits();
+}
+
+#[test]
+fn many_readers_of_the_largest_events_get_them_all_within_the_memory() {
+    let machine = Machine::new();
+    let node = start(&machine);
+    let text = "x".repeat(BODY_BYTES);
+    let event = |id| format!(r#"{{"id":"{id}","source":"/s","type":"Noted","data":"{text}"}}"#);
+    assert_eq!(node.send_all("POST /streams/s/events", &JSON, &[event(1), event(2)]), [201; 2]);
+    // No reader takes a byte before all have asked.
+    let all_asked = Barrier::new(READERS);
+    let read = || {
+        let url = format!("http://{}/streams/s/events", node.address);
+        let response = node.agent.get(url).header("accept-encoding", "identity").call().unwrap();
+        all_asked.wait();
+        io::copy(&mut response.into_body().into_reader(), &mut io::sink()).unwrap()
+    };
+
+    let lengths = thread::scope(|scope| {
+        [(); READERS].map(|()| scope.spawn(read)).map(|reader| reader.join().unwrap())
+    });
+
+    assert!(lengths.iter().all(|length| length >> 20 == 30), "{lengths:?}");
     node.assert_peak_fits();
 }
 
