@@ -33,7 +33,7 @@ pub(super) struct ResponseMemory {
 }
 
 /// Some of that memory, which is free again when this is dropped.
-type Reservation = oneshot::Sender<()>;
+type ResponseReservation = oneshot::Sender<()>;
 
 impl ResponseMemory {
     pub(super) fn new(budget: MemoryBudget) -> Self {
@@ -48,7 +48,7 @@ impl ResponseMemory {
         (LARGE_EVENT_BYTES < largest).then_some(needed.min(self.mebibytes).into())
     }
 
-    fn try_reserve(&self, permits: u32) -> Option<Reservation> {
+    fn try_reserve(&self, permits: u32) -> Option<ResponseReservation> {
         let permit = Arc::clone(&self.permits).try_acquire_many_owned(permits).ok()?;
         let (reservation, dropped) = oneshot::channel();
         tokio::spawn(hold(permit, dropped));
@@ -56,7 +56,7 @@ impl ResponseMemory {
     }
 
     /// Waits for memory in a task of its own, since a response is not polled while its client does not read.
-    fn queue(&self, permits: u32) -> oneshot::Receiver<Reservation> {
+    fn queue(&self, permits: u32) -> oneshot::Receiver<ResponseReservation> {
         let acquired = Arc::clone(&self.permits).acquire_many_owned(permits);
         let (grant, granted) = oneshot::channel();
         tokio::spawn(async move {
@@ -78,9 +78,9 @@ async fn hold(_permit: OwnedSemaphorePermit, dropped: oneshot::Receiver<()>) {
 /// Reads the pages of one response.
 pub(crate) struct Pager {
     node: Arc<Node>,
-    reservation: Option<Reservation>,
+    reservation: Option<ResponseReservation>,
     /// Its place in the queue for memory.
-    queued: Option<oneshot::Receiver<Reservation>>,
+    queued: Option<oneshot::Receiver<ResponseReservation>>,
     /// The number of events like those of the previous page that fill one.
     max_events: usize,
 }
