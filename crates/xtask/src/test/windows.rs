@@ -29,14 +29,16 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
     shell::run(build.args(["--target", TARGET]))?;
 
     let folder = project::target("wine");
-    fs::create_dir_all(folder.join("prefix"))?;
+    fs::create_dir_all(&folder)?;
+    // A prefix has a link to the root of the file system, which linters would follow from the project.
+    let prefix = tempfile::tempdir()?;
     let mut library = shell::command(COMPILER);
     library.args(["-shared", "tests/windows/bcryptprimitives.c", "-ladvapi32", "-o"]);
     shell::run(library.arg(folder.join("bcryptprimitives.dll")))?;
 
     let with_wine = |program| {
         let mut command = shell::command(program);
-        command.env("WINEPREFIX", folder.join("prefix")).env("WINEPATH", &folder);
+        command.env("WINEPREFIX", prefix.path()).env("WINEPATH", &folder);
         // Wine would offer to download .NET and a browser.
         command.env("WINEDEBUG", "-all").env("WINEDLLOVERRIDES", "mscoree,mshtml=");
         command
