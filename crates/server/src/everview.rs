@@ -218,7 +218,8 @@ impl Everview {
     ///
     /// When the selection is invalid, or a row is no `T`.
     pub fn page<T: DeserializeOwned>(&self, selection: impl Into<Selection>) -> Result<RowPage<T>> {
-        let (views, at) = (&self.node().views, self.point());
+        let views = &self.node().views;
+        let at = self.point();
         let found = wait(reads::find(views, selection.into(), at, None, PastEngine::Shared));
         let (found, _) = self.unless_failed(found)??;
         Ok(RowPage::try_from(found)?)

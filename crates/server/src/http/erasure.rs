@@ -132,7 +132,7 @@ pub(super) async fn erase_all(
     Ok(Json(ErasedBatch { events, streams: names, unreached, views }))
 }
 
-/// What an erasure would do.
+/// The effects that an erasure would have on the views.
 #[derive(Serialize, ToSchema)]
 pub(super) struct ErasurePreview {
     /// The views in which rows would appear, or rows of other streams would change.

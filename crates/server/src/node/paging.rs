@@ -72,6 +72,7 @@ impl ResponseMemory {
 }
 
 async fn hold(_permit: OwnedSemaphorePermit, dropped: oneshot::Receiver<()>) {
+    // The permit is freed in both cases: when the response is done with it, and after the timeout.
     let _ = timeout(RESERVATION_TIMEOUT, dropped).await;
 }
 

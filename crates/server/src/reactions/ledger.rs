@@ -17,8 +17,10 @@ const REASON_CHARS: usize = 240;
 /// The most keys in a change, which is then about as long as one with work.
 const CHANGE_KEYS: usize = 32;
 
-/// The bytes of a piece of open work with its place in the worker's plan, and of a known row, roughly.
+/// The estimated bytes of one item of open work, with its place in the worker's plan.
 const WORK_BYTES: u64 = 1_200;
+
+/// The estimated bytes of a known row.
 const KNOWN_ROW_BYTES: u64 = 20;
 
 /// A piece of work that has no outcome yet.

@@ -122,7 +122,7 @@ impl Outline {
     }
 
     /// Stores the open block if it ends at a position, and removes all earlier states of it but one.
-    /// That one still serves if the snapshot that begins now is never finished.
+    /// The remaining state is needed if the snapshot that begins now is never finished.
     pub(super) fn save_open_block(&self, position: Position) {
         if self.open.times.is_empty() || self.end() != position {
             return;

@@ -1,4 +1,4 @@
-//! What an erasure does to the views, beyond taking the data out of the erased streams' own rows.
+//! Counts the rows that an erasure changes, apart from the erased streams' own rows.
 //!
 //! An erased event keeps its type and loses its data. So a clause with `when = "data.status = 'cancelled'"`
 //! no longer deletes, and the row comes back. Nobody can prevent that for the operator, but the

@@ -110,7 +110,8 @@ impl WholeIndex {
         if is_reserved(name) {
             return None;
         }
-        let (name, number) = (Arc::<str>::from(name), self.streams.len());
+        let name = Arc::<str>::from(name);
+        let number = self.streams.len();
         self.numbers.insert(Arc::clone(&name), number);
         self.streams.push(WholeStream { name, ..WholeStream::default() });
         Some(number)
