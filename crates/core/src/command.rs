@@ -321,7 +321,7 @@ impl CommandBus {
             let receipts = Some(&mut *receipts);
             Desk { log: &mut *log, epoch, now, metadata, receipts }.dispatch(deciders, command)
         };
-        Next { rest: middleware, now, decide: &mut decide }.run(command)
+        Next { rest: middleware, now, decide: &mut decide }.run_catching(command)
     }
 
     /// Decides a command like [`CommandBus::dispatch`], but leaves no receipt. Use it to decide on
@@ -372,7 +372,7 @@ impl CommandBus {
             Desk { log: &mut *log, epoch, now, metadata, receipts: None }
                 .dispatch(deciders, command)
         };
-        let outcome = Next { rest: middleware, now, decide: &mut decide }.run(command);
+        let outcome = Next { rest: middleware, now, decide: &mut decide }.run_catching(command);
         (passed, outcome)
     }
 

@@ -41,6 +41,7 @@ mod text;
 mod time;
 #[cfg(feature = "serde")]
 pub mod typed;
+mod unwind;
 mod upcast;
 mod value;
 mod version;

@@ -8,6 +8,7 @@ mod batch;
 mod batched;
 mod declared;
 mod field;
+mod input;
 mod projector;
 mod scope;
 
@@ -16,12 +17,14 @@ use alloc::string::String;
 
 use crate::command::MessageError;
 use crate::sql::EvaluateError;
+use crate::unwind::Panicked;
 use crate::{Position, UpcastError};
 pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
 pub(crate) use batched::{Batched, PendingEvent};
 pub(crate) use declared::{Declared, HeldEvent, Scratch, Traced};
 pub(crate) use field::Paths;
+pub(crate) use input::ProjectorInput;
 pub(crate) use projector::AnyProjector;
 pub use projector::{Projector, Rows};
 pub(crate) use scope::{EventScope, NameCells};
@@ -72,6 +75,25 @@ pub enum ProjectError {
     /// The projector refused the event, for this reason.
     #[error("{0}")]
     Refused(String),
+    /// The projector panicked with this message.
+    #[error("the projector panicked: {0}")]
+    Panicked(String),
+    /// The event is another version of a type that the projector reads.
+    #[error(
+        "expected `{expected}`, found the version `{found}`: let the projector read it, or add an upcaster"
+    )]
+    OtherVersion {
+        /// A version that the projector reads.
+        expected: String,
+        /// The type of the event, after upcasters.
+        found: String,
+    },
+}
+
+impl From<Panicked> for ProjectError {
+    fn from(Panicked(message): Panicked) -> Self {
+        Self::Panicked(message)
+    }
 }
 
 impl ProjectError {

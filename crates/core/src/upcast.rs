@@ -19,6 +19,7 @@ use crate::event::{EventField, whole};
 use crate::json::{Json, JsonError};
 use crate::order;
 use crate::sql::{EvaluateError, Expr, Leaf, Name, PathStep, Scope, SqlError, parse_expr};
+use crate::unwind::catch_panic;
 use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value};
 use recipe::Recipe;
 pub(crate) use recipe::is_corrected;
@@ -194,6 +195,10 @@ impl Upcasters {
         Ok(Self { steps, first })
     }
 
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.steps.is_empty()
+    }
+
     /// Returns true if events of this type may be converted.
     pub(crate) fn concern(&self, event_type: &str) -> bool {
         self.first.contains_key(event_type)
@@ -257,8 +262,23 @@ impl Upcasters {
     }
 }
 
+/// Runs an upcaster that is written in Rust. Its panic refuses the event.
+pub(crate) fn run_code(code: &Code, event: &Event<'_>) -> Result<String, String> {
+    catch_panic(|| code(event)).map_err(|panic| panic.to_string())?
+}
+
+/// Returns an event type without its version: `Paid` for `Paid.v2`.
+pub(crate) fn unversioned(event_type: &str) -> &str {
+    chain::numbered(event_type).map_or(event_type, |(name, _)| name)
+}
+
+/// Returns the first of some types that differs from an event's type at most in its version.
+pub(crate) fn version_among<'a>(event_type: &str, types: &[&'a str]) -> Option<&'a str> {
+    types.iter().copied().find(|known| unversioned(known) == unversioned(event_type))
+}
+
 fn by_code(code: &Code, event: &Event<'_>) -> Result<String, UpcastProblem> {
-    let data = code(event).map_err(UpcastProblem::Refused)?;
+    let data = run_code(code, event).map_err(UpcastProblem::Refused)?;
     let checked = Json::parse(&data).map_err(UpcastProblem::NotJson)?;
     Ok(checked.text().to_string())
 }

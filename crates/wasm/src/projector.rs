@@ -123,6 +123,10 @@ impl BatchProjector for Projector {
         self.handlers.reads(event_type)
     }
 
+    fn ignores_other_versions(&self) -> bool {
+        true
+    }
+
     fn project(
         &self,
         events: &[Event<'_>],

@@ -1,7 +1,6 @@
 //! Rules that are written as methods of a stream's state.
 
 use alloc::borrow::Cow;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::marker::PhantomData;
@@ -86,9 +85,8 @@ impl<A: Aggregate> TypedRules for AggregateDecider<A> {
         context: &Context<'_>,
     ) -> Result<(), DispatchError> {
         for event in events {
-            match read_event(event, context)? {
-                Some(event) => state.evolve(event),
-                None => check_foreign(event, A::Event::TYPES)?,
+            if let Some(event) = read_event(event, context)? {
+                state.evolve(event);
             }
         }
         Ok(())
@@ -147,24 +145,4 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
     fn crosses_groups(&self, command_type: &str) -> bool {
         A::CROSSES_GROUPS.contains(&command_type)
     }
-}
-
-/// Returns an error if an unknown event is another version of a known one. Skipping it would decide
-/// from a wrong state.
-fn check_foreign(event: &Event<'_>, types: &[&str]) -> Result<(), DispatchError> {
-    fn name(event_type: &str) -> &str {
-        let parts =
-            event_type.rsplit_once(".v").filter(|(_, number)| number.parse::<u32>().is_ok());
-        parts.map_or(event_type, |(name, _)| name)
-    }
-    let known = types.iter().find(|known| name(known) == name(event.event_type));
-    known.map_or(Ok(()), |known| {
-        Err(DispatchError::UnreadableEvent {
-            position: event.position,
-            event_type: event.event_type.into(),
-            problem: format!(
-                "the rules know `{known}`: keep a variant for each version in the log"
-            ),
-        })
-    })
 }

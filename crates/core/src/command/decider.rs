@@ -9,6 +9,7 @@ use super::cached::{CachedDecider, TypedRules};
 use super::context::unreadable;
 use super::{Context, DispatchError, Message};
 use crate::json::Json;
+use crate::upcast::version_among;
 use crate::{Event, Position};
 
 /// Decides commands. A decider is pure: the same events and the same command give the same
@@ -356,6 +357,10 @@ pub(super) fn read_event<E: Message>(
         Err(error) if E::TYPES.contains(&&*error.to) || context.may_lift_to(event, E::TYPES) => {
             Err(unreadable(event, &error))
         }
-        _ => Ok(None),
+        // Skipping another version of a known event would decide from a wrong state.
+        _ => version_among(event.event_type, E::TYPES).map_or(Ok(None), |known| {
+            let hint = "keep a variant for each version in the log";
+            Err(unreadable(event, &format_args!("the rules know `{known}`: {hint}")))
+        }),
     }
 }

@@ -15,10 +15,11 @@ use super::receipt::{Receipts, fingerprint, identity};
 use super::rows::Questions;
 use super::store::{EventStore, StoreError};
 use super::{
-    AnyDecider, Command, Context, Deciders, DispatchError, LONGEST_KEY, Outcome, Receipt,
-    StreamDraft, is_event_of,
+    AnyDecider, Command, Context, Deciders, DecisionAcross, DispatchError, LONGEST_KEY, Outcome,
+    Receipt, StreamDraft, is_event_of,
 };
 use crate::json::Json;
+use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
 
 /// Everything that is needed to decide one command.
@@ -81,7 +82,7 @@ impl Desk<'_> {
         }
         check_whole(&command.stream, &stream, version - skipped.min(version))?;
         check_version(command, version)?;
-        let decision = decider.decide_across(&context, &command.command_type, data_of(command)?);
+        let decision = decide(decider, &context, command);
         if let Some(problem) = questions.failure() {
             let command_type = command.command_type.clone();
             return Err(DispatchError::Undecided { command_type, problem });
@@ -278,11 +279,20 @@ const fn check_length(key: &str) -> Result<(), DispatchError> {
     }
 }
 
-fn data_of(command: &Command) -> Result<Json<'_>, DispatchError> {
-    Json::parse(&command.data).map_err(|error| DispatchError::InvalidJson {
-        command_type: command.command_type.clone(),
+/// Calls a decider. Its panic leaves the command undecided.
+fn decide(
+    decider: &dyn AnyDecider,
+    context: &Context<'_>,
+    Command { command_type, data, .. }: &Command,
+) -> Result<DecisionAcross, DispatchError> {
+    let data = Json::parse(data).map_err(|error| DispatchError::InvalidJson {
+        command_type: command_type.clone(),
         error,
-    })
+    })?;
+    catch_panic(|| decider.decide_across(context, command_type, data)).map_err(|panic| {
+        let problem = format!("its decider {panic}");
+        DispatchError::Undecided { command_type: command_type.clone(), problem }
+    })?
 }
 
 /// Returns true if an event of the decider is named after a key.
@@ -316,7 +326,7 @@ fn is_cause(
     check_whole(&command.stream, before, version)?;
     let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
     let then = Context { time, events: before, ..*context };
-    let decision = decider.decide_across(&then, &command.command_type, data_of(command)?);
+    let decision = decide(decider, &then, command);
     // The rows of that time are gone, so only the key can tell.
     if context.questions().is_some_and(|questions| questions.has_read.get()) {
         return Ok(true);

@@ -1,9 +1,11 @@
 //! Middleware: code that runs around every dispatch.
 
 use alloc::boxed::Box;
+use alloc::format;
 
 use super::{Command, DispatchError, Outcome};
 use crate::Timestamp;
+use crate::unwind::catch_panic;
 
 /// Sees every command before it is decided, and its outcome afterwards: for validation,
 /// authorisation, rate limits or tracing.
@@ -42,6 +44,34 @@ pub struct Next<'a> {
 }
 
 impl Next<'_> {
+    /// Runs all middleware. If one panics, the command keeps the outcome that it has by then, since its
+    /// events may be appended. Without an outcome, it is undecided.
+    pub(super) fn run_catching(self, command: &Command) -> Result<Outcome, DispatchError> {
+        if self.rest.is_empty() {
+            return self.run(command);
+        }
+        let Self { rest, now, decide } = self;
+        let mut decided = None;
+        let mut is_deciding = false;
+        let decide = &mut |command: &Command| {
+            is_deciding = true;
+            let outcome = decide(command);
+            is_deciding = false;
+            decided.insert(outcome).clone()
+        };
+        catch_panic(|| Next { rest, now, decide }.run(command)).unwrap_or_else(|panic| {
+            // The panics of deciders are caught before they come here.
+            assert!(!is_deciding, "the log {panic}");
+            decided.unwrap_or_else(|| {
+                let problem = format!("a middleware {panic}");
+                Err(DispatchError::Undecided {
+                    command_type: command.command_type.clone(),
+                    problem,
+                })
+            })
+        })
+    }
+
     /// Passes the command to the next middleware, or to the decider.
     ///
     /// # Errors

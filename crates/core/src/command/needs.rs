@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::message::WHOLE_NUMBER;
 use super::{CommandBus, DispatchError, MessageError, ObjectWriter};
 use crate::json::Json;
+use crate::unwind::catch_panic;
 
 /// A field that a command must have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,11 +51,11 @@ impl CommandBus {
             });
             let data = data.finish();
             let Ok(data) = Json::parse(&data) else { return needs };
-            match decider.decide(&[], command_type, data) {
-                Err(DispatchError::InvalidCommand {
+            match catch_panic(|| decider.decide(&[], command_type, data)) {
+                Ok(Err(DispatchError::InvalidCommand {
                     error: MessageError::Field { field, expected, .. },
                     ..
-                }) if needs.iter().all(|need| need.field != field) => {
+                })) if needs.iter().all(|need| need.field != field) => {
                     needs.push(Need { field, is_number: expected == WHOLE_NUMBER });
                 }
                 _ => return needs,

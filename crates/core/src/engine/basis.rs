@@ -64,7 +64,7 @@ impl Engine {
     #[doc(hidden)]
     pub fn run_rust_upcaster(&self, event: &Event<'_>) -> Option<Result<String, String>> {
         let upcaster = self.program.upcasters.iter().find(|it| it.from == event.event_type)?;
-        Some((upcaster.code)(event))
+        Some(crate::upcast::run_code(&upcaster.code, event))
     }
 
     /// Returns true if it has views or upcasters beside those of its definitions.

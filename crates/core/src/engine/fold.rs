@@ -4,6 +4,7 @@
 //! not pay for a second way to fold.
 
 use alloc::vec::Vec;
+use core::cell::Cell;
 
 use super::kinds::EventKind;
 use super::{Fold, Timeline, ViewState, Views, retaining};
@@ -12,6 +13,7 @@ use crate::log::EventText;
 use crate::order;
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, KindOf, PendingEvent,
+    ProjectorInput,
 };
 use crate::query::QueryOutput;
 use crate::table::{Clock, Recorder};
@@ -171,14 +173,10 @@ impl Views {
                 let mut scope = EventScope { event, number, columns, paths, log, dictionary };
                 (interpreter.fold)(declared, clauses, &mut scope, scratch, &mut recorder)
             }
-            (Fold::Projector(projector), Some(_)) => {
-                let Some(stored) = log.read(event.position, text) else { return };
-                let lifted = upcasters.lift(&stored).ok().flatten();
-                let seen = match &lifted {
-                    Some(lifted) => lifted.event(&stored),
-                    None => stored,
-                };
-                projector.fold(&seen, event.stream, dictionary, &mut recorder)
+            (Fold::Projector(projector), Some(type_index)) => {
+                let upcasters = Some(&*upcasters).filter(|all| !all.is_empty());
+                let input = ProjectorInput { log, event, upcasters, buffer: Cell::from_mut(text) };
+                projector.fold_or_block(type_index, &input, dictionary, &mut recorder)
             }
             _ => Ok(()),
         };
@@ -205,11 +203,11 @@ impl Views {
             return;
         };
         let pending = |seen: &BatchEvent| {
-            kinds.clauses(seen.kind, index)?;
+            let type_index = kinds.clauses(seen.kind, index)?;
             let event = log.get(seen.position)?;
             let lifted = upcasters.lift(&event).ok().flatten();
             let number = timeline.event(seen.position);
-            Some(PendingEvent { event, lifted, stream: seen.stream, number })
+            Some(PendingEvent { event, lifted, type_index, stream: seen.stream, number })
         };
         let events = batch.columns().events.iter().filter_map(pending).collect();
         let mut refuse = |event: &Event<'_>, error| refused.push((event.position, index, error));
@@ -287,8 +285,8 @@ impl ViewState {
         match &self.fold {
             _ if self.is_elsewhere => None,
             Fold::Declared(declared) => declared.clauses(event_type),
-            Fold::Projector(projector) => projector.reads(event_type).then_some(0),
-            Fold::Batched(projector) => projector.reads(event_type).then_some(0),
+            Fold::Projector(projector) => projector.type_index(event_type),
+            Fold::Batched(projector) => Batched::type_index(&**projector, event_type),
             Fold::Query { .. } | Fold::Copied(_) => None,
         }
     }

@@ -1,14 +1,17 @@
 //! Table views whose events are folded a batch at a time.
 
 use alloc::borrow::Cow;
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
 use super::ProjectError;
+use super::projector::OTHER_VERSION;
 use crate::cell::{Cell, Dictionary};
 use crate::table::{CellChange, Recorder, Table};
-use crate::upcast::Lifted;
+use crate::unwind::catch_panic;
+use crate::upcast::{Lifted, unversioned};
 use crate::{Event, Row, Value};
 
 /// A pure function from events to the rows of a view that takes many events at once. It suits code
@@ -24,8 +27,15 @@ pub trait BatchProjector: fmt::Debug {
     /// Returns the other columns.
     fn columns(&self) -> Vec<String>;
 
-    /// Returns true if it folds events of this type. Others are ignored.
+    /// Returns true if it folds events of this type. Other versions of such a type are quarantined,
+    /// and other types are ignored.
     fn reads(&self, event_type: &str) -> bool;
+
+    /// Returns true to ignore other versions too, as projectors in JavaScript always have.
+    #[doc(hidden)]
+    fn ignores_other_versions(&self) -> bool {
+        false
+    }
 
     /// Folds events in their order, and returns the changes of each.
     ///
@@ -56,6 +66,8 @@ pub(crate) struct PendingEvent<'a> {
     pub(crate) event: Event<'a>,
     /// The event's type and data after upcasting, if an upcaster applied.
     pub(crate) lifted: Option<Lifted>,
+    /// The result of [`Batched::type_index`] for its type.
+    pub(crate) type_index: usize,
     /// The number of its stream in the log.
     pub(crate) stream: u32,
     /// Its number in the histories.
@@ -85,7 +97,32 @@ pub(crate) struct Batched<'a> {
     pub(crate) changes: &'a mut Vec<CellChange>,
 }
 
+/// A batch projector does not list its types, so it is asked about each version up to this one.
+const MAX_ASKED_VERSION: u32 = 32;
+
+/// Returns a version of an event type that a projector reads.
+fn known_version(projector: &dyn BatchProjector, event_type: &str) -> Option<String> {
+    let name = unversioned(event_type);
+    let numbered = (0..=MAX_ASKED_VERSION).map(|number| format!("{name}.v{number}"));
+    [name.into()].into_iter().chain(numbered).find(|version| projector.reads(version))
+}
+
+/// The changes of an event, or the reason why it is refused.
+type EventChanges = Result<Vec<RowChange>, ProjectError>;
+
 impl Batched<'_> {
+    /// Returns 0 if a projector reads a type, [`OTHER_VERSION`] if it reads only another version, and
+    /// none if such events do not concern it.
+    pub(crate) fn type_index(projector: &dyn BatchProjector, event_type: &str) -> Option<usize> {
+        if projector.reads(event_type) {
+            Some(0)
+        } else if projector.ignores_other_versions() {
+            None
+        } else {
+            known_version(projector, event_type).map(|_| OTHER_VERSION)
+        }
+    }
+
     /// Folds events. Calls `refuse` for each event that is set aside.
     pub(crate) fn fold(
         &mut self,
@@ -98,12 +135,7 @@ impl Batched<'_> {
             if events.is_empty() {
                 break;
             }
-            let asked: Vec<Event<'_>> = events.iter().map(PendingEvent::seen).collect();
-            let row = |key: &[Value]| {
-                let slot = self.table.find_values(key, self.dictionary)?;
-                Some(self.dictionary.values(self.table.row(slot)?))
-            };
-            let mut answers = self.projector.project(&asked, &row);
+            let mut answers = self.project(&events);
             if answers.is_empty() {
                 answers.push(Err(ProjectError::Refused(
                     "the projector returned no result for it".into(),
@@ -111,6 +143,29 @@ impl Batched<'_> {
             }
             let taken = self.take(&events, answers, refuse);
             events.drain(..taken);
+        }
+    }
+
+    /// Returns the results of the first of some events.
+    fn project(&self, events: &[PendingEvent<'_>]) -> Vec<EventChanges> {
+        let readable = events.iter().take_while(|event| event.type_index != OTHER_VERSION);
+        let mut asked: Vec<Event<'_>> = readable.map(PendingEvent::seen).collect();
+        if asked.is_empty() {
+            let found = String::from(events[0].seen().event_type);
+            let expected = known_version(self.projector, &found).unwrap_or_default();
+            return [Err(ProjectError::OtherVersion { expected, found })].into();
+        }
+        let row = |key: &[Value]| {
+            let slot = self.table.find_values(key, self.dictionary)?;
+            Some(self.dictionary.values(self.table.row(slot)?))
+        };
+        loop {
+            match catch_panic(|| self.projector.project(&asked, &row)) {
+                Ok(results) => return results.into_iter().take(asked.len()).collect(),
+                Err(panic) if asked.len() == 1 => return [Err(panic.into())].into(),
+                // A panic does not say which event has caused it.
+                Err(_) => asked.truncate(asked.len() / 2),
+            }
         }
     }
 
@@ -132,7 +187,7 @@ impl Batched<'_> {
     fn take(
         &mut self,
         events: &[PendingEvent<'_>],
-        answers: Vec<Result<Vec<RowChange>, ProjectError>>,
+        answers: Vec<EventChanges>,
         refuse: &mut dyn FnMut(&Event<'_>, ProjectError),
     ) -> usize {
         let mut taken = 0;

@@ -4,11 +4,13 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::ProjectError;
+use super::{ProjectError, ProjectorInput};
 use crate::cell::{Cell, Dictionary};
 use crate::command::Message;
 use crate::json::Json;
 use crate::table::Recorder;
+use crate::unwind::catch_panic;
+use crate::upcast::version_among;
 use crate::{Event, Row, Value};
 
 /// A pure function from typed events to the rows of a view.
@@ -84,7 +86,7 @@ use crate::{Event, Row, Value};
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub trait Projector: fmt::Debug {
-    /// The events that it folds. Others are ignored.
+    /// The events that it folds. Other versions of them are quarantined, and other types are ignored.
     type Event: Message;
 
     /// The columns of the key, which come first.
@@ -110,8 +112,8 @@ pub trait Projector: fmt::Debug {
 /// The rows of a view, as a projector sees them while it folds one event.
 #[derive(Debug)]
 pub struct Rows<'a> {
-    dictionary: &'a mut Dictionary,
-    recorder: Recorder<'a>,
+    pub(crate) dictionary: &'a mut Dictionary,
+    pub(crate) recorder: Recorder<'a>,
 }
 
 impl Rows<'_> {
@@ -148,19 +150,60 @@ impl Rows<'_> {
     }
 }
 
-/// A projector, whatever its type of events.
+/// A projector that folds one event at a time, whatever its type of events.
 pub(crate) trait AnyProjector: fmt::Debug {
     fn columns(&self) -> Vec<String>;
     fn key_columns(&self) -> usize;
-    fn reads(&self, event_type: &str) -> bool;
-    /// Folds an event of the stream with this number. After an error the rows are as before.
+    fn event_types(&self) -> &[&'static str];
+
+    /// Folds an event whose type has this index in [`AnyProjector::event_types`].
     fn fold(
         &self,
-        event: &Event<'_>,
-        stream: u32,
+        type_index: usize,
+        input: &ProjectorInput<'_>,
+        rows: Rows<'_>,
+    ) -> Result<(), ProjectError>;
+}
+
+/// Stands for the index of a type if the projector reads only other versions of that type.
+pub(super) const OTHER_VERSION: usize = usize::MAX;
+
+impl dyn AnyProjector {
+    /// Returns the index of an event type, or none if such events do not concern the projector.
+    pub(crate) fn type_index(&self, event_type: &str) -> Option<usize> {
+        let types = self.event_types();
+        let index = types.iter().position(|known| *known == event_type);
+        index.or_else(|| version_among(event_type, types).map(|_| OTHER_VERSION))
+    }
+
+    /// Folds an event. After an error or a panic, the rows are as before, and the event's stream waits.
+    #[inline]
+    pub(crate) fn fold_or_block(
+        &self,
+        type_index: usize,
+        input: &ProjectorInput<'_>,
         dictionary: &mut Dictionary,
         recorder: &mut Recorder<'_>,
-    ) -> Result<(), ProjectError>;
+    ) -> Result<(), ProjectError> {
+        if let Some(first) = recorder.table.aside.behind(input.event.stream) {
+            return Err(ProjectError::Waiting { first });
+        }
+        let error = if type_index == OTHER_VERSION {
+            let found = dictionary.value(input.event.names.event_type).to_string();
+            let expected = version_among(&found, self.event_types()).unwrap_or_default().into();
+            ProjectError::OtherVersion { expected, found }
+        } else {
+            let rows = Rows { dictionary, recorder: recorder.reborrow() };
+            match catch_panic(|| self.fold(type_index, input, rows)) {
+                Ok(Ok(())) => return Ok(()),
+                Ok(Err(error)) => error,
+                Err(panic) => panic.into(),
+            }
+        };
+        recorder.take_back();
+        recorder.table.aside.add(input.event.stream, input.event.position);
+        Err(error)
+    }
 }
 
 impl<P: Projector> AnyProjector for P {
@@ -172,32 +215,20 @@ impl<P: Projector> AnyProjector for P {
         P::KEY.len()
     }
 
-    fn reads(&self, event_type: &str) -> bool {
-        P::Event::TYPES.contains(&event_type)
+    fn event_types(&self) -> &[&'static str] {
+        P::Event::TYPES
     }
 
     fn fold(
         &self,
-        event: &Event<'_>,
-        stream: u32,
-        dictionary: &mut Dictionary,
-        recorder: &mut Recorder<'_>,
+        _: usize,
+        input: &ProjectorInput<'_>,
+        mut rows: Rows<'_>,
     ) -> Result<(), ProjectError> {
-        if !self.reads(event.event_type) {
-            return Ok(());
-        }
-        if let Some(first) = recorder.table.aside.behind(stream) {
-            return Err(ProjectError::Waiting { first });
-        }
-        let message = P::Event::read(event.event_type, Json::from_checked(&event.data));
-        let mut rows = Rows { dictionary, recorder: recorder.reborrow() };
-        let result = message
-            .map_err(ProjectError::from)
-            .and_then(|message| self.project(message, event, &mut rows));
-        if result.is_err() {
-            recorder.take_back();
-            recorder.table.aside.add(stream, event.position);
-        }
-        result
+        let folded = input.with_event(|event| {
+            let message = P::Event::read(event.event_type, Json::from_checked(&event.data))?;
+            self.project(message, event, &mut rows)
+        });
+        folded.unwrap_or(Ok(()))
     }
 }

@@ -1,0 +1,31 @@
+//! The event that a projector in Rust is given.
+
+use core::cell::Cell;
+
+use super::BatchEvent;
+use crate::log::EventText;
+use crate::upcast::Upcasters;
+use crate::{Event, Log};
+
+/// An event where it lies in the log. Its JSON text is assembled only for those who ask.
+pub(crate) struct ProjectorInput<'a> {
+    pub(crate) log: &'a Log,
+    pub(crate) event: &'a BatchEvent,
+    /// Present if there are any upcasters.
+    pub(crate) upcasters: Option<&'a Upcasters>,
+    /// A buffer for the text, which the events of a batch share.
+    pub(crate) buffer: &'a Cell<EventText>,
+}
+
+impl ProjectorInput<'_> {
+    /// Calls a function with the event as upcasters leave it. Returns none if the log lacks the event.
+    pub(crate) fn with_event<T>(&self, read: impl FnOnce(&Event<'_>) -> T) -> Option<T> {
+        let mut buffer = self.buffer.take();
+        let recorded = self.log.read(self.event.position, &mut buffer)?;
+        let lifted = self.upcasters.and_then(|upcasters| upcasters.lift(&recorded).ok()?);
+        let upcast = lifted.as_ref().map(|lifted| lifted.event(&recorded));
+        let result = read(upcast.as_ref().unwrap_or(&recorded));
+        self.buffer.set(buffer);
+        Some(result)
+    }
+}
