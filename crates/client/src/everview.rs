@@ -6,12 +6,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
-use everview_core::typed::{RowPage, handler};
+use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome, RejectionReason};
+use everview_core::typed::{AsKey, Rejection, RowKey as _, RowPage, TableView, ViewRow, handler};
 use everview_core::{
-    AtTime, BatchProjector, Engine, Epoch, NewEvent, Position, Read, Selection, Timestamp,
+    AtTime, BatchProjector, Domain, Engine, Epoch, NewEvent, Position, Read, Selection, Timestamp,
 };
 use everview_protocol::definitions;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::handle::Handle;
@@ -19,7 +20,7 @@ use crate::state::State;
 use crate::{Error, NamedView, Result};
 
 /// A log in memory has one writer for good.
-const EPOCH: Epoch = Epoch::new(1);
+pub(crate) const EPOCH: Epoch = Epoch::new(1);
 
 /// A log in memory with its commands and views. It has the calls of the server's `Everview`, except those
 /// for disks and ports.
@@ -70,6 +71,28 @@ impl Everview {
         })
     }
 
+    /// Adds a view with typed rows and keys.
+    ///
+    /// # Errors
+    ///
+    /// When there is a view with its name, or some of its rows or events could not be read back.
+    pub fn table<R: ViewRow + Default + Serialize>(&mut self, view: TableView<R>) -> Result<()> {
+        self.add_domain(Domain::new().table(view))
+    }
+
+    /// Adds the deciders and the views of a domain.
+    ///
+    /// # Errors
+    ///
+    /// When one of them is refused. Those before it stay.
+    pub fn add_domain(&mut self, mut domain: Domain) -> Result<()> {
+        self.with(move |state| {
+            let add_deciders = domain.take_deciders();
+            domain.add_views(&mut state.engine).map_err(Box::new)?;
+            Ok(add_deciders(&mut state.bus)?)
+        })
+    }
+
     /// Registers a decider for all its types of commands.
     pub fn register(&mut self, decider: impl AnyDecider + Send + 'static) -> Result<()> {
         self.with(|state| Ok(state.bus.register(decider)?))
@@ -90,11 +113,26 @@ impl Everview {
     ///
     /// [`Error::Rejected`] when the rules do not allow it, others when it could not be decided.
     pub fn dispatch(&self, command: impl Into<Envelope>) -> Result<Vec<Position>> {
-        let envelope = command.into();
+        positions(self.decide(command.into())?)
+    }
+
+    fn decide(&self, envelope: Envelope) -> Result<Outcome> {
         self.with(move |state| {
             let now = state.now()?;
-            positions(state.bus.dispatch_checked(&mut state.engine, EPOCH, now, &envelope)?)
+            Ok(state.bus.dispatch_checked(&mut state.engine, EPOCH, now, &envelope)?)
         })
+    }
+
+    /// Decides a command like [`Everview::dispatch`], and returns a rejection of the type `E` as that type.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Rejected`] for any other rejection, others when the command could not be decided.
+    pub fn try_dispatch<E: Rejection>(
+        &self,
+        command: impl Into<Envelope>,
+    ) -> Result<Result<Vec<Position>, E>> {
+        typed_outcome(self.decide(command.into())?)
     }
 
     /// Appends events that need no decision, all or none. Returns their positions. An event that
@@ -102,6 +140,26 @@ impl Everview {
     pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
         let events = Vec::from_iter(events);
         self.with(move |state| Ok(state.engine.append_missing(EPOCH, &events)?))
+    }
+
+    /// Returns the row with a key, if its view has one.
+    ///
+    /// # Errors
+    ///
+    /// When there is no such view, or the row is no `R`.
+    pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Result<Option<R>> {
+        let key = key.to_key().to_values();
+        let row = self.ask(move |engine| engine.named_row(R::VIEW, &key))??;
+        Ok(row.map(|row| row.to()).transpose()?)
+    }
+
+    /// Returns all rows of a view, in order.
+    ///
+    /// # Errors
+    ///
+    /// When there is no such view, or a row is no `R`.
+    pub fn rows<R: ViewRow>(&self) -> Result<Vec<R>> {
+        self.view(R::VIEW)?.rows()
     }
 
     /// Returns a view.
@@ -182,9 +240,20 @@ impl fmt::Debug for Everview {
     }
 }
 
-pub(crate) fn positions(outcome: Outcome) -> Result<Vec<Position>> {
+/// Returns what `try_dispatch` gives for an outcome.
+pub fn typed_outcome<E: Rejection>(outcome: Outcome) -> Result<Result<Vec<Position>, E>> {
+    match &outcome {
+        Outcome::Rejected(reason) if let Some(typed) = E::from_reason(reason) => Ok(Err(typed)),
+        _ => positions(outcome).map(Ok),
+    }
+}
+
+/// Returns what `dispatch` gives for an outcome.
+pub fn positions(outcome: Outcome) -> Result<Vec<Position>> {
     match outcome {
         Outcome::Accepted { positions, .. } => Ok(positions),
-        Outcome::Rejected(reason) => Err(Error::Rejected(reason)),
+        Outcome::Rejected(reason) => {
+            Err(Error::Rejected(RejectionReason::split(&reason).message.into()))
+        }
     }
 }

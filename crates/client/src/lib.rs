@@ -11,10 +11,13 @@ mod handle;
 #[cfg(feature = "leptos")]
 pub mod leptos;
 mod state;
+pub mod testkit;
 mod view;
 
 pub use error::{Error, Result};
 pub use everview::Everview;
+#[doc(hidden)]
+pub use everview::{positions, typed_outcome};
 pub use view::NamedView;
 #[doc(hidden)]
 pub use view::missing_row;

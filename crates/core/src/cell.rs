@@ -222,6 +222,13 @@ impl Dictionary {
         self.texts.get(code)
     }
 
+    /// Returns true if a cell has this text, and is neither a moment nor a list.
+    #[cfg(feature = "serde")]
+    #[inline]
+    pub(crate) fn has_text(&self, cell: Cell, text: &str) -> bool {
+        cell.text_code().is_some_and(|code| self.texts.is(code, text.as_bytes()))
+    }
+
     /// Returns the current size.
     pub(crate) fn mark(&self) -> DictionaryMark {
         DictionaryMark {

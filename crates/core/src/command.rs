@@ -12,6 +12,7 @@ mod needs;
 mod outbox;
 mod past;
 pub(crate) mod range;
+mod reason;
 mod receipt;
 mod rows;
 mod store;
@@ -26,6 +27,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::json::JsonError;
+use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Position, Timestamp};
 
 use desk::Desk;
@@ -42,6 +44,7 @@ pub use needs::Need;
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
 pub use range::RowRange;
+pub use reason::RejectionReason;
 pub use receipt::Receipt;
 pub use rows::{FoundRow, LookupError, RowAnswer};
 pub use store::{EventStore, StoreError};
@@ -110,7 +113,7 @@ pub enum Outcome {
         /// The version of the stream after them.
         version: u64,
     },
-    /// The rules do not allow the command, for this reason. Nothing was appended.
+    /// The rules do not allow the command, for this [reason](RejectionReason). Nothing was appended.
     Rejected(String),
 }
 
@@ -251,6 +254,20 @@ impl CommandBus {
         let decider: Rc<dyn AnyDecider> = Rc::new(decider);
         self.deciders.extend(types.into_iter().map(|name| (name, Rc::clone(&decider))));
         Ok(())
+    }
+
+    pub(crate) fn decider(&self, command_type: &str) -> Option<&dyn AnyDecider> {
+        self.deciders.get(command_type).map(|decider| &**decider)
+    }
+
+    /// Returns a sentence for each command and event of its deciders that has values which JSON cannot hold.
+    pub fn notices(&self) -> Vec<String> {
+        // A decider is listed once for each of its types.
+        let distinct =
+            self.deciders.iter().filter(|(name, it)| it.command_types().first() == Some(name));
+        distinct
+            .flat_map(|(_, decider)| catch_panic(|| decider.type_notices()).unwrap_or_default())
+            .collect()
     }
 
     /// Removes the decider of a command type. Returns false if it has none.

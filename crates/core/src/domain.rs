@@ -35,10 +35,27 @@ impl Domain {
     }
 
     /// Adds a view.
-    pub fn project(mut self, name: &str, projector: impl BatchProjector + Send + 'static) -> Self {
+    pub fn project(self, name: &str, projector: impl BatchProjector + Send + 'static) -> Self {
         let name = String::from(name);
-        self.views.push(Box::new(move |engine| engine.register_batched(&name, projector)));
+        self.with_view(move |engine| engine.register_batched(&name, projector))
+    }
+
+    pub(crate) fn with_view(
+        mut self,
+        add: impl FnOnce(&mut Engine) -> Result<(), DefineError> + Send + 'static,
+    ) -> Self {
+        self.views.push(Box::new(add));
         self
+    }
+
+    /// Moves its deciders out, as a function that adds them to a bus on any thread.
+    #[doc(hidden)]
+    pub fn take_deciders(
+        &mut self,
+    ) -> impl FnOnce(&mut CommandBus) -> Result<(), RegisterError> + Send + use<> {
+        self.command_types.clear();
+        let deciders = core::mem::take(&mut self.deciders);
+        |bus| deciders.into_iter().try_for_each(|add| add(bus))
     }
 
     /// Moves its deciders out, as a function that creates a bus with them on any thread.
@@ -53,14 +70,11 @@ impl Domain {
         if let Some(at) = (0..types.len()).find(|at| types[..*at].contains(&types[*at])) {
             return Err(RegisterError { command_type: types[at].clone().into_owned() });
         }
-        self.command_types.clear();
-        let deciders = core::mem::take(&mut self.deciders);
+        let add_deciders = self.take_deciders();
         Ok(|| {
             let mut bus = CommandBus::new();
-            for add in deciders {
-                // The bus is new, and the types differ.
-                let _ = add(&mut bus);
-            }
+            // The bus is new, and the types differ.
+            let _ = add_deciders(&mut bus);
             bus
         })
     }

@@ -25,7 +25,7 @@ pub(crate) use batched::{Batched, PendingEvent};
 pub(crate) use declared::{Declared, HeldEvent, Scratch, Traced};
 pub(crate) use field::Paths;
 pub(crate) use input::ProjectorInput;
-pub(crate) use projector::AnyProjector;
+pub(crate) use projector::{AnyProjector, DirectProjector};
 pub use projector::{Projector, Rows};
 pub(crate) use scope::{EventScope, NameCells};
 
@@ -88,6 +88,18 @@ pub enum ProjectError {
         /// The type of the event, after upcasters.
         found: String,
     },
+}
+
+impl From<String> for ProjectError {
+    fn from(reason: String) -> Self {
+        Self::Refused(reason)
+    }
+}
+
+impl From<&str> for ProjectError {
+    fn from(reason: &str) -> Self {
+        Self::Refused(reason.into())
+    }
 }
 
 impl From<Panicked> for ProjectError {

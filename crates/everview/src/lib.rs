@@ -8,21 +8,30 @@ pub use everview_client::leptos;
 #[cfg(any(not(feature = "server"), target_family = "wasm"))]
 pub use everview_client::{Error, Everview, NamedView, Result};
 pub use everview_core::*;
-pub use everview_derive::Message;
+pub use everview_derive::{Message, Rejection, ViewRow};
 pub use everview_protocol::definitions;
 #[cfg(all(feature = "server", not(target_family = "wasm")))]
 pub use everview_server::{
     Error, Everview, NamedView, Result, Running, ServeError, Server, Source, log,
 };
 
+/// Tests of rules and views: given these events, when this command, then those events and rows.
+pub mod testkit {
+    pub use everview_client::testkit::{Dispatched, Scenario};
+    #[cfg(feature = "testkit")]
+    pub use everview_core::testkit::{Decided, Given, given};
+}
+
 /// The names that most programs need.
 pub mod prelude {
     pub use everview_core::command::{
         Aggregate, Command, Context, Decided, Decider, Draft, Message, RowRange,
     };
-    pub use everview_core::typed::{NamedRow, Projection};
+    pub use everview_core::typed::{
+        EventContext, NamedRow, Projected, Projection, Rejection, TableRows, TableView, ViewRow,
+    };
     pub use everview_core::{Date, Decimal, Domain, NewEvent, Position, Read, Timestamp, Value};
-    pub use everview_derive::Message;
+    pub use everview_derive::{Message, Rejection, ViewRow};
     #[cfg(all(feature = "server", not(target_family = "wasm")))]
     pub use everview_server::Server;
     pub use serde::{Deserialize, Serialize};

@@ -8,11 +8,14 @@ use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
-use everview_core::typed::{RowPage, handler};
+use everview_client::{positions, typed_outcome};
+use everview_core::command::{AnyDecider, Context, Decision, Envelope};
+use everview_core::typed::{AsKey, Rejection, RowKey as _, RowPage, TableView, ViewRow, handler};
 use everview_core::{
-    AtTime, BatchProjector, Definitions, Engine, NewEvent, Position, Read, Selection, Timestamp,
+    AtTime, BatchProjector, Definitions, Domain, Engine, NewEvent, Position, Read, Selection,
+    Timestamp,
 };
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::log::{EventLog, LogError, MemoryLog};
@@ -21,7 +24,7 @@ use crate::reactions::ReactionSettings;
 use crate::reads;
 use crate::server::{Running, ServeError, Server, new_engine, open_log};
 use crate::views::{PastEngine, PointInTime};
-use crate::writer::{Append, NodeLog, WriteError, as_line};
+use crate::writer::{Append, NodeLog, WriteError, add_deciders, as_line};
 pub use error::{Error, Result};
 pub use view::NamedView;
 
@@ -141,13 +144,35 @@ impl Everview {
         Ok(self.ask(move |engine| engine.register_batched(&name, projector).map_err(Box::new))??)
     }
 
+    /// Adds a view with typed rows and keys.
+    ///
+    /// # Errors
+    ///
+    /// When there is a view with its name, or some of its rows or events could not be read back.
+    pub fn table<R: ViewRow + Default + Serialize>(&mut self, view: TableView<R>) -> Result<()> {
+        self.add_domain(Domain::new().table(view))
+    }
+
+    /// Adds the deciders and the views of a domain.
+    ///
+    /// # Errors
+    ///
+    /// When one of them is refused. Those before it stay.
+    pub fn add_domain(&mut self, mut domain: Domain) -> Result<()> {
+        let add = domain.take_deciders();
+        self.ask(|engine| domain.add_views(engine).map_err(Box::new))??;
+        Ok(wait(self.node().writer.with_bus(|bus| add_deciders(bus, add)))??)
+    }
+
     /// Registers a decider for all its types of commands.
     ///
     /// # Errors
     ///
     /// When one of the types has a decider.
     pub fn register(&mut self, decider: impl AnyDecider + Send + 'static) -> Result<()> {
-        Ok(wait(self.node().writer.with_bus(|bus| bus.register(decider)))??)
+        Ok(wait(
+            self.node().writer.with_bus(|bus| add_deciders(bus, |bus| bus.register(decider))),
+        )??)
     }
 
     /// Registers a function that decides one type of command from its data.
@@ -169,10 +194,19 @@ impl Everview {
     ///
     /// [`Error::Rejected`] when the rules do not allow it, others when it could not be decided.
     pub fn dispatch(&self, command: impl Into<Envelope>) -> Result<Vec<Position>> {
-        match wait(self.node().writer.dispatch(command))? {
-            Outcome::Accepted { positions, .. } => Ok(positions),
-            Outcome::Rejected(reason) => Err(Error::Rejected(reason)),
-        }
+        Ok(positions(wait(self.node().writer.dispatch(command))?)?)
+    }
+
+    /// Decides a command like [`Everview::dispatch`], and returns a rejection of the type `E` as that type.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Rejected`] for any other rejection, others when the command could not be decided.
+    pub fn try_dispatch<E: Rejection>(
+        &self,
+        command: impl Into<Envelope>,
+    ) -> Result<Result<Vec<Position>, E>> {
+        Ok(typed_outcome(wait(self.node().writer.dispatch(command))?)?)
     }
 
     /// Appends events that need no decision, all or none. Returns their positions. An event that
@@ -191,6 +225,26 @@ impl Everview {
             Err(error) if error.is_erased() => Err(WriteError::from(LogError::Erased).into()),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Returns the row with a key, if its view has one.
+    ///
+    /// # Errors
+    ///
+    /// When there is no such view, or the row is no `R`.
+    pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Result<Option<R>> {
+        let key = key.to_key().to_values();
+        let row = self.read(move |engine| engine.named_row(R::VIEW, &key))??;
+        Ok(row.map(|row| row.to()).transpose()?)
+    }
+
+    /// Returns all rows of a view, in order.
+    ///
+    /// # Errors
+    ///
+    /// When there is no such view, or a row is no `R`.
+    pub fn rows<R: ViewRow>(&self) -> Result<Vec<R>> {
+        self.view(R::VIEW)?.rows()
     }
 
     /// Returns a view.

@@ -157,6 +157,23 @@ pub(crate) enum CommandShape {
     Schema(serde_json::Value),
 }
 
+impl CommandShape {
+    fn in_rust(bus: &CommandBus, command_type: &str) -> Self {
+        let schema = bus.schema(command_type).and_then(|json| json.parse().ok());
+        schema.map_or_else(|| Self::Needs(bus.needs(command_type)), Self::Schema)
+    }
+}
+
+/// Adds deciders to a bus, and writes their notices to the node's log.
+pub(crate) fn add_deciders<T>(bus: &mut CommandBus, add: impl FnOnce(&mut CommandBus) -> T) -> T {
+    let known = bus.notices();
+    let added = add(bus);
+    for notice in bus.notices().iter().filter(|notice| !known.contains(notice)) {
+        crate::logging::unpaced!(WARN, "{notice}");
+    }
+    added
+}
+
 /// Returns an event as it will be read back, and its line of JSON.
 pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
     // Outside of strings, JSON may have a space for a line end.
@@ -317,7 +334,7 @@ impl Writer {
         };
         let run = move || {
             let mut bus = CommandBus::new();
-            register(&mut bus);
+            add_deciders(&mut bus, register);
             let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
             let rules = Rules::new(status, module, is_shared, clock.is_some());
             let trouble = trouble_sender;
@@ -449,7 +466,7 @@ impl Writer {
                 let status = status.borrow();
                 let shape = |name: &str| match status.schemas.get(name) {
                     Some(schema) => CommandShape::Schema(schema.clone()),
-                    None => CommandShape::Needs(bus.needs(name)),
+                    None => CommandShape::in_rust(bus, name),
                 };
                 let commands = bus.command_types().map(|name| (name.into(), shape(name)));
                 (!status.is_awaited).then(|| commands.collect())

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use everview_core::command::{CommandBus, MessageError, Outbox, Past};
+use everview_core::command::{CommandBus, MessageError, Outbox, Past, RejectionReason};
 use everview_core::{self as core, DispatchError, command};
 use everview_protocol::client::{Ahead, Predictions};
 use everview_protocol::javascript::{self, Command, Outcome, Pending};
@@ -105,7 +105,9 @@ impl Engine {
         engine.seek(playhead);
         self.check()?;
         match outcome.map_err(undecided)? {
-            command::Outcome::Rejected(reason) => Err(Code::ForkRefused.error(reason)),
+            command::Outcome::Rejected(reason) => {
+                Err(Code::ForkRefused.error(RejectionReason::split(&reason).message))
+            }
             command::Outcome::Accepted { .. } => self.fork_of(&[edit]),
         }
     }

@@ -4,6 +4,7 @@
 //! happens to the answer.
 
 use everview_core::Outcome;
+use everview_core::command::RejectionReason;
 use everview_core::json::quote;
 use everview_protocol::client::CommandStage;
 use everview_protocol::javascript::{Command, moment};
@@ -186,7 +187,7 @@ pub fn predicted_rejections(engine: &Engine) -> String {
             json.push_str(if json.len() == 1 { "[" } else { ",[" });
             quote(pending.command.idempotency_key.as_deref().unwrap_or_default(), &mut json);
             json.push(',');
-            quote(reason, &mut json);
+            quote(RejectionReason::split(reason).message, &mut json);
             json.push(']');
         }
     }

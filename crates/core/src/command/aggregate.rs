@@ -12,6 +12,8 @@ use super::{
 };
 use crate::Event;
 use crate::json::Json;
+#[cfg(feature = "serde")]
+use crate::typed::message::{self, DatumReader, SerdeError};
 
 /// The state of a stream, which decides the stream's commands. Its default is that of a stream
 /// without events.
@@ -77,6 +79,7 @@ struct AggregateDecider<A>(PhantomData<fn() -> A>);
 impl<A: Aggregate> TypedRules for AggregateDecider<A> {
     type State = A;
     type Command = A::Command;
+    type Event = A::Event;
 
     fn fold(
         &self,
@@ -144,5 +147,21 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
 
     fn crosses_groups(&self, command_type: &str) -> bool {
         A::CROSSES_GROUPS.contains(&command_type)
+    }
+
+    #[cfg(feature = "serde")]
+    fn try_command_data(
+        &self,
+        command_type: &str,
+        data: DatumReader<'_>,
+    ) -> Option<Result<(), SerdeError>> {
+        message::try_data::<A::Command>(command_type, data)
+    }
+
+    #[cfg(feature = "serde")]
+    fn type_notices(&self) -> Vec<String> {
+        message::unsupported_types::<A::Command>()
+            .chain(message::unsupported_types::<A::Event>())
+            .collect()
     }
 }

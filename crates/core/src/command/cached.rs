@@ -9,14 +9,19 @@
 
 use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
-use alloc::string::String;
+use alloc::format;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::mem;
 
 use super::decider::read_command;
-use super::{AnyDecider, Context, Decision, DecisionAcross, DispatchError, Message, StreamDraft};
+use super::{
+    AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
+};
 use crate::json::Json;
+#[cfg(feature = "serde")]
+use crate::typed::message::{DatumReader, SerdeError};
 use crate::{Event, Position};
 
 /// The most states of one generation of the cache, which has two.
@@ -29,6 +34,7 @@ const MIN_CACHED_EVENTS: u64 = 8;
 pub(super) trait TypedRules {
     type State: Default;
     type Command: Message;
+    type Event: Message;
 
     fn fold(
         &self,
@@ -51,11 +57,35 @@ pub(super) trait TypedRules {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let command = read_command(command_type, data)?;
+        let command = read_command(command_type, data, context)?;
         let mut state = Self::State::default();
         self.fold(&mut state, context.events, context)?;
-        Ok(self.decide_from(&state, command, context))
+        check_readable::<Self::Event>(self.decide_from(&state, command, context), command_type)
     }
+}
+
+/// Returns a decision if its events can be read back. One that cannot, as with NaN in it, would end all later
+/// commands of its stream.
+fn check_readable<E: Message>(
+    decision: DecisionAcross,
+    command_type: &str,
+) -> Result<DecisionAcross, DispatchError> {
+    for StreamDraft { draft: Draft { event_type, data }, .. } in decision.iter().flatten() {
+        let problem = match Json::parse(data) {
+            Ok(json)
+                if E::TYPES.contains(&&**event_type)
+                    && let Err(error) = E::read(event_type, json) =>
+            {
+                error.to_string()
+            }
+            // This is how a derived message says why it has no JSON.
+            Err(_) if data.starts_with('<') => data.trim_matches(['<', '>']).into(),
+            _ => continue,
+        };
+        let problem = format!("its event `{event_type}` could not be read back: {problem}");
+        return Err(DispatchError::Undecided { command_type: command_type.into(), problem });
+    }
+    Ok(decision)
 }
 
 /// A decider with the states of the streams that it has lately decided for.
@@ -135,7 +165,7 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
         command_type: &str,
         data: Json<'_>,
     ) -> Result<DecisionAcross, DispatchError> {
-        let command = read_command(command_type, data)?;
+        let command = read_command(command_type, data, context)?;
         // The state leaves the cache meanwhile, so that an error leaves none that is half folded.
         let cached = self.cache.borrow_mut().take(context.stream).filter(|_| 0 < context.skipped);
         let (mut state, folded) = cached.map_or_else(Default::default, |it| (it.state, it.version));
@@ -151,7 +181,7 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
             let cached = CachedState { state, version, position: last.position };
             self.cache.borrow_mut().insert(context.stream, cached);
         }
-        Ok(decision)
+        check_readable::<R::Event>(decision, command_type)
     }
 
     fn critical_views(&self) -> Vec<&str> {
@@ -160,6 +190,19 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
 
     fn crosses_groups(&self, command_type: &str) -> bool {
         self.rules.crosses_groups(command_type)
+    }
+
+    #[cfg(feature = "serde")]
+    fn try_command_data(
+        &self,
+        command_type: &str,
+        data: DatumReader<'_>,
+    ) -> Option<Result<(), SerdeError>> {
+        self.rules.try_command_data(command_type, data)
+    }
+
+    fn type_notices(&self) -> Vec<String> {
+        self.rules.type_notices()
     }
 
     fn folded(&self, stream: &str) -> u64 {

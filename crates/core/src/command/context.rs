@@ -182,6 +182,14 @@ impl<'a> Context<'a> {
         log
     }
 
+    /// Makes the command undecided, whatever its decider returns.
+    #[cfg(feature = "serde")]
+    pub(crate) fn leave_undecided(&self, problem: String) {
+        if let Some(questions) = self.questions() {
+            questions.failure.get_or_init(|| problem);
+        }
+    }
+
     pub(super) fn questions(&self) -> Option<&'a Questions> {
         self.questions?.get()
     }

@@ -9,6 +9,8 @@ use super::cached::{CachedDecider, TypedRules};
 use super::context::unreadable;
 use super::{Context, DispatchError, Message};
 use crate::json::Json;
+#[cfg(feature = "serde")]
+use crate::typed::message::{self, DatumReader, SerdeError};
 use crate::upcast::version_among;
 use crate::{Event, Position};
 
@@ -164,6 +166,10 @@ impl StreamDraft {
 
 /// A decider whose messages are type names and JSON text, such as one in another language. Every
 /// [`Decider`] is one.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a decider",
+    note = "if it is an `Aggregate`, register `{Self}::decider()`; otherwise implement `Decider` for it"
+)]
 pub trait AnyDecider {
     /// Returns the types of the commands that it decides.
     fn command_types(&self) -> Vec<Cow<'static, str>>;
@@ -235,11 +241,25 @@ pub trait AnyDecider {
     /// Drops the states that have folded events after a position. A node calls this when such events
     /// were not written after all, are erased, or get other upcasters.
     fn forget_after(&self, _position: Position) {}
+
+    /// Reads a command without deciding it, to find its schema. Returns none unless serde reads it.
+    #[cfg(feature = "serde")]
+    #[doc(hidden)]
+    fn try_command_data(&self, _: &str, _: DatumReader<'_>) -> Option<Result<(), SerdeError>> {
+        None
+    }
+
+    /// Returns its part of [`CommandBus::notices`](super::CommandBus::notices).
+    #[doc(hidden)]
+    fn type_notices(&self) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 impl<D: Decider> TypedRules for D {
     type State = <D as Decider>::State;
     type Command = <D as Decider>::Command;
+    type Event = <D as Decider>::Event;
 
     fn fold(
         &self,
@@ -268,6 +288,7 @@ impl<D: Decider> TypedRules for D {
     }
 }
 
+#[diagnostic::do_not_recommend]
 impl<D: Decider> AnyDecider for D {
     fn command_types(&self) -> Vec<Cow<'static, str>> {
         D::Command::TYPES.iter().copied().map(Cow::Borrowed).collect()
@@ -315,12 +336,38 @@ impl<D: Decider> AnyDecider for D {
     fn crosses_groups(&self, command_type: &str) -> bool {
         D::CROSSES_GROUPS.contains(&command_type)
     }
+
+    #[cfg(feature = "serde")]
+    fn try_command_data(
+        &self,
+        command_type: &str,
+        data: DatumReader<'_>,
+    ) -> Option<Result<(), SerdeError>> {
+        message::try_data::<D::Command>(command_type, data)
+    }
+
+    #[cfg(feature = "serde")]
+    fn type_notices(&self) -> Vec<String> {
+        message::unsupported_types::<D::Command>()
+            .chain(message::unsupported_types::<D::Event>())
+            .collect()
+    }
 }
 
 pub(super) fn read_command<C: Message>(
     command_type: &str,
     data: Json<'_>,
+    context: &Context<'_>,
 ) -> Result<C, DispatchError> {
+    if context.metadata("reaction").is_some() {
+        #[cfg(feature = "serde")]
+        if let Some(index) = C::TYPES.iter().position(|known| *known == command_type)
+            && let Some(command) =
+                message::read_row(data, |row| message::decode_message(index, row))
+        {
+            return Ok(command);
+        }
+    }
     C::read(command_type, data)
         .map_err(|error| DispatchError::InvalidCommand { command_type: command_type.into(), error })
 }

@@ -5,6 +5,8 @@ use alloc::string::String;
 use core::fmt::Write as _;
 
 use crate::json::{Json, quote};
+#[cfg(feature = "serde")]
+use crate::typed::message::{DatumReader, SerdeError};
 
 /// A command or an event that can be written as a type name with JSON data, and read back.
 ///
@@ -38,6 +40,11 @@ use crate::json::{Json, quote};
 /// assert_eq!(raised.data(), r#"{"by":2}"#);
 /// assert_eq!(Counter::read("Raised", Json::parse(&raised.data()).unwrap()), Ok(raised));
 /// ```
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is neither a command nor an event",
+    label = "it lacks `Message`",
+    note = "write `#[derive(Serialize, Deserialize, Message)]` above the type"
+)]
 pub trait Message: Sized {
     /// Every type name that [`Message::read`] understands, each once.
     const TYPES: &'static [&'static str];
@@ -54,6 +61,13 @@ pub trait Message: Sized {
     ///
     /// Returns an error that names the type or the field that does not fit.
     fn read(type_name: &str, data: Json<'_>) -> Result<Self, MessageError>;
+
+    /// Reads the type with this index by serde, which needs no JSON text. The derive fills this in.
+    #[cfg(feature = "serde")]
+    #[doc(hidden)]
+    fn decode_by_serde(_: usize, _: DatumReader<'_>) -> Option<Result<Self, SerdeError>> {
+        None
+    }
 }
 
 /// A command or an event that cannot be read. Nothing was changed.

@@ -44,7 +44,7 @@ impl CommandBus {
     /// ```
     pub fn needs(&self, command_type: &str) -> Vec<Need> {
         let mut needs: Vec<Need> = Vec::new();
-        let Some(decider) = self.deciders.get(command_type) else { return needs };
+        let Some(decider) = self.decider(command_type) else { return needs };
         loop {
             let data = needs.iter().fold(ObjectWriter::new(), |data, Need { field, is_number }| {
                 if *is_number { data.integer(field, 1) } else { data.text(field, "1") }

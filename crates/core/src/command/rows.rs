@@ -108,7 +108,7 @@ pub(super) const OTHER_THREAD: &str =
 pub(super) struct Questions {
     pub(super) has_read: Cell<bool>,
     /// The first reason why a row could not be read.
-    failure: OnceCell<String>,
+    pub(super) failure: OnceCell<String>,
     pub(super) is_off_thread: AtomicBool,
 }
 

@@ -34,6 +34,12 @@ pub enum DefineProblem {
     /// A view that cannot be built within its budget.
     #[error(transparent)]
     OverBudget(#[from] OverBudget),
+    /// The struct of a view's rows, or one of its events, has values that could not be read back.
+    #[error("{problem}")]
+    RustType {
+        /// The field, the reason, and what to write instead.
+        problem: String,
+    },
     /// A table view without a key.
     #[error("a table view needs a key")]
     NoKey,

@@ -37,7 +37,8 @@ impl Engine {
     }
 
     /// Appends an event with the name of the user who caused it.
-    pub(crate) fn append_by(
+    #[doc(hidden)]
+    pub fn append_by(
         &mut self,
         epoch: Epoch,
         event: &NewEvent,

@@ -9,8 +9,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{
-    BatchProjector, Engine, Fold, Program, Projector, Quarantine, Registered, Retaining, ViewState,
-    Views,
+    AnyProjector, BatchProjector, Engine, Fold, Program, Projector, Quarantine, Registered,
+    Retaining, ViewState, Views,
 };
 use crate::order;
 use crate::projection::Declared;
@@ -61,7 +61,15 @@ impl Engine {
         name: &str,
         projector: impl Projector + 'static,
     ) -> Result<(), DefineError> {
-        self.add_registered(name, Registered::Each(Rc::new(projector)))
+        self.add_projector(name, Rc::new(projector))
+    }
+
+    pub(crate) fn add_projector(
+        &mut self,
+        name: &str,
+        projector: Rc<dyn AnyProjector>,
+    ) -> Result<(), DefineError> {
+        self.add_registered(name, Registered::Each(projector))
     }
 
     /// Adds a view like [`Engine::register`], but one that takes its events in batches.
@@ -74,7 +82,10 @@ impl Engine {
         name: &str,
         projector: impl BatchProjector + 'static,
     ) -> Result<(), DefineError> {
-        self.add_registered(name, Registered::Batched(Rc::new(projector)))
+        match projector.into_direct() {
+            Ok(direct) => self.add_projector(name, direct.0),
+            Err(projector) => self.add_registered(name, Registered::Batched(Rc::new(projector))),
+        }
     }
 
     fn add_registered(&mut self, name: &str, registered: Registered) -> Result<(), DefineError> {

@@ -16,12 +16,17 @@ impl ViewState {
             Fold::Declared(declared) => &declared.nesting,
             Fold::Query { query, .. } => &query.nesting,
             Fold::Copied(shape) => &shape.nesting,
-            Fold::Projector(_) | Fold::Batched(_) => &[],
+            Fold::Projector(projector) => projector.nesting(),
+            Fold::Batched(_) => &[],
         }
     }
 
     pub(super) fn columns(&self) -> Columns {
-        Columns { names: Arc::clone(&self.table.columns), nested: nested(self.nesting()) }
+        Columns {
+            names: Arc::clone(&self.table.columns),
+            nested: nested(self.nesting()),
+            structured: columns_with(self.nesting(), Nesting::ForSerde),
+        }
     }
 
     /// Returns what a query over the view needs to know of it.
@@ -73,5 +78,9 @@ impl Engine {
 }
 
 pub(super) fn nested(nesting: &[Nesting]) -> Vec<usize> {
-    (0..nesting.len()).filter(|column| nesting[*column] == Nesting::Nested).collect()
+    columns_with(nesting, Nesting::Nested)
+}
+
+fn columns_with(nesting: &[Nesting], wanted: Nesting) -> Vec<usize> {
+    (0..nesting.len()).filter(|column| nesting[*column] == wanted).collect()
 }

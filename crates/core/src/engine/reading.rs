@@ -201,7 +201,7 @@ impl Engine {
             errors.extend(made.errors);
             Ok(Found {
                 as_of,
-                columns: Columns { names: made.columns, nested },
+                columns: Columns { names: made.columns, nested, structured: Vec::new() },
                 keys: alloc::vec![Key::default()],
                 rows: alloc::vec![made.row],
                 matching: found.matching,

@@ -74,6 +74,11 @@ pub enum Concern {
         /// The meaning of the spelling here, and the form to write instead.
         advice: &'static str,
     },
+    /// The struct of a view in Rust has values that its rows cannot hold.
+    RustType {
+        /// The field, the reason, and what to write instead.
+        problem: String,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -112,6 +117,7 @@ impl fmt::Display for Warning {
                 "view `{view}`: `{column}` has times with and without an offset, which are never one group; \
                  write ::TIMESTAMPTZ after the value if all are in UTC"
             ),
+            Concern::RustType { problem } => write!(f, "view `{view}`: {problem}"),
             Concern::OtherMeaning { advice } => {
                 write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
             }
@@ -138,7 +144,8 @@ impl Engine {
                 .chain(view.is_outdated.then_some(Concern::Outdated))
                 .chain(self.text_numbers(view))
                 .chain(self.mixed_times(view))
-                .chain(self.other_meanings(view));
+                .chain(self.other_meanings(view))
+                .chain(rust_types(view));
             warnings.extend(concerns.map(|concern| Warning { view: view.name.clone(), concern }));
         }
         if let Some(view) = self.views().find(|view| !view.is_derived()) {
@@ -201,4 +208,9 @@ impl Engine {
         let id = self.log.get(position).map(|event| event.id.into_owned());
         Some(Concern::FarAhead { position, id, time })
     }
+}
+
+fn rust_types(view: &ViewState) -> Vec<Concern> {
+    let Fold::Projector(projector) = &view.fold else { return Vec::new() };
+    projector.notices().into_iter().map(|problem| Concern::RustType { problem }).collect()
 }

@@ -188,6 +188,38 @@ impl Shape {
     }
 }
 
+#[cfg(feature = "serde")]
+impl Shape {
+    pub(crate) const fn field_count(&self) -> usize {
+        self.fields.len()
+    }
+
+    /// Calls `read` with each field in the data of an event. Returns none if `read` does, or unless the data
+    /// is an object that has no other objects as its fields.
+    #[inline]
+    pub(crate) fn read_flat_data<'a>(
+        &'a self,
+        mut holes: super::Holes<'a>,
+        mut read: impl FnMut(&'a str, super::HoleValue<'a>) -> Option<()>,
+    ) -> Option<()> {
+        let mut next = 0;
+        for (path, field) in &self.fields {
+            match (&path[..], field) {
+                ([], Field::Constant(json)) if json.starts_with('{') => {}
+                ([name], Field::Hole(hole)) => {
+                    for passed in next..*hole {
+                        holes.next(self, passed);
+                    }
+                    next = hole + 1;
+                    read(name, holes.next(self, *hole))?;
+                }
+                _ => return None,
+            }
+        }
+        (!self.fields.is_empty()).then_some(())
+    }
+}
+
 /// Returns the number of steps that a path has in common with these names, from the first on.
 #[inline]
 fn common_steps(names: &[String], path: &[PathStep]) -> usize {

@@ -6,8 +6,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::ProjectError;
 use super::projector::OTHER_VERSION;
+use super::{DirectProjector, ProjectError};
 use crate::cell::{Cell, Dictionary};
 use crate::table::{CellChange, Recorder, Table};
 use crate::unwind::catch_panic;
@@ -20,6 +20,11 @@ use crate::{Event, Row, Value};
 /// As with a [`crate::Projector`], the same events must give the same rows. This must not depend on
 /// how the events are divided into batches: each event sees the rows as the events before it left
 /// them, within a batch too.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a view that `project` takes",
+    note = "for one row per stream, write `Projection::new().on_event(function)`",
+    note = "a `TableView` has its name already: add it with `.table(view)`"
+)]
 pub trait BatchProjector: fmt::Debug {
     /// Returns the columns of the key, which come first.
     fn key(&self) -> Vec<String>;
@@ -48,6 +53,15 @@ pub trait BatchProjector: fmt::Debug {
         events: &[Event<'_>],
         row: &dyn Fn(&[Value]) -> Option<Row>,
     ) -> Vec<Result<Vec<RowChange>, ProjectError>>;
+
+    /// Returns a form that needs no batches. Only `Projection` has one.
+    #[doc(hidden)]
+    fn into_direct(self) -> Result<DirectProjector, Self>
+    where
+        Self: Sized + 'static,
+    {
+        Err(self)
+    }
 }
 
 /// The change of one row by an event.

@@ -1,5 +1,6 @@
 //! Table views written in Rust.
 
+use alloc::rc::Rc;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt;
@@ -8,6 +9,7 @@ use super::{ProjectError, ProjectorInput};
 use crate::cell::{Cell, Dictionary};
 use crate::command::Message;
 use crate::json::Json;
+use crate::sql::Nesting;
 use crate::table::Recorder;
 use crate::unwind::catch_panic;
 use crate::upcast::version_among;
@@ -156,6 +158,16 @@ pub(crate) trait AnyProjector: fmt::Debug {
     fn key_columns(&self) -> usize;
     fn event_types(&self) -> &[&'static str];
 
+    /// Returns for each column whether it holds JSON, or nothing if none does.
+    fn nesting(&self) -> &[Nesting] {
+        &[]
+    }
+
+    /// Returns sentences about values that its rows cannot hold.
+    fn notices(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Folds an event whose type has this index in [`AnyProjector::event_types`].
     fn fold(
         &self,
@@ -164,6 +176,10 @@ pub(crate) trait AnyProjector: fmt::Debug {
         rows: Rows<'_>,
     ) -> Result<(), ProjectError>;
 }
+
+/// A batch projector of this crate, in the form in which it works on the cells of an engine.
+#[derive(Debug)]
+pub struct DirectProjector(pub(crate) Rc<dyn AnyProjector>);
 
 /// Stands for the index of a type if the projector reads only other versions of that type.
 pub(super) const OTHER_VERSION: usize = usize::MAX;

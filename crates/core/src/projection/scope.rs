@@ -76,7 +76,7 @@ impl<'a> EventScope<'a> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EventNames {
     pub(super) event_type: Cell,
-    pub(super) subject: Cell,
+    pub(crate) subject: Cell,
     pub(super) source: Cell,
 }
 

@@ -16,6 +16,8 @@ const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 pub struct Columns {
     pub(crate) names: Arc<[String]>,
     pub(crate) nested: Vec<usize>,
+    /// The columns whose lists and objects only serde reads as such.
+    pub(crate) structured: Vec<usize>,
 }
 
 impl Columns {
@@ -199,7 +201,7 @@ mod tests {
             json,
         ];
         let names = ["n", "t", "i", "d", "l", "\"s\"", "text", "nested"].map(String::from);
-        let columns = Columns { names: names.into(), nested: vec![7] };
+        let columns = Columns { names: names.into(), nested: vec![7], structured: vec![] };
         let written = |write: &dyn Fn(&mut String)| {
             let mut out = String::new();
             write(&mut out);

@@ -17,7 +17,7 @@ use super::{Civil, MICROS_PER_DAY, Timestamp};
 /// assert!("2026-02-30".parse::<Date>().is_err());
 /// # Ok::<(), everview_core::DateError>(())
 /// ```
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Date(i64);
 
 /// A text that is not a date.

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::codec::{self, DatumReader, SerdeError};
 use super::message;
 use crate::Event;
 use crate::command::aggregate::SOURCE;
@@ -19,14 +20,16 @@ pub fn handler<T: DeserializeOwned>(
     decide: impl Fn(&Context<'_>, T) -> Decision,
 ) -> impl AnyDecider {
     let decide = move |context: &Context<'_>, data: Json<'_>| {
-        message::read(None, &[], data).map(|data| decide(context, data))
+        let row = context.metadata("reaction").and_then(|_| message::read_row(data, codec::decode));
+        row.map_or_else(|| message::read(data), Ok).map(|data| decide(context, data))
     };
-    CommandHandler { command_type, decide }
+    CommandHandler { command_type, decide, try_data: |data| T::deserialize(data).map(drop) }
 }
 
 struct CommandHandler<F> {
     command_type: &'static str,
     decide: F,
+    try_data: fn(DatumReader<'_>) -> Result<(), SerdeError>,
 }
 
 impl<F: Fn(&Context<'_>, Json<'_>) -> Result<Decision, MessageError>> AnyDecider
@@ -59,6 +62,10 @@ impl<F: Fn(&Context<'_>, Json<'_>) -> Result<Decision, MessageError>> AnyDecider
             command_type: command_type.into(),
             error,
         })
+    }
+
+    fn try_command_data(&self, _: &str, data: DatumReader<'_>) -> Option<Result<(), SerdeError>> {
+        Some((self.try_data)(data))
     }
 }
 

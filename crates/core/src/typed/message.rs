@@ -1,82 +1,169 @@
-//! The functions that `#[derive(Message)]` calls.
+//! Reads and writes commands and events. `#[derive(Message)]` calls the public functions.
 
 use alloc::format;
 pub use alloc::string::String;
-use alloc::string::ToString as _;
+use alloc::vec::Vec;
 
 use serde::Serialize;
-use serde::de::value::{MapAccessDeserializer, MapDeserializer};
-use serde::de::{DeserializeOwned, IntoDeserializer};
-use serde_json::Error;
-use serde_json::de::{Deserializer, StrRead};
+use serde::de::DeserializeOwned;
 
-use crate::command::{MessageError, WHOLE_NUMBER};
+use super::codec::{self, Datum, NamedDatum};
+pub use super::codec::{DatumReader, SerdeError};
+use super::{probe, row_reader};
+use crate::command::{Message, MessageError, WHOLE_NUMBER};
 use crate::json::Json;
+
+/// Where serde puts the name of a variant. A message has it as its type instead, and not in its data.
+#[derive(Debug, Clone, Copy)]
+pub enum Tagging {
+    /// Nowhere: this is a struct, or an untagged variant.
+    None,
+    External,
+    Internal {
+        tag: &'static str,
+    },
+    Adjacent {
+        tag: &'static str,
+        content: &'static str,
+    },
+}
 
 /// Returns a value as JSON. If it has none, returns the reason, which buses and logs refuse.
 pub fn write(value: &impl Serialize) -> String {
-    serde_json::to_string(value).unwrap_or_else(|error| format!("<{error}>"))
+    codec::to_json(value).unwrap_or_else(|error| format!("<{error}>"))
 }
 
-/// Returns the content of an enum's variant as JSON.
-pub fn write_variant(value: &impl Serialize) -> String {
-    let tagged = write(value);
-    let content = Json::parse(&tagged).ok().and_then(|json| json.members().next());
-    content.map_or(&*tagged, |(_, content)| content.text()).into()
+impl Tagging {
+    /// Returns the data of a message from its JSON.
+    pub fn remove_tag(self, tagged: String) -> String {
+        let Ok(json) = Json::parse(&tagged) else { return tagged };
+        let data = match self {
+            Self::None => return tagged,
+            Self::External => json.members().next().map(|(_, content)| content),
+            Self::Adjacent { content, .. } => json.get(content),
+            Self::Internal { tag } => {
+                let mut data = String::new();
+                with_members(json, |mut fields| {
+                    fields.retain(|(name, _)| *name != tag);
+                    Datum::Fields(&fields).write_json(&mut data);
+                });
+                return data;
+            }
+        };
+        data.unwrap_or(json).text().into()
+    }
+
+    /// Reads a struct, or the variant with this index, from the data of a message.
+    #[inline]
+    pub fn decode<T: DeserializeOwned>(
+        self,
+        variant: u32,
+        data: DatumReader<'_>,
+    ) -> Result<T, SerdeError> {
+        let tag_value = Datum::Variant(variant, &Datum::Null);
+        match self {
+            Self::None => T::deserialize(data),
+            Self::External => T::deserialize(data.of(Datum::Variant(variant, &data.datum))),
+            Self::Adjacent { tag, content } => {
+                T::deserialize(data.of(Datum::Fields(&[(tag, tag_value), (content, data.datum)])))
+            }
+            Self::Internal { tag } => {
+                let decode = |mut fields: Vec<NamedDatum<'_>>| {
+                    fields.retain(|(name, _)| *name != tag);
+                    fields.push((tag, tag_value));
+                    T::deserialize(data.of(Datum::Fields(&fields)))
+                };
+                match data.datum {
+                    Datum::Fields(fields) => decode(fields.into()),
+                    Datum::Json(json) if json.text().starts_with('{') => with_members(json, decode),
+                    _ => Err(SerdeError::other(&"expected an object as the data")),
+                }
+            }
+        }
+    }
 }
 
-/// Reads a value, or the content of the variant with this index. `needed` has the fields that it
-/// cannot do without, and for each whether it is a number.
-pub fn read<T: DeserializeOwned>(
-    variant: Option<u32>,
+/// Returns an untagged variant if serde has chosen the one that the type of the message names.
+pub fn check_variant<M: Message>(message: M, expected: &str) -> Result<M, SerdeError> {
+    match message.type_name() {
+        found if found == expected => Ok(message),
+        found => Err(SerdeError::other(&format_args!(
+            "expected the variant `{expected}`, but its data also fits `{found}`: remove `untagged`"
+        ))),
+    }
+}
+
+/// Calls a function with the members of an object.
+pub(super) fn with_members<T>(object: Json<'_>, run: impl FnOnce(Vec<NamedDatum<'_>>) -> T) -> T {
+    let members: Vec<_> = object.members().collect();
+    run(members.iter().map(|(name, value)| (&**name, Datum::from(*value))).collect())
+}
+
+/// Reads a derived message whose type has this index. `needed` has the fields that it cannot do without,
+/// and for each whether it is a number.
+pub fn read_derived<M: Message>(
+    type_index: usize,
     needed: &[(&'static str, bool)],
     data: Json<'_>,
-) -> Result<T, MessageError> {
-    let mut content = Deserializer::from_str(data.text());
-    let read = match variant {
-        None => T::deserialize(&mut content),
-        // By index, so that it does not matter how serde names the variant.
-        Some(index) => {
-            let tagged = MapDeserializer::new([(index, VariantContent(&mut content))].into_iter());
-            T::deserialize(MapAccessDeserializer::new(tagged))
-        }
+) -> Result<M, MessageError> {
+    let decode = |reader: DatumReader<'_>| decode_message(type_index, reader);
+    codec::decoding(decode, |attempt| codec::read(data.into(), attempt))
+        .map_err(|error| message_error(&error, needed, data))
+}
+
+/// Reads the data of a command or an event as any type.
+pub(super) fn read<T: DeserializeOwned>(data: Json<'_>) -> Result<T, MessageError> {
+    codec::decoding(codec::decode, |attempt| codec::read(data.into(), attempt))
+        .map_err(|error| message_error(&error, &[], data))
+}
+
+/// Reads the command of a reaction, whose data is a row. Returns none if it is none of this type.
+pub(crate) fn read_row<T>(
+    data: Json<'_>,
+    decode: impl Fn(DatumReader<'_>) -> Result<T, SerdeError>,
+) -> Option<T> {
+    let read = |fields: Vec<NamedDatum<'_>>| {
+        codec::decoding(decode, |attempt| row_reader::read_row(fields, attempt)).ok()
     };
-    read.map_err(|error| {
-        // `CommandBus::needs` finds the fields of a form by this error.
-        if let Some(&(field, is_number)) = needed.iter().find(|(name, _)| data.get(name).is_none())
-        {
-            let expected = if is_number { WHOLE_NUMBER } else { "a value" };
-            return MessageError::Field { field, expected, found: "nothing".into() };
-        }
-        let problem = problem(&error);
-        let named = field_at(&error, data).map(|field| format!("field `{field}`: {problem}"));
-        MessageError::Data { problem: named.unwrap_or(problem) }
+    data.text().starts_with('{').then(|| with_members(data, read))?
+}
+
+/// Reads a message by serde. That fails for one whose `Message` is written by hand.
+#[inline]
+pub(crate) fn decode_message<M: Message>(
+    type_index: usize,
+    reader: DatumReader<'_>,
+) -> Result<M, SerdeError> {
+    M::decode_by_serde(type_index, reader).unwrap_or_else(|| Err(SerdeError::other(&"")))
+}
+
+/// Reads a message and drops it. Returns none unless serde reads that type.
+pub(crate) fn try_data<M: Message>(
+    type_name: &str,
+    data: DatumReader<'_>,
+) -> Option<Result<(), SerdeError>> {
+    let type_index = M::TYPES.iter().position(|known| *known == type_name)?;
+    Some(M::decode_by_serde(type_index, data)?.map(drop))
+}
+
+/// Returns a sentence for each type of a message that JSON cannot hold.
+pub(crate) fn unsupported_types<M: Message>() -> impl Iterator<Item = String> {
+    M::TYPES.iter().enumerate().filter_map(|(index, name)| {
+        let problem =
+            probe::unsupported(&mut |reader| decode_message::<M>(index, reader).map(drop))?;
+        Some(format!("`{name}`: {problem}"))
     })
 }
 
-/// Returns the message of an error without its line and column.
-pub(super) fn problem(error: &Error) -> String {
-    let text = error.to_string();
-    text.rsplit_once(" at line ").map_or(&*text, |(problem, _)| problem).into()
-}
-
-/// Returns the field in whose value reading stopped.
-fn field_at(error: &Error, data: Json<'_>) -> Option<String> {
-    if ["missing field", "unknown field"].iter().any(|named| problem(error).starts_with(named)) {
-        return None;
+fn message_error(
+    error: &SerdeError,
+    needed: &[(&'static str, bool)],
+    data: Json<'_>,
+) -> MessageError {
+    // `CommandBus::needs` finds the fields of a form by this error.
+    if let Some(&(field, is_number)) = needed.iter().find(|(name, _)| data.get(name).is_none()) {
+        let expected = if is_number { WHOLE_NUMBER } else { "a value" };
+        return MessageError::Field { field, expected, found: "nothing".into() };
     }
-    let lines = data.text().split_inclusive('\n').take(error.line().checked_sub(1)?);
-    let place = data.text().as_ptr().addr() + lines.map(str::len).sum::<usize>() + error.column();
-    let begun = data.members().take_while(|(_, value)| value.text().as_ptr().addr() <= place);
-    begun.last().map(|(name, _)| name.into_owned())
-}
-
-struct VariantContent<'a, 'de>(&'a mut Deserializer<StrRead<'de>>);
-
-impl<'a, 'de> IntoDeserializer<'de, Error> for VariantContent<'a, 'de> {
-    type Deserializer = &'a mut Deserializer<StrRead<'de>>;
-
-    fn into_deserializer(self) -> Self::Deserializer {
-        self.0
-    }
+    MessageError::Data { problem: error.describe("field") }
 }

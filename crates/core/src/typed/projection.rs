@@ -1,83 +1,115 @@
-//! Views with a function for each type of event.
+//! Views with one row for each stream.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
-use alloc::format;
+use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
-use alloc::sync::Arc;
+use alloc::vec;
 use alloc::vec::Vec;
-use core::fmt;
+use core::fmt::{self, Display};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{NamedRow, message};
-use crate::command::{Message, MessageError};
-use crate::json::Json;
-use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Value};
+use super::Projected;
+use super::codec::Purpose;
+use super::event::EventData;
+use super::layout::RowLayout;
+use super::routes::EventRoutes;
+use crate::cell::{Cell, Dictionary};
+use crate::command::Message;
+use crate::projection::{AnyProjector, DirectProjector, ProjectorInput};
+use crate::sql::Nesting;
+use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Rows, Value};
 
-type EventHandler<R> = Box<dyn Fn(&mut R, &str, Json<'_>) -> Result<(), MessageError> + Send>;
+type RowHandler<R> = Box<dyn Fn(&mut R, usize, EventData<'_>) -> Projected + Send>;
 
 /// A view with a row for each stream. Its key is `subject`, and its other columns are the fields of
 /// the struct `R`, whose default is the row before the first event.
+///
+/// This is the short form of a [`TableView`](super::TableView).
 pub struct Projection<R> {
-    columns: Arc<[String]>,
-    /// The functions, each with its types of events.
-    handlers: Vec<(Vec<&'static str>, EventHandler<R>)>,
+    layout: RowLayout,
+    routes: EventRoutes<RowHandler<R>>,
 }
 
 impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
     /// Creates a view that reads no events yet.
     pub fn new() -> Self {
-        let row = message::write(&R::default());
-        let fields = Json::parse(&row).into_iter().flat_map(Json::members);
-        Self { columns: fields.map(|(name, _)| name.into_owned()).collect(), handlers: Vec::new() }
+        Self { layout: RowLayout::of::<R>(Purpose::TextRow), routes: EventRoutes::new() }
+    }
+
+    /// Gives the view the columns that a [`TableView`](super::TableView) would have. HTTP, JavaScript and
+    /// reactions then get its lists and objects as such, instead of as texts with JSON.
+    pub fn nested(self) -> Self {
+        Self { layout: RowLayout::of::<R>(Purpose::NestedRow), ..self }
     }
 
     /// Adds a pure function that changes the row for each event of a type. An event whose data is
     /// no `T` is quarantined.
     pub fn on<T: DeserializeOwned>(
-        mut self,
+        self,
         event_type: &'static str,
         change: impl Fn(&mut R, T) + Send + 'static,
     ) -> Self {
-        let handler = move |row: &mut R, _: &str, data: Json<'_>| {
-            message::read(None, &[], data).map(|data| change(row, data))
-        };
-        self.handlers.push(([event_type].into(), Box::new(handler)));
-        self
+        self.with(&[event_type], move |row, _, data| data.any().map(|data| change(row, data)))
     }
 
     /// Adds such a function for all types of a message, such as the enum of a decider's events.
-    pub fn on_event<E: Message>(mut self, change: impl Fn(&mut R, E) + Send + 'static) -> Self {
-        let handler = move |row: &mut R, event_type: &str, data: Json<'_>| {
-            E::read(event_type, data).map(|event| change(row, event))
-        };
-        self.handlers.push((E::TYPES.into(), Box::new(handler)));
+    pub fn on_event<E: Message>(self, change: impl Fn(&mut R, E) + Send + 'static) -> Self {
+        self.with(E::TYPES, move |row, index, data| data.message(index).map(|it| change(row, it)))
+    }
+
+    /// Adds a function like [`Projection::on`]. If it returns an error, the event is quarantined.
+    pub fn try_on<T: DeserializeOwned, F: Display>(
+        self,
+        event_type: &'static str,
+        change: impl Fn(&mut R, T) -> Result<(), F> + Send + 'static,
+    ) -> Self {
+        self.with(&[event_type], move |row, _, data| {
+            change(row, data.any()?).map_err(|error| error.to_string().into())
+        })
+    }
+
+    /// Adds a function like [`Projection::on_event`]. If it returns an error, the event is quarantined.
+    pub fn try_on_event<E: Message, F: Display>(
+        self,
+        change: impl Fn(&mut R, E) -> Result<(), F> + Send + 'static,
+    ) -> Self {
+        self.with(E::TYPES, move |row, index, data| {
+            change(row, data.message(index)?).map_err(|error| error.to_string().into())
+        })
+    }
+
+    fn with(
+        mut self,
+        event_types: &[&'static str],
+        handler: impl Fn(&mut R, usize, EventData<'_>) -> Projected + Send + 'static,
+    ) -> Self {
+        self.routes.add(event_types, Box::new(handler));
         self
     }
 
-    fn fold(&self, event: &Event<'_>, cells: Option<Row>) -> Result<Vec<Value>, ProjectError> {
-        let row = cells.map(|cells| NamedRow::new(Arc::clone(&self.columns), cells).to());
-        let row = row.transpose().map_err(|error| ProjectError::Refused(error.to_string()))?;
-        let mut row: R = row.unwrap_or_default();
-        for (_, handler) in
-            self.handlers.iter().filter(|(types, _)| types.contains(&event.event_type))
-        {
-            handler(&mut row, event.event_type, Json::from_checked(&event.data))?;
+    /// Returns the cells of a row after an event. Both rows begin with the key, which stays NULL here.
+    #[inline]
+    fn next_row(
+        &self,
+        type_index: usize,
+        data: EventData<'_>,
+        before: Option<&[Cell]>,
+        dictionary: &mut Dictionary,
+    ) -> Result<Vec<Cell>, ProjectError> {
+        let before = before.and_then(|cells| cells.get(1..));
+        let mut row = match before {
+            Some(cells) => self.layout.read(cells, dictionary)?,
+            None => R::default(),
+        };
+        for (handler, index) in self.routes.handlers(type_index) {
+            handler(&mut row, index, data)?;
         }
-        let row = message::write(&row);
-        let object = Json::parse(&row).ok().filter(|json| {
-            row.starts_with('{')
-                && json.members().map(|(name, _)| name).eq(self.columns.iter().map(String::as_str))
-        });
-        let cells = object
-            .and_then(|json| json.members().map(|(_, cell)| Value::from_json(cell)).collect());
-        cells.ok_or_else(|| {
-            ProjectError::Refused(format!(
-                "expected a struct with the fields of its default, found {row}"
-            ))
-        })
+        let mut cells = vec![Cell::NULL; 1 + self.layout.columns.len()];
+        self.layout.write(&row, before.unwrap_or_default(), &mut cells[1..], dictionary)?;
+        Ok(cells)
     }
 }
 
@@ -93,33 +125,102 @@ impl<R: Default + Serialize + DeserializeOwned> BatchProjector for Projection<R>
     }
 
     fn columns(&self) -> Vec<String> {
-        self.columns.to_vec()
+        self.layout.names().collect()
     }
 
     fn reads(&self, event_type: &str) -> bool {
-        self.handlers.iter().any(|(types, _)| types.contains(&event_type))
+        self.routes.find(event_type).is_some()
     }
 
+    /// Only a program that wraps the projection calls this. An engine lets it work on its own cells.
     fn project(
         &self,
         events: &[Event<'_>],
         row: &dyn Fn(&[Value]) -> Option<Row>,
     ) -> Vec<Result<Vec<RowChange>, ProjectError>> {
-        // Cells instead of structs, so that an event sees the same row in any batch.
-        let mut changed: BTreeMap<&str, Row> = BTreeMap::new();
+        let mut dictionary = Dictionary::default();
+        let mut changed: BTreeMap<&str, Vec<Cell>> = BTreeMap::new();
         let results = events.iter().map(|event| {
+            let Some(type_index) = self.routes.find(event.event_type) else {
+                return Ok(Vec::new());
+            };
             let key = [Value::text(event.subject)];
-            let cells = changed.remove(event.subject).or_else(|| Some(row(&key)?.get(1..)?.into()));
-            let cells = self.fold(event, cells)?;
-            changed.insert(event.subject, cells.as_slice().into());
-            Ok([RowChange { key: key.into(), values: Some(cells) }].into())
+            let stored = || Some(row(&key)?.iter().map(|value| dictionary.cell(value)).collect());
+            let before = changed.remove(event.subject).or_else(stored);
+            let data = EventData::Assembled(event);
+            let cells = self.next_row(type_index, data, before.as_deref(), &mut dictionary)?;
+            let values = Some(dictionary.values(&cells[1..]));
+            changed.insert(event.subject, cells);
+            Ok([RowChange { key: key.into(), values }].into())
         });
         results.collect()
+    }
+
+    fn into_direct(self) -> Result<DirectProjector, Self>
+    where
+        Self: 'static,
+    {
+        let nesting = [Nesting::Plain].into_iter().chain(self.layout.nesting()).collect();
+        Ok(DirectProjector(Rc::new(StreamProjector { projection: self, nesting })))
     }
 }
 
 impl<R> fmt::Debug for Projection<R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Projection").field("columns", &self.columns).finish_non_exhaustive()
+        let columns: Vec<_> = self.layout.names().collect();
+        f.debug_struct("Projection").field("columns", &columns).finish_non_exhaustive()
+    }
+}
+
+/// A projection in an engine.
+struct StreamProjector<R> {
+    projection: Projection<R>,
+    nesting: Vec<Nesting>,
+}
+
+impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector<R> {
+    fn columns(&self) -> Vec<String> {
+        self.projection.key().into_iter().chain(self.projection.layout.names()).collect()
+    }
+
+    fn key_columns(&self) -> usize {
+        1
+    }
+
+    fn event_types(&self) -> &[&'static str] {
+        &self.projection.routes.event_types
+    }
+
+    fn nesting(&self) -> &[Nesting] {
+        &self.nesting
+    }
+
+    fn notices(&self) -> Vec<String> {
+        let mut notices = self.projection.layout.notices();
+        if self.projection.layout.names().any(|name| name == "subject") {
+            notices.push(
+                "field `subject`: the key has this name too; rename it, or write a `TableView`"
+                    .into(),
+            );
+        }
+        notices
+    }
+
+    fn fold(&self, type_index: usize, input: &ProjectorInput<'_>, rows: Rows<'_>) -> Projected {
+        let Rows { dictionary, mut recorder } = rows;
+        let subject = input.event.names.subject;
+        let slot = recorder.table.slot(&[subject]);
+        let before = recorder.table.row(slot);
+        let mut cells =
+            self.projection.next_row(type_index, EventData::InLog(input), before, dictionary)?;
+        cells[0] = subject;
+        recorder.put(slot, Some(&cells));
+        Ok(())
+    }
+}
+
+impl<R> fmt::Debug for StreamProjector<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.projection.fmt(f)
     }
 }

@@ -1,11 +1,13 @@
 //! Times, dates and decimals in JSON.
 
-use alloc::boxed::Box;
 use alloc::string::{String, ToString as _};
+use core::fmt;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
-use serde_json::value::RawValue;
+use serde::de::{MapAccess, Unexpected, Visitor};
+use serde::ser::SerializeStruct as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+use super::codec::{RAW_JSON, float_json};
 use crate::{Date, Decimal, Timestamp};
 
 macro_rules! as_text {
@@ -29,14 +31,56 @@ as_text!(Timestamp, Date);
 /// Writes a JSON number with all its digits, which a binary float would lose.
 impl Serialize for Decimal {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        RawValue::from_string(self.to_string()).map_err(ser::Error::custom)?.serialize(serializer)
+        let mut raw = serializer.serialize_struct(RAW_JSON, 1)?;
+        raw.serialize_field(RAW_JSON, &self.to_string())?;
+        raw.end()
     }
 }
 
 /// Reads a JSON number, or a text with one.
 impl<'de> Deserialize<'de> for Decimal {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let json = Box::<RawValue>::deserialize(deserializer)?;
-        json.get().trim_matches('"').parse().map_err(de::Error::custom)
+        deserializer.deserialize_newtype_struct(RAW_JSON, DecimalVisitor)
+    }
+}
+
+/// Takes raw JSON, or whatever serde has buffered for `flatten` or an enum.
+struct DecimalVisitor;
+
+impl<'de> Visitor<'de> for DecimalVisitor {
+    type Value = Decimal;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a decimal number")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Decimal, A::Error> {
+        let is_raw = |(name, json): &(String, String)| {
+            name.starts_with("$serde_json::private::") && !json.starts_with(['[', '{'])
+        };
+        match map.next_entry()?.filter(is_raw) {
+            Some((_, json)) => self.visit_str(json.trim_matches('"')),
+            None => Err(de::Error::invalid_type(Unexpected::Other("list or object"), &self)),
+        }
+    }
+
+    fn visit_newtype_struct<D: Deserializer<'de>>(self, buffered: D) -> Result<Decimal, D::Error> {
+        buffered.deserialize_any(self)
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Decimal, E> {
+        text.parse().map_err(|error| E::custom(format_args!("{error}, found `{text:.60}`")))
+    }
+
+    fn visit_i64<E: de::Error>(self, number: i64) -> Result<Decimal, E> {
+        Ok(number.into())
+    }
+
+    fn visit_u64<E: de::Error>(self, number: u64) -> Result<Decimal, E> {
+        self.visit_str(&number.to_string())
+    }
+
+    fn visit_f64<E: de::Error>(self, float: f64) -> Result<Decimal, E> {
+        self.visit_str(&float_json(float))
     }
 }

@@ -4,6 +4,7 @@
 use alloc::format;
 use alloc::string::String;
 
+use everview_core::command::RejectionReason;
 use everview_core::json::Json;
 use everview_core::{Outcome, Position};
 
@@ -45,7 +46,11 @@ pub(super) fn outcome_in(status: u16, answer: Json<'_>) -> Option<Outcome> {
             Some(Outcome::Accepted { positions: positions.map(Position::new).collect(), version })
         }
         // The rejections of the first release have no `type`.
-        (422, "rejected") => text_at(answer, "reason").map(Outcome::Rejected),
+        (422, "rejected") => {
+            let reason =
+                RejectionReason::join(&text_at(answer, "reason")?, answer.get("rejection"));
+            Some(Outcome::Rejected(reason))
+        }
         _ => None,
     }
 }

@@ -14,7 +14,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use everview_core::command::{
-    AnyDecider, Context, Decision, DecisionAcross, Draft, Outbox, Pending, StreamDraft, is_event_of,
+    AnyDecider, Context, Decision, DecisionAcross, Draft, Outbox, Pending, RejectionReason,
+    StreamDraft, is_event_of,
 };
 use everview_core::json::{Json, quote};
 use everview_core::{
@@ -147,10 +148,12 @@ impl Predictions {
         ahead.outbox.hide_halves();
         // Without a decider for it, a command shows only once the server has decided it.
         let rejection = match ahead.predict(&command, stage, now).ok()? {
-            Outcome::Rejected(reason) if stage != CommandStage::Queued => return Some(reason),
-            Outcome::Rejected(reason) => Some(reason),
+            Outcome::Rejected(reason) => Some(RejectionReason::split(&reason).message.into()),
             Outcome::Accepted { .. } => None,
         };
+        if rejection.is_some() && stage != CommandStage::Queued {
+            return rejection;
+        }
         self.seen = ahead.outbox.position();
         let (after, events) = (self.seen, Vec::new());
         let (is_changed, has_candidate) = (false, false);

@@ -1,6 +1,7 @@
 //! Commands from JavaScript, and their outcomes.
 
 use everview_core as core;
+use everview_core::command::RejectionReason;
 use everview_core::{DispatchError, Position};
 use serde::{Deserialize, Serialize};
 use tsify::Tsify;
@@ -102,7 +103,9 @@ impl From<core::Outcome> for Outcome {
                 positions: positions.into_iter().map(Position::get).collect(),
                 version,
             },
-            core::Outcome::Rejected(reason) => Self::Rejected { reason },
+            core::Outcome::Rejected(reason) => {
+                Self::Rejected { reason: RejectionReason::split(&reason).message.into() }
+            }
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use everview_core::command::{Command, DispatchError, Need, Outcome};
+use everview_core::command::{Command, DispatchError, Need, Outcome, RejectionReason};
 use everview_protocol::wire::own_key;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -96,7 +96,7 @@ pub(super) struct AcceptedCommand {
         (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
         (status = 413, description = "The body is too large"),
-        (status = 422, description = "The command was rejected for the given `reason`, is invalid, or would break the `view` that is named"),
+        (status = 422, description = "The command was rejected for the given `reason`, maybe with a typed `rejection`, is invalid, or would break the `view` that is named"),
         (status = 307, description = "Another node takes the writes: see `Location`"),
         (status = 503, description = "The log is unavailable: send the same again"),
         (status = 507, description = "The disk is full"),
@@ -152,9 +152,11 @@ pub(super) async fn dispatch(
             Ok(Json(AcceptedCommand { outcome: "accepted", positions, version }))
         }
         Outcome::Rejected(reason) => {
-            Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "command-rejected", &reason)
+            let RejectionReason { message, typed, .. } = RejectionReason::split(&reason);
+            Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "command-rejected", message)
                 .with("outcome", "rejected")
-                .with("reason", reason))
+                .with("reason", message)
+                .with_rejection(typed))
         }
     }
 }

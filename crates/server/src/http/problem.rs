@@ -29,6 +29,8 @@ pub(super) struct Problem {
     more: Box<Map<String, Value>>,
     /// The sentence for a limited caller, if `detail` or `more` may be about data of others.
     discreet: Option<&'static str>,
+    /// The JSON of a typed rejection. As a `Value`, its decimals would lose digits.
+    rejection: Option<Box<str>>,
 }
 
 /// What a limited caller is told of a problem of the node. The reason may name files, addresses,
@@ -47,7 +49,14 @@ impl Problem {
     /// Creates an error with a status, a code and a sentence.
     pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
         let discreet = status.is_server_error().then_some(WITHHELD);
-        Self { status, code, detail: detail.into(), more: Box::default(), discreet }
+        Self {
+            status,
+            code,
+            detail: detail.into(),
+            more: Box::default(),
+            discreet,
+            rejection: None,
+        }
     }
 
     /// Sets the sentence for limited callers. With none, they are told everything.
@@ -75,6 +84,11 @@ impl Problem {
     pub(super) fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.more.insert(name.into(), value.into());
         self
+    }
+
+    /// Adds the field `rejection`, if rules have given a typed one.
+    pub(super) fn with_rejection(self, typed: Option<everview_core::json::Json<'_>>) -> Self {
+        Self { rejection: typed.map(|json| json.text().into()), ..self }
     }
 
     /// Creates the error for an invalid event. `number` counts from 1 in the request.
@@ -125,7 +139,7 @@ pub(super) struct Leader(pub(super) String);
 pub(super) struct ProblemCode(pub(super) &'static str);
 
 impl IntoResponse for Problem {
-    fn into_response(self) -> Response {
+    fn into_response(mut self) -> Response {
         let kind = [(header::CONTENT_TYPE, "application/problem+json")];
         let leader = self
             .more
@@ -137,8 +151,13 @@ impl IntoResponse for Problem {
         let is_passing = self.status == StatusCode::SERVICE_UNAVAILABLE;
         let wait = is_passing.then_some([(header::RETRY_AFTER, RETRY_SECONDS)]);
         let code = Extension(ProblemCode(self.code));
-        (self.status, kind, wait, leader, discreet, code, format!("{}\n", self.body()))
-            .into_response()
+        let status = self.status;
+        let rejection = self.rejection.take();
+        let mut body = self.body().to_string();
+        if let Some(json) = rejection {
+            body.insert_str(body.len() - 1, &format!(r#","rejection":{json}"#));
+        }
+        (status, kind, wait, leader, discreet, code, body + "\n").into_response()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use everview_core::command::{Command, DispatchError, Outcome};
+use everview_core::command::{Command, DispatchError, Outcome, RejectionReason};
 use everview_core::json::Json;
 use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
@@ -144,7 +144,9 @@ impl DueWork {
         let dispatch = Dispatch { precondition, row, ..Dispatch::new(envelope) };
         match node.writer.decide(dispatch).await {
             Ok(Outcome::Accepted { .. }) => Ending::Done,
-            Ok(Outcome::Rejected(reason)) => Ending::Rejected(reason),
+            Ok(Outcome::Rejected(reason)) => {
+                Ending::Rejected(RejectionReason::split(&reason).message.into())
+            }
             Err(error) => error.into(),
         }
     }

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use everview_core::command::Envelope;
+use everview_core::command::RejectionReason;
 use everview_core::{DispatchError, Outcome};
 use everview_protocol::wire::{CommandOutcome, RecentCommand};
 
@@ -84,7 +85,7 @@ pub(super) fn entry(
             CommandOutcome::Accepted
         }
         Ok(Outcome::Rejected(reason)) => {
-            entry.reason = Some(reason.clone());
+            entry.reason = Some(RejectionReason::split(reason).message.into());
             CommandOutcome::Rejected
         }
         Err(WriteError::Elsewhere(_)) => return None,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome};
+use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome, RejectionReason};
 
 use super::command::StreamEvent;
 use super::group::Group;
@@ -23,7 +23,12 @@ pub(super) fn log_outcome(
         Ok(Outcome::Accepted { .. }) => {}
         Ok(Outcome::Rejected(reason)) => {
             let place = status.places.get(&envelope.command.command_type);
-            development::log(envelope, "rejected", place.map(String::as_str), reason);
+            development::log(
+                envelope,
+                "rejected",
+                place.map(String::as_str),
+                RejectionReason::split(reason).message,
+            );
         }
         // An exception begins with its own place.
         Err(WriteError::Command(DispatchError::Undecided { problem, .. })) => {

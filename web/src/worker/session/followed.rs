@@ -4,6 +4,7 @@ mod copy;
 
 use std::collections::BTreeMap;
 
+use everview_core::command::RejectionReason;
 use everview_core::json::Json;
 use everview_core::{DefineError, Engine, Limits, Outcome, Position, Timestamp};
 use everview_protocol::client::{Client, ClientError, ClientInput, ClientOutput, Phase, Status};
@@ -368,7 +369,9 @@ fn result(outcome: Result<Outcome, ClientError>, head: u64) -> CommandResult {
                 CommandResult::Accepted { first, last }
             }
         }
-        Ok(Outcome::Rejected(reason)) => CommandResult::Rejected { reason },
+        Ok(Outcome::Rejected(reason)) => {
+            CommandResult::Rejected { reason: RejectionReason::split(&reason).message.into() }
+        }
         Err(ClientError { field: Some(field), message, .. }) => {
             CommandResult::Invalid { field, reason: message }
         }

@@ -23,6 +23,9 @@ pub(crate) const VALUE_AS_JSON: usize = 3;
 pub(crate) enum Nesting {
     #[default]
     Plain,
+    /// A text for SQL and for programs, but JSON for a Rust type that takes anything. The columns of a
+    /// `Projection` with such types are so.
+    ForSerde,
     /// The `value` of `json_each`, which is JSON only if it is an object or an array.
     Element,
     /// JSON within other JSON, but a text for programs: the results of `->` and `append`.

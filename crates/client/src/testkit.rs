@@ -1,0 +1,281 @@
+//! Tests rules and views without a server: given these events, when this command, then those events and rows.
+//!
+//! A [`Scenario`] has a real command bus and a real engine, so upcasters, critical views and stale rows work as on
+//! a node. Every call panics if it does not get what it expects. No reactions run, and no permissions are checked.
+
+#![expect(clippy::missing_panics_doc, reason = "a panic is how each call fails a test")]
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt::{Debug, Display};
+use core::time::Duration;
+
+use everview_core::command::{Aggregate, Envelope, Message, RejectionReason};
+use everview_core::typed::{AsKey, RowKey as _, ViewRow, message};
+use everview_core::{
+    Command, CommandBus, DispatchError, Domain, Engine, NewEvent, Outcome, Position, Timestamp,
+};
+use everview_protocol::definitions;
+use serde::Serialize;
+
+use crate::everview::EPOCH;
+
+/// The clock before [`Scenario::at`]: 2026-01-01T00:00:00Z.
+const START: Timestamp = Timestamp::from_millis(1_767_225_600_000);
+
+/// A log with rules and views, and the stream, sender and time of what happens next.
+#[derive(Debug)]
+pub struct Scenario {
+    engine: Engine,
+    bus: CommandBus,
+    stream: String,
+    now: Timestamp,
+    metadata: BTreeMap<&'static str, String>,
+}
+
+/// A command that a [`Scenario`] has dispatched.
+#[derive(Debug)]
+#[must_use = "nothing is checked before `then`"]
+pub struct Dispatched {
+    scenario: Scenario,
+    /// The last event before the command.
+    before: Position,
+    outcome: Result<Outcome, DispatchError>,
+}
+
+#[track_caller]
+fn or_fail<T>(result: Result<T, impl Display>) -> T {
+    match result {
+        Ok(value) => value,
+        Err(error) => panic!("{error}"),
+    }
+}
+
+impl Scenario {
+    /// Begins with the rules and views of a domain. The stream is `test`, and nobody is signed in.
+    #[track_caller]
+    pub fn new(mut domain: Domain) -> Self {
+        let bus = or_fail(domain.take_bus())();
+        let mut engine = Engine::default();
+        or_fail(domain.add_views(&mut engine));
+        let mut notices = bus.notices();
+        notices.extend(engine.warnings().iter().map(ToString::to_string));
+        assert!(notices.is_empty(), "{}", notices.join("\n"));
+        Self { engine, bus, stream: "test".into(), now: START, metadata: BTreeMap::new() }
+    }
+
+    /// Begins with one aggregate, and without views.
+    #[track_caller]
+    pub fn of<A: Aggregate + 'static>() -> Self {
+        Self::new(Domain::new().register(A::decider()))
+    }
+
+    /// Sets the declared views and the upcasters.
+    #[track_caller]
+    pub fn define_toml(mut self, text: &str) -> Self {
+        or_fail(self.engine.define(&or_fail(definitions::parse(text))));
+        self
+    }
+
+    /// Sets the stream of the following events and commands.
+    pub fn stream(self, name: &str) -> Self {
+        Self { stream: name.into(), ..self }
+    }
+
+    /// Signs a user in, with the role `user` and without groups or claims.
+    pub fn user(self, name: &str) -> Self {
+        Self { metadata: [("identity", name.into())].into(), ..self }.role("user")
+    }
+
+    /// Sets the role of the sender.
+    pub fn role(self, role: &str) -> Self {
+        self.metadata("role", role)
+    }
+
+    /// Sets the groups of the sender.
+    pub fn groups(self, groups: &[&str]) -> Self {
+        self.metadata("groups", &message::write(&groups))
+    }
+
+    /// Sets the claims of the sender's token, from a struct or a map.
+    pub fn claims(self, claims: &impl Serialize) -> Self {
+        self.metadata("claims", &message::write(claims))
+    }
+
+    /// Sets other metadata of the sender's commands, such as `reaction`.
+    pub fn metadata(mut self, name: &'static str, value: &str) -> Self {
+        self.metadata.insert(name, value.into());
+        self
+    }
+
+    /// Sets the clock to a time such as `2026-03-01T09:00:00Z`. It begins at the start of 2026, and stands still.
+    #[track_caller]
+    pub fn at(self, time: &str) -> Self {
+        Self { now: or_fail(time.parse()), ..self }
+    }
+
+    /// Moves the clock on.
+    #[track_caller]
+    pub fn after(self, duration: Duration) -> Self {
+        let micros = self.now.micros() + or_fail(i64::try_from(duration.as_micros()));
+        Self { now: Timestamp::from_micros(micros), ..self }
+    }
+
+    /// Appends events to the stream, and expects all views to fold them.
+    #[track_caller]
+    pub fn given(mut self, events: impl IntoIterator<Item: Message>) -> Self {
+        let before = self.engine.head();
+        for event in events {
+            let id = self.engine.head().get().to_string();
+            let event = NewEvent::new("/given", id, &self.stream, &event).at(self.now);
+            let sender = self.metadata.get("identity").map(String::as_str);
+            or_fail(self.engine.append_by(EPOCH, &event, sender));
+        }
+        self.expect_folded(before)
+    }
+
+    /// Dispatches a command for the stream.
+    #[expect(clippy::needless_pass_by_value, reason = "tests write the command in place")]
+    pub fn when(self, command: impl Message) -> Dispatched {
+        let command = Command::new(&self.stream, &command);
+        self.when_command(command)
+    }
+
+    /// Dispatches any command, such as one with an idempotency key.
+    pub fn when_command(mut self, command: Command) -> Dispatched {
+        let add =
+            |envelope: Envelope, (name, value): (&&str, &String)| envelope.metadata(*name, value);
+        let envelope = self.metadata.iter().fold(command.into(), add);
+        let before = self.engine.head();
+        let outcome = self.bus.dispatch_checked(&mut self.engine, EPOCH, self.now, &envelope);
+        Dispatched { scenario: self, before, outcome }
+    }
+
+    /// Expects a view to have exactly these rows, in the order of the view.
+    #[track_caller]
+    pub fn then_rows<R: ViewRow + Debug + PartialEq>(
+        self,
+        rows: impl IntoIterator<Item = R>,
+    ) -> Self {
+        assert_eq!(self.rows::<R>(), Vec::from_iter(rows), "the view `{}` has other rows", R::VIEW);
+        self
+    }
+
+    /// Returns the row with a key, if there is one.
+    #[track_caller]
+    pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Option<R> {
+        Some(or_fail(or_fail(self.engine.named_row(R::VIEW, &key.to_key().to_values()))?.to()))
+    }
+
+    /// Returns all rows of a view.
+    #[track_caller]
+    pub fn rows<R: ViewRow>(&self) -> Vec<R> {
+        let rows = or_fail(self.engine.readable_view(R::VIEW)).named_rows();
+        or_fail(rows.map(|row| row.to()).collect::<Result<_, _>>())
+    }
+
+    /// Returns the engine, for queries, histories and the like.
+    pub const fn engine(&mut self) -> &mut Engine {
+        &mut self.engine
+    }
+
+    #[track_caller]
+    fn expect_folded(self, after: Position) -> Self {
+        if let Some(refused) = self.engine.quarantine().find(|it| after < it.position) {
+            panic!(
+                "the view `{}` has quarantined event {}: {}",
+                refused.view, refused.position, refused.error
+            );
+        }
+        self
+    }
+}
+
+impl Dispatched {
+    /// Expects exactly these events, in whichever streams, and that all views fold them.
+    #[track_caller]
+    pub fn then(self, events: impl IntoIterator<Item: Message>) -> Scenario {
+        let expected: Vec<_> =
+            events.into_iter().map(|it| format!("{} {}", it.type_name(), it.data())).collect();
+        self.expect(
+            self.events() == expected,
+            &format_args!("the events [{}]", expected.join(", ")),
+        );
+        self.then_accepted()
+    }
+
+    /// Expects that the command is accepted without any events.
+    #[track_caller]
+    pub fn then_nothing(self) -> Scenario {
+        self.expect(self.events().is_empty(), &"no events");
+        self.then_accepted()
+    }
+
+    /// Expects that the command is accepted, and that all views fold its events.
+    #[track_caller]
+    pub fn then_accepted(self) -> Scenario {
+        self.expect(
+            matches!(self.outcome, Ok(Outcome::Accepted { .. })),
+            &"the command to be accepted",
+        );
+        self.scenario.expect_folded(self.before)
+    }
+
+    /// Expects a rejection: a typed one, or any with this message.
+    #[track_caller]
+    pub fn then_rejected(self, reason: impl Into<String>) -> Scenario {
+        let reason = reason.into();
+        let is_it =
+            |found: &str| found == reason || RejectionReason::split(found).message == reason;
+        self.expect(
+            matches!(&self.outcome, Ok(Outcome::Rejected(found)) if is_it(found)),
+            &rejection(&reason),
+        );
+        self.scenario
+    }
+
+    /// Expects that the command gets an error whose message contains a text, as when it would break a critical view.
+    #[track_caller]
+    pub fn then_error(self, part: &str) -> Scenario {
+        let is_it = self.outcome.as_ref().is_err_and(|error| error.to_string().contains(part));
+        self.expect(is_it, &format_args!("an error with `{part}`"));
+        self.scenario
+    }
+
+    /// Expects that a view quarantines an event of the command.
+    #[track_caller]
+    pub fn then_quarantined(self, view: &str) -> Scenario {
+        let is_it = self
+            .scenario
+            .engine
+            .quarantine()
+            .any(|it| self.before < it.position && it.view == view);
+        self.expect(is_it, &format_args!("the view `{view}` to quarantine an event"));
+        self.scenario
+    }
+
+    fn events(&self) -> Vec<String> {
+        let log = self.scenario.engine.log();
+        let events = (self.before.next().get()..=log.head().get())
+            .filter_map(|it| log.get(Position::new(it)));
+        events.map(|event| format!("{} {}", event.event_type, event.data)).collect()
+    }
+
+    #[track_caller]
+    fn expect(&self, holds: bool, expected: &dyn Display) {
+        let found = match &self.outcome {
+            Ok(Outcome::Accepted { .. }) => format!("the events [{}]", self.events().join(", ")),
+            Ok(Outcome::Rejected(reason)) => rejection(reason),
+            Err(error) => format!("the error `{error}`"),
+        };
+        assert!(holds, "expected {expected}, found {found}");
+    }
+}
+
+fn rejection(reason: &str) -> String {
+    let RejectionReason { message, typed, .. } = RejectionReason::split(reason);
+    let typed = typed.map(|typed| format!(" {}", typed.text())).unwrap_or_default();
+    format!("the rejection `{message}`{typed}")
+}

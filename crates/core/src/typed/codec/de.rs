@@ -1,0 +1,384 @@
+//! Gives a datum to serde. It accepts what `serde_json` accepts for the same JSON.
+
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::string::String;
+
+use serde::de::value::MapDeserializer;
+use serde::de::{Deserializer, Error as _, Expected, Unexpected, Visitor};
+
+use super::access::{ElementAccess, FieldAccess, MemberAccess, VariantReader};
+use super::{Datum, ErrorKind, Fallback, RAW_JSON, Requested, SerdeError, float_json};
+use crate::Decimal;
+use crate::json::Json;
+
+/// Every number with at most so many digits is the shortest text of its nearest float.
+const MAX_FLOAT_DIGITS: usize = 15;
+
+/// The deserializer of a datum.
+#[derive(Debug, Clone, Copy)]
+pub struct DatumReader<'a> {
+    pub(in crate::typed) datum: Datum<'a>,
+    pub(super) fallback: Option<Fallback>,
+}
+
+impl<'a> From<Datum<'a>> for DatumReader<'a> {
+    #[inline]
+    fn from(datum: Datum<'a>) -> Self {
+        Self { datum, fallback: None }
+    }
+}
+
+impl<'a> DatumReader<'a> {
+    /// Returns a reader of another datum within the same attempt.
+    #[inline]
+    pub(in crate::typed) fn of(self, datum: Datum<'_>) -> DatumReader<'_> {
+        DatumReader { datum, fallback: self.fallback }
+    }
+
+    /// Returns the datum for a type that asks for something other than a text.
+    #[inline]
+    fn parsed(self) -> Datum<'a> {
+        match self.datum {
+            Datum::Cell(text, _) if text.starts_with(['[', '{']) => parse_or_text(text),
+            Datum::Cell(text, encoding) => {
+                encoding.json(text).map_or(Datum::Text(text), Datum::from)
+            }
+            Datum::Key(text) => parse_or_text(text),
+            other => other,
+        }
+    }
+
+    /// Returns the datum for a type that takes anything.
+    fn self_described(self) -> Datum<'a> {
+        match (self.datum, self.fallback) {
+            (Datum::Cell(..), Some(Fallback::JsonCells))
+            | (Datum::Key(_), Some(Fallback::TypedKeys)) => self.parsed(),
+            (Datum::Cell(text, encoding), _) => encoding.json(text).map_or(self.datum, Datum::from),
+            (other, _) => other,
+        }
+    }
+
+    #[cold]
+    pub(super) fn mismatch(self, requested: Requested, expected: &dyn Expected) -> SerdeError {
+        let text;
+        let found = match self.datum {
+            Datum::Placeholder => return SerdeError::new(ErrorKind::Requested(requested), &""),
+            Datum::Null => Unexpected::Unit,
+            Datum::Bool(truth) => Unexpected::Bool(truth),
+            Datum::Int(number) => Unexpected::Signed(number),
+            Datum::Number(number) => {
+                text = format!("floating point `{number:.60}`");
+                Unexpected::Other(&text)
+            }
+            Datum::Text(text) | Datum::Key(text) | Datum::Cell(text, _) => Unexpected::Str(text),
+            Datum::Json(json) if let Some(unescaped) = json.as_str() => {
+                text = unescaped.into_owned();
+                Unexpected::Str(&text)
+            }
+            Datum::Json(json) if is_list(json) => Unexpected::Seq,
+            Datum::Json(_) | Datum::Fields(_) => Unexpected::Map,
+            Datum::Variant(..) => Unexpected::Enum,
+        };
+        SerdeError::invalid_type(found, expected)
+    }
+
+    #[inline]
+    fn integer<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+        let number = match self.parsed() {
+            Datum::Int(number) => number,
+            Datum::Number(text) if let Ok(number) = text.parse() => number,
+            Datum::Number(text) if let Ok(number) = text.parse() => {
+                return visitor.visit_u64(number);
+            }
+            _ => return Err(self.mismatch(requested, &visitor)),
+        };
+        match u64::try_from(number) {
+            Ok(number) => visitor.visit_u64(number),
+            Err(_) => visitor.visit_i64(number),
+        }
+    }
+
+    fn any_number<V: Visitor<'a>>(self, text: &'a str, visitor: V) -> Visited<'a, V> {
+        if text.parse::<i64>().is_ok() || text.parse::<u64>().is_ok() {
+            return self.of(Datum::Number(text)).integer(Requested::Any, visitor);
+        }
+        let float = text.parse::<f64>().ok().filter(|float| float.is_finite());
+        let is_enough = |float: &f64| {
+            text.len() <= MAX_FLOAT_DIGITS
+                || self.fallback == Some(Fallback::Floats)
+                || float_json(float).parse::<Decimal>() == text.parse()
+        };
+        match float.filter(is_enough) {
+            Some(float) => visitor.visit_f64(float),
+            // serde's buffer keeps the digits so. A `Decimal` accepts them, and a `String` does not.
+            None => visitor.visit_newtype_struct(self.of(Datum::Text(text))),
+        }
+    }
+
+    fn list<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+        match self.parsed() {
+            Datum::Json(json) if is_list(json) => {
+                let mut elements = ElementAccess::new(self, json);
+                let value = visitor.visit_seq(&mut elements)?;
+                elements.end().map(|()| value)
+            }
+            _ => Err(self.mismatch(requested, &visitor)),
+        }
+    }
+
+    #[inline]
+    fn object<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+        match self.parsed() {
+            Datum::Fields(fields) => visitor.visit_map(FieldAccess::new(self, fields)),
+            Datum::Json(json) if json.text().starts_with('{') => {
+                visitor.visit_map(MemberAccess::new(self, json))
+            }
+            _ => self.list(requested, visitor),
+        }
+    }
+}
+
+pub(super) type Visited<'a, V> = Result<<V as Visitor<'a>>::Value, SerdeError>;
+
+fn parse_or_text(text: &str) -> Datum<'_> {
+    Json::parse(text).map_or(Datum::Text(text), Datum::from)
+}
+
+fn is_list(json: Json<'_>) -> bool {
+    json.text().starts_with('[')
+}
+
+macro_rules! integers {
+    ($($method:ident: $kind:ident $bits:literal,)*) => {$(
+        #[inline]
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+            self.integer(Requested::$kind { bits: $bits }, visitor)
+        }
+    )*};
+}
+
+macro_rules! wide_integers {
+    ($($method:ident: $kind:ident $visit:ident,)*) => {$(
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+            match (self.datum, self.parsed()) {
+                // A cell has the largest integers as texts.
+                (Datum::Cell(text, _), _) | (_, Datum::Number(text))
+                    if let Ok(number) = text.parse() => visitor.$visit(number),
+                _ => self.integer(Requested::$kind { bits: 128 }, visitor),
+            }
+        }
+    )*};
+}
+
+macro_rules! floats {
+    ($($method:ident: $float:ident $visit:ident,)*) => {$(
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+            let Datum::Number(text) = self.parsed() else {
+                return self.integer(Requested::Float, visitor);
+            };
+            let float = text.parse::<$float>().ok().filter(|float| float.is_finite());
+            visitor.$visit(float.ok_or_else(|| SerdeError::other(&"number out of range"))?)
+        }
+    )*};
+}
+
+macro_rules! forward {
+    ($($method:ident => $target:ident,)*) => {$(
+        #[inline]
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+            self.$target(visitor)
+        }
+    )*};
+}
+
+// No other method forwards to `deserialize_any`, whose parser of floats would add 10 KB to every page.
+impl<'de> Deserializer<'de> for DatumReader<'de> {
+    type Error = SerdeError;
+
+    integers! {
+        deserialize_i8: Signed 8,
+        deserialize_i16: Signed 16,
+        deserialize_i32: Signed 32,
+        deserialize_i64: Signed 64,
+        deserialize_u8: Unsigned 8,
+        deserialize_u16: Unsigned 16,
+        deserialize_u32: Unsigned 32,
+        deserialize_u64: Unsigned 64,
+    }
+
+    wide_integers! {
+        deserialize_i128: Signed visit_i128,
+        deserialize_u128: Unsigned visit_u128,
+    }
+
+    floats! {
+        deserialize_f32: f32 visit_f32,
+        deserialize_f64: f64 visit_f64,
+    }
+
+    forward! {
+        deserialize_char => deserialize_str,
+        deserialize_string => deserialize_str,
+        deserialize_byte_buf => deserialize_bytes,
+    }
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        let reader = self.of(self.self_described());
+        match reader.datum {
+            Datum::Null => visitor.visit_unit(),
+            Datum::Bool(truth) => visitor.visit_bool(truth),
+            Datum::Int(_) => reader.integer(Requested::Any, visitor),
+            Datum::Number(text) => reader.any_number(text, visitor),
+            Datum::Text(_) | Datum::Key(_) | Datum::Cell(..) => reader.deserialize_str(visitor),
+            Datum::Json(json) if json.text().starts_with('"') => reader.deserialize_str(visitor),
+            _ => reader.object(Requested::Any, visitor),
+        }
+    }
+
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        match self.parsed() {
+            Datum::Bool(truth) => visitor.visit_bool(truth),
+            _ => Err(self.mismatch(Requested::Bool, &visitor)),
+        }
+    }
+
+    #[inline]
+    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        match self.datum {
+            Datum::Text(text) | Datum::Key(text) | Datum::Cell(text, _) => {
+                visitor.visit_borrowed_str(text)
+            }
+            Datum::Json(json) if let Some(text) = json.as_str() => {
+                visitor.visit_string(text.into_owned())
+            }
+            _ => Err(self.mismatch(Requested::Text, &visitor)),
+        }
+    }
+
+    #[inline]
+    fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        match self.datum {
+            Datum::Variant(index, _) => visitor.visit_u64(index.into()),
+            _ => self.deserialize_str(visitor),
+        }
+    }
+
+    fn deserialize_bytes<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        match self.parsed() {
+            Datum::Text(text) => visitor.visit_borrowed_bytes(text.as_bytes()),
+            Datum::Json(json) if let Some(text) = json.as_str() => {
+                visitor.visit_bytes(text.as_bytes())
+            }
+            _ => self.list(Requested::List, visitor),
+        }
+    }
+
+    #[inline]
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        match self.datum {
+            Datum::Null => visitor.visit_none(),
+            _ => visitor.visit_some(self).map_err(SerdeError::in_option),
+        }
+    }
+
+    fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        match self.datum {
+            Datum::Null => visitor.visit_unit(),
+            _ => Err(self.mismatch(Requested::Null, &visitor)),
+        }
+    }
+
+    fn deserialize_unit_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        visitor: V,
+    ) -> Visited<'de, V> {
+        self.deserialize_unit(visitor)
+    }
+
+    #[inline]
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        name: &'static str,
+        visitor: V,
+    ) -> Visited<'de, V> {
+        let json = match self.datum {
+            _ if name != RAW_JSON => return visitor.visit_newtype_struct(self),
+            Datum::Placeholder => return Err(self.mismatch(Requested::RawJson, &visitor)),
+            Datum::Number(number) => Cow::Borrowed(number),
+            other => {
+                let mut json = String::new();
+                other.write_json(&mut json);
+                Cow::Owned(json)
+            }
+        };
+        visitor.visit_map(MapDeserializer::new([(RAW_JSON, json)].into_iter()))
+    }
+
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        self.list(Requested::List, visitor)
+    }
+
+    fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> Visited<'de, V> {
+        self.list(Requested::Tuple { len }, visitor)
+    }
+
+    fn deserialize_tuple_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        len: usize,
+        visitor: V,
+    ) -> Visited<'de, V> {
+        self.deserialize_tuple(len, visitor)
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        self.object(Requested::Map, visitor)
+    }
+
+    #[inline]
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Visited<'de, V> {
+        self.object(Requested::Struct { fields }, visitor)
+    }
+
+    #[inline]
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        variants: &'static [&'static str],
+        visitor: V,
+    ) -> Visited<'de, V> {
+        let datum = match self.datum {
+            Datum::Key(name) if variants.contains(&name) => Datum::Text(name),
+            _ => self.parsed(),
+        };
+        let (tag, content) = match datum {
+            Datum::Variant(_, content) => (datum, Some(*content)),
+            Datum::Text(_) => (datum, None),
+            Datum::Json(json) if json.text().starts_with('"') => (datum, None),
+            Datum::Fields([(name, content)]) => (Datum::Text(name), Some(*content)),
+            Datum::Json(json) if !is_list(json) => only_member(json)?,
+            _ => return Err(self.mismatch(Requested::Enum { variants }, &visitor)),
+        };
+        visitor.visit_enum(VariantReader { tag: self.of(tag), content })
+    }
+
+    fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        visitor.visit_unit()
+    }
+}
+
+/// Returns the name and the content of a variant that is written as an object.
+fn only_member(object: Json<'_>) -> Result<(Datum<'_>, Option<Datum<'_>>), SerdeError> {
+    let mut members = object.members();
+    match (members.next_as_written(), members.next_as_written()) {
+        (Some((name, content)), None) => Ok((name.into(), Some(content.into()))),
+        _ => Err(SerdeError::invalid_value(Unexpected::Map, &"an object with one variant")),
+    }
+}

@@ -1,0 +1,214 @@
+//! The columns of a row's struct.
+//!
+//! They are the fields of the struct's default. What each can hold is found at registration, by reading that
+//! default with other values in the field.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::cell::Cell;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::codec::{
+    self, Attempt, CellEncoding, Datum, DatumReader, ErrorKind, FieldSink, NamedDatum, Purpose,
+    Requested, SerdeError,
+};
+use super::probe;
+use super::row_reader::REST_COLUMN;
+use crate::json::Json;
+use crate::sql::Nesting;
+
+#[derive(Debug)]
+pub(super) struct RowLayout {
+    pub(super) columns: Vec<RowColumn>,
+    /// True if the last column is the [`REST_COLUMN`].
+    pub(super) has_rest: bool,
+    pub(super) purpose: Purpose,
+    /// The reason why the type cannot be a row, or some of its values cannot.
+    pub(super) problem: Option<String>,
+    /// A column in which a float has lost digits.
+    pub(super) rounded: Cell<Option<usize>>,
+}
+
+#[derive(Debug)]
+pub(super) struct RowColumn {
+    pub(super) name: String,
+    pub(super) encoding: CellEncoding,
+    /// The JSON of the field in the default row, unless the field is left out there.
+    pub(super) default: Option<String>,
+    /// True if its type has no null, so that NULL can only mean that the field was left out.
+    pub(super) refuses_null: bool,
+}
+
+impl FieldSink for Vec<RowColumn> {
+    fn field(&mut self, name: &str, value: Datum<'_>) -> Result<(), SerdeError> {
+        if self.iter().any(|column| column.name == name) {
+            return Err(SerdeError::other(&"another field has this name too"));
+        }
+        let mut json = String::new();
+        value.write_json(&mut json);
+        self.push(RowColumn { default: Some(json), ..RowColumn::new(name) });
+        Ok(())
+    }
+
+    fn skipped(&mut self, name: &str) {
+        self.push(RowColumn::new(name));
+    }
+}
+
+impl RowColumn {
+    fn new(name: &str) -> Self {
+        Self {
+            name: name.into(),
+            encoding: CellEncoding::Plain,
+            default: None,
+            refuses_null: false,
+        }
+    }
+}
+
+/// Reads a row and writes it again. Returns the number of its fields.
+type RoundTrip = fn(DatumReader<'_>) -> Result<usize, SerdeError>;
+
+impl RowLayout {
+    pub(super) fn of<R: Default + Serialize + DeserializeOwned>(purpose: Purpose) -> Self {
+        fn columns_of(row: &impl Serialize) -> Result<Vec<RowColumn>, SerdeError> {
+            let mut columns = Vec::new();
+            codec::write_fields(row, Purpose::TextRow, &mut columns).map(|()| columns)
+        }
+        Self::new(columns_of(&R::default()), purpose, |reader| {
+            Ok(columns_of(&R::deserialize(reader)?)?.len())
+        })
+    }
+
+    fn new(
+        columns: Result<Vec<RowColumn>, SerdeError>,
+        purpose: Purpose,
+        round_trip: RoundTrip,
+    ) -> Self {
+        let unwritable = columns.as_ref().err().map(|error| error.describe("field"));
+        let defaults = columns.unwrap_or_default();
+        let default = DefaultRow { columns: &defaults, round_trip };
+        let attempt: &mut Attempt<'_> = &mut |reader| round_trip(reader).map(drop);
+        let unreadable = default.read_with("", None).err().map(|error| {
+            let hint = "give a field that is skipped `#[serde(default)]`";
+            format!("its default cannot be read back: {}; {hint}", error.describe("field"))
+        });
+        let has_rest = match codec::requested(Datum::Placeholder, attempt) {
+            Some(Requested::Any) => true,
+            Some(Requested::Map) if purpose == Purpose::NestedRow => true,
+            // Views of earlier releases keep their columns, so this needs a proof.
+            _ => unreadable.is_none() && default.has_other_fields(),
+        };
+        let mut columns: Vec<_> = defaults.iter().map(|it| default.examine(it, purpose)).collect();
+        if has_rest {
+            columns
+                .push(RowColumn { encoding: CellEncoding::Nested, ..RowColumn::new(REST_COLUMN) });
+        }
+        let problem = unwritable.or(unreadable).or_else(|| probe::unsupported(attempt));
+        Self { columns, has_rest, purpose, problem, rounded: Cell::new(None) }
+    }
+
+    /// Moves the columns of a key to the front.
+    pub(super) fn with_key(mut self, key: &[&str]) -> Self {
+        for name in key.iter().rev() {
+            if let Some(index) = self.columns.iter().position(|column| column.name == *name) {
+                self.columns[..=index].rotate_right(1);
+                // Readers make the values of a key without knowing the layout.
+                self.columns[0].encoding = CellEncoding::Plain;
+            } else {
+                let found = self.names().collect::<Vec<_>>().join(", ");
+                self.problem.get_or_insert(format!(
+                    "expected the key `{name}` among its fields, found {found}"
+                ));
+            }
+        }
+        self
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = String> {
+        self.columns.iter().map(|column| column.name.clone())
+    }
+
+    pub(super) fn nesting(&self) -> impl Iterator<Item = Nesting> {
+        self.columns.iter().map(|column| match column.encoding {
+            CellEncoding::Plain => Nesting::Plain,
+            CellEncoding::Structured => Nesting::ForSerde,
+            CellEncoding::Nested => Nesting::Nested,
+        })
+    }
+
+    /// Returns the sentences about values that the rows cannot hold.
+    pub(super) fn notices(&self) -> Vec<String> {
+        let rounded = self.rounded.get().map(|index| {
+            let name = &self.columns[index].name;
+            format!("field `{name}`: a float was rounded to 18 digits after the point; scale it, or use `Decimal`")
+        });
+        self.problem.iter().cloned().chain(rounded).collect()
+    }
+}
+
+/// The default of a row's struct, to be read with changes.
+struct DefaultRow<'a> {
+    columns: &'a [RowColumn],
+    round_trip: RoundTrip,
+}
+
+impl DefaultRow<'_> {
+    /// Reads the row with another value in a field, or without that field. Returns the number of its fields.
+    fn read_with(&self, name: &str, value: Option<Datum<'_>>) -> Result<usize, SerdeError> {
+        let mut fields: Vec<NamedDatum<'_>> =
+            value.map(|value| (name, value)).into_iter().collect();
+        for column in self.columns.iter().filter(|column| column.name != name) {
+            fields.extend(
+                column
+                    .default
+                    .as_ref()
+                    .map(|json| (&*column.name, Json::from_checked(json).into())),
+            );
+        }
+        codec::decoding(self.round_trip, |attempt| codec::read(Datum::Fields(&fields), attempt))
+    }
+
+    fn refusal(&self, name: &str, value: Datum<'_>) -> Option<ErrorKind> {
+        Some(self.read_with(name, Some(value)).err()?.kind())
+    }
+
+    fn examine(&self, column: &RowColumn, purpose: Purpose) -> RowColumn {
+        let name = &*column.name;
+        let refuses = |json| {
+            self.refusal(name, Json::from_checked(json).into()) == Some(ErrorKind::InvalidType)
+        };
+        let is_compound = column.default.as_ref().is_some_and(|json| json.starts_with(['[', '{']));
+        let encoding = match self.refusal(name, Datum::Placeholder) {
+            // A field with `skip_deserializing` asks for nothing.
+            None if !is_compound => CellEncoding::Plain,
+            _ if refuses("[]") && refuses("{}") => CellEncoding::Plain,
+            _ if purpose == Purpose::NestedRow => CellEncoding::Nested,
+            Some(ErrorKind::Requested(Requested::Any | Requested::RawJson)) => {
+                CellEncoding::Structured
+            }
+            _ => CellEncoding::Plain,
+        };
+        let refuses_null =
+            self.refusal(name, Datum::Null).is_some() && self.read_with(name, None).is_ok();
+        RowColumn { name: name.into(), encoding, default: column.default.clone(), refuses_null }
+    }
+
+    /// Returns true if other values of the type are known to have other fields: it flattens a map or an enum.
+    fn has_other_fields(&self) -> bool {
+        let takes_any_field = match self.read_with("1", Some(Datum::Int(1))) {
+            Ok(fields) => self.columns.len() < fields,
+            Err(error) => !format!("{error}").starts_with("unknown field"),
+        };
+        let chooses_variant = |name: &str| match self.refusal(name, Datum::Text("")) {
+            Some(ErrorKind::UnknownVariant(variants)) => variants.iter().any(|variant| {
+                matches!(self.refusal(name, Datum::Text(variant)), Some(ErrorKind::MissingField(_)))
+            }),
+            _ => self.read_with(name, None).is_err_and(|error| error.kind() == ErrorKind::Other),
+        };
+        takes_any_field || self.columns.iter().any(|column| chooses_variant(&column.name))
+    }
+}

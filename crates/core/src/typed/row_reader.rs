@@ -1,0 +1,74 @@
+//! Reads a row as a struct.
+//!
+//! A row differs from an object in two ways. It has every column, so a field that serde has left out is NULL.
+//! And it has no other columns, so the fields that `flatten` adds later are together in [`REST_COLUMN`].
+
+use alloc::vec::Vec;
+
+use super::codec::{self, Attempt, Datum, NamedDatum, Requested, SerdeError};
+use super::message::with_members;
+use crate::json::Json;
+
+/// The last column of a struct whose fields vary: an object with the fields that have no column, or NULL.
+pub(super) const REST_COLUMN: &str = "$rest";
+
+pub(super) fn read_row(
+    mut fields: Vec<NamedDatum<'_>>,
+    attempt: &mut Attempt<'_>,
+) -> Result<(), SerdeError> {
+    let Some((_, rest)) = fields.pop_if(|(name, _)| *name == REST_COLUMN) else {
+        return read_fixed(fields, attempt);
+    };
+    let rest = match rest {
+        Datum::Json(json) => json,
+        Datum::Cell(text, _) => Json::parse(text).map_err(|error| SerdeError::other(&error))?,
+        _ => Json::NULL,
+    };
+    with_members(rest, |rest| read_varying(&fields, &rest, attempt))
+}
+
+/// Reads columns. A field that refuses NULL gets its `#[serde(default)]`, if it has one.
+fn read_fixed(
+    mut fields: Vec<NamedDatum<'_>>,
+    attempt: &mut Attempt<'_>,
+) -> Result<(), SerdeError> {
+    let Err(error) = codec::read(Datum::Fields(&fields), attempt) else { return Ok(()) };
+    let is_refused_null =
+        |(name, value): &NamedDatum<'_>| value.is_null() && error.field() == Some(name);
+    // A map would lose the entry without a word.
+    let is_struct =
+        matches!(codec::requested(Datum::Placeholder, attempt), Some(Requested::Struct { .. }));
+    let Some(index) = fields.iter().position(is_refused_null).filter(|_| is_struct) else {
+        return Err(error);
+    };
+    fields.remove(index);
+    read_fixed(fields, attempt).map_err(|later| if later.field().is_some() { later } else { error })
+}
+
+/// Reads columns and the members of the rest column. NULL in a column means that the field is left out,
+/// unless the type then lacks something.
+fn read_varying(
+    columns: &[NamedDatum<'_>],
+    rest: &[NamedDatum<'_>],
+    attempt: &mut Attempt<'_>,
+) -> Result<(), SerdeError> {
+    // A flattened map must not take in the key of a `Projection`, which is no field of its struct.
+    let may_be_stream = matches!(columns, [("subject", _), ..])
+        && codec::requested(Datum::Placeholder, attempt) == Some(Requested::Map)
+        && codec::requested(Datum::Fields(&[("subject", Datum::Placeholder)]), attempt)
+            != Some(Requested::Text);
+    let mut result = Ok(());
+    for columns in [&columns[may_be_stream.into()..], columns] {
+        for has_nulls in [false, true] {
+            let is_given = |(name, value): &&NamedDatum<'_>| {
+                !value.is_null() || has_nulls && rest.iter().all(|(other, _)| other != name)
+            };
+            let fields = columns.iter().filter(is_given).chain(rest).copied().collect();
+            result = read_fixed(fields, attempt);
+            if result.is_ok() {
+                return result;
+            }
+        }
+    }
+    result
+}

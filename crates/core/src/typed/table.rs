@@ -1,0 +1,226 @@
+//! Table views with any key, whose rows are structs.
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use alloc::string::String;
+use alloc::vec::Vec;
+use alloc::{format, vec};
+use core::fmt;
+use core::marker::PhantomData;
+
+use serde::Serialize;
+
+use super::codec::Purpose;
+use super::event::EventData;
+use super::layout::RowLayout;
+use super::message::unsupported_types;
+use super::routes::EventRoutes;
+use super::{AsKey, EventContext, RowKey as _, ViewRow};
+use crate::cell::Cell;
+use crate::command::Message;
+use crate::projection::{AnyProjector, ProjectorInput};
+use crate::sql::Nesting;
+use crate::table::Slot;
+use crate::{DefineError, DefineProblem, Domain, Engine, ProjectError, Rows, Value};
+
+/// The result of folding an event. An error, such as `Err("no such order".into())`, quarantines the event and
+/// undoes its changes.
+pub type Projected = Result<(), ProjectError>;
+
+type TableHandler<R> =
+    Box<dyn Fn(&mut TableRows<'_, R>, usize, &ProjectorInput<'_>) -> Projected + Send>;
+
+/// A view whose rows are the struct `R`. An event may change or remove any of them.
+///
+/// The columns are the fields of `R`, those of its key first. Lists and objects reach all readers as such.
+/// The guide of the crate `everview` has examples.
+pub struct TableView<R> {
+    layout: RowLayout,
+    nesting: Vec<Nesting>,
+    routes: EventRoutes<TableHandler<R>>,
+}
+
+impl<R: ViewRow + Default + Serialize> TableView<R> {
+    /// Creates a view with a pure function that folds all types of a message.
+    pub fn new<E: Message>(
+        project: impl Fn(&mut TableRows<'_, R>, E, &EventContext<'_>) -> Projected + Send + 'static,
+    ) -> Self {
+        let layout = RowLayout::of::<R>(Purpose::NestedRow).with_key(R::KEY);
+        Self { nesting: layout.nesting().collect(), layout, routes: EventRoutes::new() }
+            .and(project)
+    }
+
+    /// Adds a function for another message, such as the events of a second aggregate.
+    pub fn and<E: Message>(
+        mut self,
+        project: impl Fn(&mut TableRows<'_, R>, E, &EventContext<'_>) -> Projected + Send + 'static,
+    ) -> Self {
+        self.layout.problem = self.layout.problem.or_else(|| unsupported_types::<E>().next());
+        let handler: TableHandler<R> = Box::new(move |rows, type_index, input| {
+            project(rows, EventData::InLog(input).message(type_index)?, &EventContext::new(input))
+        });
+        self.routes.add(E::TYPES, handler);
+        self
+    }
+}
+
+impl Engine {
+    /// Adds a view like [`Engine::register`], under the name that its rows have for it.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is a view with this name, or if some of its rows or events could not be read back.
+    pub fn register_table<R: ViewRow + Default + Serialize>(
+        &mut self,
+        view: TableView<R>,
+    ) -> Result<(), DefineError> {
+        if let Some(problem) = view.layout.problem {
+            let problem = DefineProblem::RustType { problem };
+            return Err(DefineError { view: R::VIEW.into(), place: "types".into(), problem });
+        }
+        self.add_projector(R::VIEW, Rc::new(view))
+    }
+}
+
+impl Domain {
+    /// Adds a view with typed rows and keys.
+    pub fn table<R: ViewRow + Default + Serialize>(self, view: TableView<R>) -> Self {
+        self.with_view(|engine| engine.register_table(view))
+    }
+}
+
+impl<R: ViewRow + Default + Serialize> AnyProjector for TableView<R> {
+    fn columns(&self) -> Vec<String> {
+        self.layout.names().collect()
+    }
+
+    fn key_columns(&self) -> usize {
+        R::KEY.len()
+    }
+
+    fn event_types(&self) -> &[&'static str] {
+        &self.routes.event_types
+    }
+
+    fn nesting(&self) -> &[Nesting] {
+        &self.nesting
+    }
+
+    fn notices(&self) -> Vec<String> {
+        self.layout.notices()
+    }
+
+    fn fold(&self, type_index: usize, input: &ProjectorInput<'_>, rows: Rows<'_>) -> Projected {
+        let mut rows = TableRows { layout: &self.layout, rows, row_type: PhantomData };
+        self.routes
+            .handlers(type_index)
+            .try_for_each(|(handler, index)| handler(&mut rows, index, input))
+    }
+}
+
+impl<R> fmt::Debug for TableView<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let columns: Vec<_> = self.layout.names().collect();
+        f.debug_struct("TableView").field("columns", &columns).finish_non_exhaustive()
+    }
+}
+
+/// The rows of a [`TableView`], while it folds one event.
+///
+/// Its calls fail if a part of a key is `None`, or if a row cannot be stored, as with NaN in it.
+#[derive(Debug)]
+pub struct TableRows<'a, R> {
+    layout: &'a RowLayout,
+    rows: Rows<'a>,
+    row_type: PhantomData<R>,
+}
+
+impl<R: ViewRow + Default + Serialize> TableRows<'_, R> {
+    /// Returns the row with a key, with the changes that this event has made so far.
+    pub fn find(&self, key: impl AsKey<R::Key>) -> Result<Option<R>, ProjectError> {
+        self.find_slot(&key.to_key()).map_or(Ok(None), |slot| self.read(slot))
+    }
+
+    /// Adds a row, or replaces the one with the same key.
+    #[expect(clippy::needless_pass_by_value, reason = "it reads like the call of a map")]
+    pub fn insert(&mut self, row: R) -> Projected {
+        let slot = self.slot(&row.row_key())?;
+        self.write(slot, &row)
+    }
+
+    /// Changes the row with a key. If there is none, the function gets the default with that key.
+    pub fn update(&mut self, key: impl AsKey<R::Key>, change: impl FnOnce(&mut R)) -> Projected {
+        self.try_update(key, |row| {
+            change(row);
+            Ok(())
+        })
+    }
+
+    /// Does the same with a function that may fail.
+    pub fn try_update(
+        &mut self,
+        key: impl AsKey<R::Key>,
+        change: impl FnOnce(&mut R) -> Projected,
+    ) -> Projected {
+        let key = key.to_key();
+        // If the function fails, the slot tells the search for stale rows which row the event meant.
+        let slot = self.slot(&key)?;
+        let mut row = self.read(slot)?.unwrap_or_default();
+        row.set_row_key(key);
+        change(&mut row)?;
+        self.write(slot, &row)
+    }
+
+    /// Removes the row with a key, if there is one.
+    pub fn remove(&mut self, key: impl AsKey<R::Key>) -> Projected {
+        let slot = self.slot(&key.to_key())?;
+        self.rows.recorder.put(slot, None);
+        Ok(())
+    }
+
+    fn find_slot(&self, key: &R::Key) -> Option<Slot> {
+        self.rows.recorder.table.find_values(&key.to_values(), self.rows.dictionary)
+    }
+
+    fn slot(&mut self, key: &R::Key) -> Result<Slot, ProjectError> {
+        let values = key.to_values();
+        if values.len() != R::KEY.len() {
+            return Err(ProjectError::Width { expected: R::KEY.len(), found: values.len() });
+        }
+        if values.iter().any(Value::is_null) {
+            return Err(ProjectError::NullKey);
+        }
+        let cells: Vec<Cell> =
+            values.iter().map(|value| self.rows.dictionary.cell(value)).collect();
+        Ok(self.rows.recorder.table.slot(&cells))
+    }
+
+    fn read(&self, slot: Slot) -> Result<Option<R>, ProjectError> {
+        let cells = self.rows.recorder.table.row(slot);
+        cells.map(|cells| self.layout.read(cells, self.rows.dictionary)).transpose()
+    }
+
+    fn write(&mut self, slot: Slot, row: &R) -> Projected {
+        let Rows { dictionary, recorder } = &mut self.rows;
+        let mut cells = vec![Cell::NULL; self.layout.columns.len()];
+        self.layout.write(
+            row,
+            recorder.table.row(slot).unwrap_or_default(),
+            &mut cells,
+            dictionary,
+        )?;
+        for ((cell, key), name) in cells.iter_mut().zip(recorder.table.key(slot)).zip(R::KEY) {
+            *cell = dictionary.canonical(*cell);
+            if cell != key {
+                let [expected, found] = [*key, *cell].map(|cell| dictionary.value(cell));
+                let hint = "remove the row and insert another";
+                return Err(format!(
+                    "expected the key `{name}` to stay `{expected}`, found `{found}`: {hint}"
+                )
+                .into());
+            }
+        }
+        recorder.put(slot, Some(&cells));
+        Ok(())
+    }
+}

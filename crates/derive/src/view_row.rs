@@ -1,0 +1,113 @@
+//! `#[derive(ViewRow)]`.
+
+use proc_macro2::TokenStream;
+use quote::quote;
+use syn::ext::IdentExt as _;
+use syn::{Data, DataStruct, DeriveInput, Error, Field, Fields, LitStr, Result};
+
+use crate::serde_options::{serde_text, serde_words};
+
+/// The longest tuple that is a key.
+const MAX_KEY_FIELDS: usize = 6;
+
+pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
+    let view = view_name(input)?;
+    let key = key_fields(input)?;
+    let columns = key.iter().map(|field| column_name(input, field));
+    let types = key.iter().map(|field| &field.ty);
+    let fields: Vec<_> = key.iter().map(|field| &field.ident).collect();
+    let ident = &input.ident;
+    let (parameters, arguments, bounds) = input.generics.split_for_impl();
+    Ok(quote! {
+        #[automatically_derived]
+        impl #parameters ::everview::typed::ViewRow for #ident #arguments #bounds {
+            const VIEW: &'static str = #view;
+            const KEY: &'static [&'static str] = &[#(#columns),*];
+
+            type Key = (#(#types,)*);
+
+            fn row_key(&self) -> Self::Key {
+                (#(::core::clone::Clone::clone(&self.#fields),)*)
+            }
+
+            fn set_row_key(&mut self, key: Self::Key) {
+                (#(self.#fields,)*) = key;
+            }
+        }
+    })
+}
+
+fn view_name(input: &DeriveInput) -> Result<LitStr> {
+    let mut name = None;
+    for attribute in input.attrs.iter().filter(|attribute| attribute.path().is_ident("view")) {
+        attribute.parse_nested_meta(|option| {
+            if !option.path.is_ident("name") {
+                return Err(option.error("expected `name = \"…\"`"));
+            }
+            name = Some(option.value()?.parse()?);
+            Ok(())
+        })?;
+    }
+    name.ok_or_else(|| Error::new_spanned(&input.ident, "name its view: `#[view(name = \"…\")]`"))
+}
+
+fn key_fields(input: &DeriveInput) -> Result<Vec<&Field>> {
+    let Data::Struct(DataStruct { fields: Fields::Named(fields), .. }) = &input.data else {
+        return Err(Error::new_spanned(&input.ident, "expected a struct with named fields"));
+    };
+    let is_key = |field: &&Field| field.attrs.iter().any(|it| it.path().is_ident("key"));
+    let key: Vec<_> = fields.named.iter().filter(is_key).collect();
+    if key.is_empty() || MAX_KEY_FIELDS < key.len() {
+        let problem =
+            format!("expected `#[key]` before 1 to {MAX_KEY_FIELDS} fields, found {}", key.len());
+        return Err(Error::new_spanned(&input.ident, problem));
+    }
+    let is_harmless =
+        |word: &syn::Ident| ["rename", "alias", "default"].iter().any(|it| word == it);
+    if let Some(word) =
+        key.iter().flat_map(|field| serde_words(&field.attrs)).find(|it| !is_harmless(it))
+    {
+        let problem = format!("remove `{word}`: a key is written as its type writes itself");
+        return Err(Error::new_spanned(word, problem));
+    }
+    Ok(key)
+}
+
+/// Returns the name that serde gives a field.
+fn column_name(input: &DeriveInput, field: &Field) -> String {
+    let name = field.ident.as_ref().map(|ident| ident.unraw().to_string()).unwrap_or_default();
+    let with_first = |word: &str, change: fn(&char) -> char| {
+        let mut letters = word.chars();
+        letters.next().iter().map(change).chain(letters).collect::<String>()
+    };
+    let pascal: String =
+        name.split('_').map(|word| with_first(word, char::to_ascii_uppercase)).collect();
+    let by_rule = match serde_text(&input.attrs, "rename_all").as_deref() {
+        Some("UPPERCASE" | "SCREAMING_SNAKE_CASE") => name.to_ascii_uppercase(),
+        Some("PascalCase") => pascal,
+        Some("camelCase") => with_first(&pascal, char::to_ascii_lowercase),
+        Some("kebab-case") => name.replace('_', "-"),
+        Some("SCREAMING-KEBAB-CASE") => name.to_ascii_uppercase().replace('_', "-"),
+        _ => name,
+    };
+    serde_text(&field.attrs, "rename").unwrap_or(by_rule)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_row_without_a_view_or_a_key_does_not_compile() {
+        for (source, problem) in [
+            ("struct R { #[key] a: u8 }", "name its view"),
+            (r#"#[view(name = "v")] struct R { a: u8 }"#, "expected `#[key]`"),
+            (r#"#[view(name = "v")] enum R { A }"#, "expected a struct"),
+            (
+                r#"#[view(name = "v")] struct R { #[key] #[serde(flatten)] a: A }"#,
+                "remove `flatten`",
+            ),
+        ] {
+            let error = super::derive(&syn::parse_str(source).unwrap()).unwrap_err().to_string();
+            assert!(error.contains(problem), "{source}: {error}");
+        }
+    }
+}
