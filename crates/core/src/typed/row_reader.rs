@@ -32,13 +32,20 @@ fn read_fixed(
     mut fields: Vec<NamedDatum<'_>>,
     attempt: &mut Attempt<'_>,
 ) -> Result<(), SerdeError> {
-    let Err(error) = codec::read(Datum::Fields(&fields), attempt) else { return Ok(()) };
-    let is_refused_null =
-        |(name, value): &NamedDatum<'_>| value.is_null() && error.field() == Some(name);
+    // Any of the attempts may be the one that gets as far as such a field.
+    let mut refused_null = None;
+    let result = codec::read(Datum::Fields(&fields), &mut |reader| {
+        attempt(reader).inspect_err(|error| {
+            let is_it =
+                |(name, value): &NamedDatum<'_>| value.is_null() && error.field() == Some(name);
+            refused_null = refused_null.or(fields.iter().position(is_it));
+        })
+    });
+    let Err(error) = result else { return Ok(()) };
     // A map would lose the entry without a word.
     let is_struct =
         matches!(codec::requested(Datum::Placeholder, attempt), Some(Requested::Struct { .. }));
-    let Some(index) = fields.iter().position(is_refused_null).filter(|_| is_struct) else {
+    let Some(index) = refused_null.filter(|_| is_struct) else {
         return Err(error);
     };
     fields.remove(index);
