@@ -19,6 +19,7 @@ mod simulator;
 mod size;
 mod source;
 mod timeline;
+mod typed;
 pub(crate) mod visit;
 
 use std::path::PathBuf;
@@ -76,6 +77,8 @@ enum Bench {
     Lists,
     /// The time to seek, step, compare positions, show a row's history and reopen a session.
     Seek,
+    /// The instructions of a `Projection` and a `TableView`, beside the same view declared.
+    Typed,
     /// The speed of the simulator, and the length of its failovers.
     Simulator,
     /// The commands a second with rules in TypeScript, beside the same rules in Rust.
@@ -138,13 +141,16 @@ struct Size {
     rounds: usize,
 }
 
+/// The benchmarks that need the native program, beside those of folding.
+const NATIVE_BENCHES: [Bench; 6] =
+    [Bench::Declared, Bench::Derived, Bench::Change, Bench::Seek, Bench::Typed, Bench::Simulator];
+
 /// Builds the programs, measures them and prints the figures.
 pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     let size = options.size();
     ensure!(size.rounds > 0 && size.events > 0, "there must be something to measure");
     let mut report = Report::default();
-    let natives = [Bench::Declared, Bench::Derived, Bench::Change, Bench::Seek, Bench::Simulator];
-    if options.wants_folding() || natives.iter().any(|bench| options.wants(*bench)) {
+    if options.wants_folding() || NATIVE_BENCHES.iter().any(|bench| options.wants(*bench)) {
         native::build(options.native_peers())?;
     }
     if options.wants_folding() {
@@ -164,6 +170,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Seek) {
         timeline::run(options, size, &mut report)?;
+    }
+    if options.wants(Bench::Typed) && options.wants_who("everview-native") {
+        typed::run(size, &mut report)?;
     }
     if options.wants(Bench::Simulator) && options.wants_who("everview-native") {
         simulator::run(size, &mut report)?;

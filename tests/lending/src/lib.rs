@@ -2,10 +2,18 @@
 //! other crates beside it, and the examples of both READMEs run here.
 #![cfg_attr(doctest, doc = include_str!("../../../README.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../crates/everview/README.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/views-in-rust.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/testing-in-rust.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/following-in-rust.md"))]
 
 #[cfg(test)]
+mod bank;
+#[cfg(test)]
 mod comparison;
+#[cfg(test)]
+mod courses;
+#[cfg(test)]
+mod faults;
 #[cfg(test)]
 mod following;
 #[cfg(test)]
@@ -14,6 +22,12 @@ mod library;
 mod messages;
 #[cfg(test)]
 mod portable;
+#[cfg(test)]
+mod round_trip;
+#[cfg(test)]
+mod schemas;
+#[cfg(test)]
+mod tables;
 #[cfg(test)]
 mod with_cqrs_es;
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! `bench-native make N FILE` writes N events and, beside them, the live events that come next, the
 //! same events as stored batches, and the definitions of the views. `bench-native simulator` plays
 //! simulated clusters, and `bench-native change` makes its own events. The other modes fold the events.
-//! All but `make` print their figures as JSON.
+//! All but `make` and `typed` print their figures as JSON.
 
 mod change;
 mod derived;
@@ -15,6 +15,7 @@ mod simulator;
 #[cfg(feature = "peers")]
 mod sqlite;
 mod timeline;
+mod typed;
 
 use std::env;
 use std::fs::{self, File};
@@ -37,6 +38,7 @@ fn main() -> Result<()> {
         ["declared", events, rows, live] => everview::declared(events, rows, live.parse()?),
         ["batches", events, rows, live] => everview::batches(events, rows, live.parse()?),
         ["rust", events, rows, live] => everview::in_rust(events, rows, live.parse()?),
+        ["typed", form, batches] => typed::run(form, batches),
         ["timeline", events] => timeline::run(events),
         ["change"] => change::run(),
         ["simulator"] => simulator::run(),
