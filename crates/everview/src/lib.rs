@@ -12,7 +12,8 @@ pub use everview_derive::{Message, Rejection, ViewRow};
 pub use everview_protocol::definitions;
 #[cfg(all(feature = "server", not(target_family = "wasm")))]
 pub use everview_server::{
-    Error, Everview, NamedView, Result, Running, ServeError, Server, Source, log,
+    Error, Everview, Mode, NamedView, NodeService, ReactionCall, ReactionError, Result, Running,
+    ServeError, Server, SharedLog, Source, log,
 };
 
 /// Tests of rules and views: given these events, when this command, then those events and rows.

@@ -142,6 +142,12 @@ impl Access {
         Some(self.buckets.take((identity.name.clone(), permission), policy.share(rate)))
     }
 
+    /// Returns true if the thread that fetches the issuer's keys is gone, so withdrawn keys would stay valid.
+    pub(crate) fn has_lost_issuer_thread(&self) -> bool {
+        let policy = self.policy.get();
+        matches!(policy.tokens.as_ref().and_then(TokenRules::issuer), Some(it) if it.has_ended())
+    }
+
     /// Asks the other services that the file names. Returns each with true if it answers.
     pub(crate) async fn ask_services(&self) -> Vec<(&'static str, bool)> {
         let (policy, mut services) = (self.policy.get(), Vec::new());

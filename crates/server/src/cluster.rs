@@ -17,6 +17,7 @@ pub(crate) mod store;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, Thread};
 use std::time::Instant;
@@ -201,6 +202,8 @@ pub(crate) struct Cluster {
     pub(crate) definitions: watch::Sender<Option<String>>,
     /// The thread that writes, which parks while it has nothing to do.
     pub(crate) writer: OnceLock<Thread>,
+    /// True once a part of the node has ended. The writer then ends too, and with it the heartbeats and the lease.
+    pub(crate) has_left: AtomicBool,
 }
 
 impl Cluster {

@@ -26,6 +26,7 @@ use clap::{Parser, Subcommand};
 pub use mimalloc::MiMalloc as Allocator;
 
 use crate::logging::eprint_line;
+use crate::server::Server;
 use crate::{access, tls};
 
 /// Read models that stay up.
@@ -64,6 +65,11 @@ enum Command {
 
 /// Runs the command that the process was started with, and returns its exit code.
 pub fn main() -> ExitCode {
+    main_with(|server| server)
+}
+
+/// Does the same, and lets `extend` add Rust code to the node of `serve`.
+pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
     let (Arguments { command }, settings) = match settings::read() {
         Ok(read) => read,
         Err(problem) => {
@@ -78,7 +84,7 @@ pub fn main() -> ExitCode {
         let _ = rustix::thread::disable_transparent_huge_pages(true);
     }
     let result = match command {
-        Command::Serve(options) => return serve::run(*options, &settings),
+        Command::Serve(options) => return serve::run(*options, &settings, extend),
         Command::Key(options) => match options.run() {
             Ok(key) => {
                 println!("{key}");

@@ -1,5 +1,6 @@
 //! A node inside a program.
 
+mod asynchronous;
 mod error;
 mod view;
 
@@ -22,7 +23,7 @@ use crate::log::{EventLog, LogError, MemoryLog};
 use crate::node::{DefinitionsText, Node, NodeSetup, Publication, Threads};
 use crate::reactions::ReactionSettings;
 use crate::reads;
-use crate::server::{Running, ServeError, Server, new_engine, open_log};
+use crate::server::{Running, ServeError, Server, new_engine, open_log, outside_runtime};
 use crate::views::{PastEngine, PointInTime};
 use crate::writer::{Append, NodeLog, WriteError, add_deciders, as_line};
 pub use error::{Error, Result};
@@ -364,7 +365,7 @@ impl Everview {
     pub fn serve(&self, address: impl ToSocketAddrs) -> Result<Running> {
         let address = address.to_socket_addrs()?.next();
         let address = address.ok_or(std::io::Error::from(std::io::ErrorKind::AddrNotAvailable))?;
-        Ok(Server::new("").listen(address).entrance()?.open(self.clone())?)
+        Ok(outside_runtime(|| Server::new("").listen(address).entrance()?.open(self.clone()))?)
     }
 }
 

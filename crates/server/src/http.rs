@@ -24,6 +24,7 @@ mod page;
 mod problem;
 mod reactions;
 mod releases;
+mod service;
 mod slice;
 pub(crate) mod starting;
 mod state;
@@ -50,6 +51,8 @@ pub(crate) use guard::Guard;
 pub(crate) use listener::Listener;
 pub(crate) use origin::{Allowed, InvalidAllowed};
 use problem::Problem;
+pub use service::NodeService;
+pub(crate) use service::ServiceOwner;
 
 /// Returns all routes. Their handlers also describe them for the `OpenAPI` document.
 fn interface() -> OpenApiRouter<Arc<Node>> {

@@ -48,7 +48,9 @@ pub use cluster::{Mode, SharedLog};
 #[cfg(feature = "demo")]
 use demo::main;
 pub use everview::{Error, Everview, NamedView, Result};
+pub use http::NodeService;
 pub use node::TimeAhead;
+pub use reactions::{ReactionCall, ReactionError};
 pub use region::Region;
 pub use server::{Running, ServeError, Server};
 pub use sources::Source;

@@ -10,6 +10,7 @@ mod membership;
 mod paging;
 mod releases;
 mod setup;
+mod supervisor;
 mod vitals;
 
 use std::path::PathBuf;
@@ -46,6 +47,8 @@ pub(crate) use paging::Pager;
 use paging::ResponseMemory;
 pub(crate) use releases::{KEPT_BYTES, Publication};
 pub(crate) use setup::NodeSetup;
+pub(crate) use supervisor::EndedPart;
+use supervisor::Supervisor;
 
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {
@@ -67,6 +70,7 @@ pub(crate) struct Node {
     pub(crate) reactions: Reactions,
     pub(crate) source: SourceWatch,
     pub(crate) status: Status,
+    pub(crate) supervisor: Supervisor,
     /// How far after the node's clock an event may be dated, if that is limited.
     max_ahead: Option<Duration>,
     /// The folder for definitions and snapshots, if they are stored.
@@ -117,9 +121,7 @@ impl Node {
             }
             NodeLog::Shared(replica) => &mut replica.copy,
         };
-        if let Some(folder) = &folder {
-            crate::log::close_to_others(folder);
-        }
+        folder.as_deref().into_iter().for_each(crate::log::close_to_others);
         let hold = Hold::of(log);
         let head = hold.head(log);
         let feed = Arc::new(Feed::new(Histories::of(log), head));
@@ -154,6 +156,7 @@ impl Node {
         };
         let (writer, writing) = Writer::start(node_log, writing, register_commands, publisher)?;
         let node = Self {
+            supervisor: Supervisor::new(cluster.clone()),
             cluster,
             region,
             exchange_problem: watch::Sender::new(None),

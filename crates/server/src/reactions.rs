@@ -1,4 +1,4 @@
-//! Reactions: each row that appears in a view is a piece of work, a command or a post.
+//! Reactions: each row that appears in a view is a piece of work, a command, a post or a call of a [`function`].
 //!
 //! The [`journal`] in the log has the work and its outcomes. The [`worker`] of one node follows the
 //! views ([`look`]), notes work ([`agenda`]), and only then does it ([`action`]).
@@ -10,6 +10,7 @@ mod chain;
 mod columns;
 mod control;
 mod forecast;
+mod function;
 mod id;
 mod imports;
 mod joins;
@@ -41,6 +42,8 @@ use crate::writer::WriteError;
 pub(crate) use census::Decision;
 use columns::Columns;
 pub(crate) use control::WorkSelection;
+pub(crate) use function::ReactionFunctions;
+pub use function::{ReactionCall, ReactionError};
 pub(crate) use imports::{ImportReceipt, ImportRecord, ImportStage, ImportStep};
 use journal::Journal;
 use ledger::LedgerChange;
@@ -150,6 +153,9 @@ impl Reactions {
 
     /// Returns why this node cannot do the work of a reaction, whatever its view is.
     fn problem(&self, reaction: &Reaction, journal: &Journal) -> Option<ReactionProblem> {
+        if let Err(unfit) = self.settings.function(reaction) {
+            return Some(ReactionProblem::Function(unfit));
+        }
         if let Err(unfit) = self.settings.check(reaction) {
             return Some(ReactionProblem::Unfit(unfit));
         }

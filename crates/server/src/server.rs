@@ -7,6 +7,7 @@ mod engine;
 mod error;
 mod keys;
 mod running;
+mod runtime;
 mod views_file;
 
 use std::fmt;
@@ -18,6 +19,8 @@ use std::time::Duration;
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
 use everview_core::{Domain, Engine};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::access::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
@@ -26,7 +29,7 @@ use crate::http::{Allowed, Forwarder};
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::logging;
 use crate::node::{DefinitionsText, NodeSetup};
-use crate::reactions::ReactionSettings;
+use crate::reactions::{ReactionCall, ReactionError, ReactionFunctions, ReactionSettings};
 use crate::region::{self, Exchange, Region};
 use crate::sources::Source;
 use crate::tls::{Acceptor, Certificate, CertificateError};
@@ -38,8 +41,9 @@ pub(crate) use check::Checked;
 pub(crate) use engine::new_engine;
 use engine::{RegisterViews, checking_reactions};
 pub use error::ServeError;
-use running::Entrance;
 pub use running::Running;
+use running::{Entrance, ServiceScope};
+pub(crate) use runtime::{in_blocking_pool, outside_runtime};
 use views_file::ViewsFile;
 
 /// The settings of a node that has not started yet.
@@ -56,7 +60,8 @@ use views_file::ViewsFile;
 /// ```
 pub struct Server {
     folder: PathBuf,
-    listen: SocketAddr,
+    /// None for a node without a port.
+    listen: Option<SocketAddr>,
     definitions: Option<PathBuf>,
     app: Option<PathBuf>,
     first_definitions: Option<String>,
@@ -78,6 +83,7 @@ pub struct Server {
     source: Option<Source>,
     region: Option<Region>,
     reactions: ReactionSettings,
+    functions: ReactionFunctions,
 }
 
 impl fmt::Debug for Server {
@@ -96,7 +102,7 @@ impl Server {
     pub fn new(folder: impl Into<PathBuf>) -> Self {
         Self {
             folder: folder.into(),
-            listen: SocketAddr::from(([127, 0, 0, 1], 4300)),
+            listen: Some(SocketAddr::from(([127, 0, 0, 1], 4300))),
             definitions: None,
             app: None,
             first_definitions: None,
@@ -118,12 +124,19 @@ impl Server {
             source: None,
             region: None,
             reactions: ReactionSettings::default(),
+            functions: ReactionFunctions::default(),
         }
     }
 
     /// Sets the address to listen on. Port 0 chooses a free port.
     pub fn listen(mut self, address: SocketAddr) -> Self {
-        self.listen = address;
+        self.listen = Some(address);
+        self
+    }
+
+    /// Opens no port. Requests reach the node only through [`Running::service`].
+    pub const fn without_port(mut self) -> Self {
+        self.listen = None;
         self
     }
 
@@ -180,7 +193,22 @@ impl Server {
         self
     }
 
-    /// Sets how long a post waits for its answer. Without this, it is 15 seconds.
+    /// Sets the async function that reactions with `post = "rust:NAME"` call for each row, at least once.
+    /// It gets the row as a `T`, and its result is the `body` of `on_response`. An error, a panic and
+    /// the [timeout](Self::webhook_timeout) each cost one attempt.
+    pub fn reaction_function<T: DeserializeOwned, R: Serialize, F>(
+        mut self,
+        name: impl Into<String>,
+        function: impl Fn(T, ReactionCall) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<R, ReactionError>> + Send + 'static,
+    {
+        self.functions.insert(name.into(), function);
+        self
+    }
+
+    /// Sets how long a post or the function of a reaction may take. Without this, it is 15 seconds.
     pub fn webhook_timeout(mut self, timeout: Duration) -> Self {
         self.reactions.timeout = timeout.min(Duration::from_hours(24));
         self
@@ -333,12 +361,26 @@ impl Server {
     /// # Errors
     ///
     /// When the log, the definitions or the address cannot be used.
-    pub fn start(mut self) -> Result<Running, ServeError> {
-        self = self.with_budget_applied();
+    pub fn start(self) -> Result<Running, ServeError> {
+        outside_runtime(|| self.with_budget_applied().start_on_this_thread())
+    }
+
+    /// Starts the node like [`Server::start`], without blocking. It needs a Tokio runtime.
+    ///
+    /// # Errors
+    ///
+    /// When the log, the definitions or the address cannot be used.
+    pub async fn start_async(self) -> Result<Running, ServeError> {
+        in_blocking_pool(|| self.start()).await
+    }
+
+    fn start_on_this_thread(mut self) -> Result<Running, ServeError> {
         let mut entrance = self.entrance()?;
         let app = self.open_app()?;
         let source = self.checked_source()?;
         let keys = self.open_keys()?;
+        entrance.functions = Arc::new(self.functions);
+        self.reactions.functions = Arc::downgrade(&entrance.functions);
         let reactions = self.reactions.checked()?;
         let mut first = self.first_definitions;
         let mut log = if let Some(shared) = self.shared_log {
@@ -388,20 +430,18 @@ impl Server {
         let everview = Everview::start(Some(self.folder.clone()), log, setup)?;
         app.iter().try_for_each(|app| app.check(everview.node()))?;
         let running = entrance.open(everview)?;
-        let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
-        views_file::keep_definitions(runtime, Arc::clone(&node), file, are_proposed);
+        let node = Arc::clone(running.everview().node());
+        views_file::keep_definitions(&running.runtime, Arc::clone(&node), file, are_proposed);
         if let Some(path) = self.definitions {
             let reloads = running.reloads.subscribe();
-            runtime.spawn(views_file::read_again(path, Arc::clone(&node), reloads));
+            running.spawn("views file", views_file::read_again(path, Arc::clone(&node), reloads));
         }
         if let Some(app) = app {
-            runtime.spawn(app.watch(Arc::clone(&node), self.folder));
+            running.spawn("module file", app.watch(Arc::clone(&node), self.folder));
         }
-        if let Some(exchange) = exchange {
-            exchange.start(&node).map_err(ServeError::System)?;
-        }
+        exchange.map(|it| it.start(&node)).transpose().map_err(ServeError::System)?;
         if let Some(rate) = self.example {
-            runtime.spawn(example::run(Arc::clone(&node), rate, self.example_days));
+            running.spawn("example", example::run(Arc::clone(&node), rate, self.example_days));
         }
         Ok(running)
     }
@@ -451,13 +491,26 @@ impl Server {
         let (address, access) = (self.listen, open_access(self.access.clone())?);
         let certificate = open_certificate(self.certificate.clone())?;
         let is_guarded = access.is_some() && certificate.is_some();
-        if !address.ip().is_loopback() && !is_guarded && !self.is_unguarded {
+        if let Some(address) = address
+            && !address.ip().is_loopback()
+            && !is_guarded
+            && !self.is_unguarded
+        {
             return Err(ServeError::Exposed { address });
         }
         let clients = self.client_certificates.clone();
         let tls = certificate.clone().map(|own| Acceptor::new(own, clients)).transpose()?;
         self.shared_log.iter().try_for_each(SharedLog::check_certificates)?;
         let forwarder = Forwarder::new(certificate.clone(), self.shared_log.as_ref())?;
+        let service_scope = if self.is_unguarded {
+            ServiceScope::Anywhere
+        } else if self.client_certificates.is_some() {
+            ServiceScope::Nowhere
+        } else if access.is_some() {
+            ServiceScope::Anywhere
+        } else {
+            ServiceScope::Loopback
+        };
         Ok(Entrance {
             address,
             allowed: self.allowed.checked()?,
@@ -465,6 +518,8 @@ impl Server {
             certificate,
             tls,
             forwarder,
+            service_scope,
+            functions: Arc::default(),
             socket: None,
         })
     }

@@ -339,6 +339,11 @@ impl Views {
         let _ = self.messages.send(Message::ReactionMemory(memory));
     }
 
+    /// Returns true if the thread is gone.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.state.has_changed().is_err()
+    }
+
     /// Returns the current progress.
     pub(crate) fn state(&self) -> ViewsState {
         self.state.borrow().clone()

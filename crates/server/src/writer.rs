@@ -516,6 +516,11 @@ impl Writer {
         answered.await.unwrap_or(Err(WriteError::Stopped))
     }
 
+    /// Returns true if the thread is gone.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.trouble.has_changed().is_err()
+    }
+
     /// Returns why the log accepts no events, or None if it does.
     pub(crate) fn trouble(&self) -> Option<String> {
         self.trouble.borrow().clone()

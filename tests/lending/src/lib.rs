@@ -5,6 +5,7 @@
 #![cfg_attr(doctest, doc = include_str!("../../../docs/views-in-rust.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/testing-in-rust.md"))]
 #![cfg_attr(doctest, doc = include_str!("../../../docs/following-in-rust.md"))]
+#![cfg_attr(doctest, doc = include_str!("../../../docs/embedding.md"))]
 
 #[cfg(test)]
 mod bank;
@@ -12,6 +13,8 @@ mod bank;
 mod comparison;
 #[cfg(test)]
 mod courses;
+#[cfg(test)]
+mod embedding;
 #[cfg(test)]
 mod faults;
 #[cfg(test)]

@@ -81,7 +81,7 @@ pub struct WebhookOptions {
 /// The work of a [`Reaction`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReactionAction {
-    /// Posts the row to this address.
+    /// Posts the row to this URL. With `rust:NAME`, a function of the node's program gets it.
     Post(String),
     /// Sends a command with the row as its data.
     Command {

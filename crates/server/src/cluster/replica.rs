@@ -117,8 +117,12 @@ impl Replica {
         members.facts.faults = settings.faults;
         members.started = (clock::now().millis(), getrandom::u32().unwrap_or_default());
         let definitions = watch::Sender::new(None);
-        let cluster =
-            Arc::new(Cluster { members: members.into(), definitions, writer: OnceLock::new() });
+        let cluster = Arc::new(Cluster {
+            members: members.into(),
+            definitions,
+            writer: OnceLock::new(),
+            has_left: false.into(),
+        });
         let mut store = StoreConnection::new(address, Wrapping(keys.clone()), &cluster)?;
         let has_copy = SqliteLog::is_in(&folder.join(COPY))
             && (keys.is_none() || folder.join(COPY).join(SECRETS).exists());

@@ -154,7 +154,11 @@ fn rate(text: &str) -> Result<f64, String> {
 }
 
 /// Runs a node until the process receives Ctrl+C or SIGTERM, or checks its settings.
-pub(super) fn run(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
+pub(super) fn run(
+    options: ServeOptions,
+    settings: &ServeSettings,
+    extend: fn(Server) -> Server,
+) -> ExitCode {
     let format = options.log_format;
     let Ok(lines) = Lines::install(format, options.log_level) else {
         eprint_line("everview: the system refuses a thread");
@@ -164,9 +168,9 @@ pub(super) fn run(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
         logging::warn!("the variable {name} is ignored: `everview serve --help` names them all");
     }
     if options.check {
-        return check(options, settings);
+        return check(extend(server(options)), settings);
     }
-    let Err(error) = serve(options, settings, &lines) else { return ExitCode::SUCCESS };
+    let Err(error) = serve(options, settings, &lines, extend) else { return ExitCode::SUCCESS };
     if format == LineFormat::Json {
         logging::error!("{error}");
     }
@@ -174,7 +178,12 @@ pub(super) fn run(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
     ExitCode::FAILURE
 }
 
-fn serve(options: ServeOptions, settings: &ServeSettings, lines: &Lines) -> Result<(), ServeError> {
+fn serve(
+    options: ServeOptions,
+    settings: &ServeSettings,
+    lines: &Lines,
+    extend: fn(Server) -> Server,
+) -> Result<(), ServeError> {
     let signals = Signals::new().map_err(ServeError::System)?;
     if options.dev {
         development::turn_on();
@@ -185,7 +194,7 @@ fn serve(options: ServeOptions, settings: &ServeSettings, lines: &Lines) -> Resu
     let folder = options.data.clone().unwrap_or_else(usual_folder).display().to_string();
     logging::info!(version = env!("CARGO_PKG_VERSION"), data = folder, "the node starts");
     let _traces = Export::start().map_err(ServeError::System)?;
-    let running = server(options).start()?;
+    let running = extend(server(options)).start()?;
     let begin = || {
         let (address, pulse) = (running.address(), running.everview().node().pulse());
         let (events, epoch) = (pulse.head.get(), pulse.epoch.get());
@@ -239,10 +248,10 @@ fn reload_settings(first: &ServeSettings, lines: &Lines) {
 }
 
 /// Prints a line for each test. Fails if the node would not start, or could not work.
-fn check(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
+fn check(server: Server, settings: &ServeSettings) -> ExitCode {
     let set = |(name, source)| Checked::Passed(format!("--{name} is set by {source}"));
     let mut findings: Vec<_> = settings.sources().map(set).collect();
-    findings.extend(server(options).check());
+    findings.extend(server.check());
     findings.extend(match Export::start() {
         Ok(None) => None,
         Ok(Some(_)) => Some(Checked::Note("the collector of traces was not asked".into())),

@@ -27,10 +27,10 @@ const MAX_HEADER_BYTES: u16 = 32 << 10;
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a client may read nothing before its connection is closed.
-const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
+pub(super) const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// How long current requests may take after the node was told to stop.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a client may go on sending after the last answer, and how long it may pause meanwhile.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(30);

@@ -13,7 +13,7 @@ use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use tokio::sync::watch;
 
-use super::{Allowed, Problem, event_stream, forward, guard, origin, state};
+use super::{Allowed, Problem, event_stream, forward, guard, origin};
 use crate::access::Access;
 use crate::cluster::Copied;
 
@@ -25,7 +25,7 @@ pub(crate) fn routes(progress: Starting, allowed: Allowed, ready: Arc<OnceLock<R
     let refusing = event_stream::FOLLOWED
         .into_iter()
         .fold(Router::new(), |routes, path| routes.route(path, any(refuse)))
-        .route("/healthz", get(state::health))
+        .route("/healthz", get("ok\n"))
         .fallback(refuse)
         .layer(from_fn(event_stream::refuse_by_event))
         .layer(from_fn_with_state((Arc::new(allowed), None), origin::check))

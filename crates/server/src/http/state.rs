@@ -15,15 +15,25 @@ use utoipa::IntoParams;
 use super::Problem;
 use super::guard::{Caller, Limited};
 use crate::feed::cursor_at;
-use crate::node::{Action, Node};
+use crate::node::{Action, EndedPart, Node, NodeTrouble};
 use crate::region;
 use crate::status::metrics_text;
 use crate::writer::ClusterJob;
 
-/// Returns 200 while the process answers.
-#[utoipa::path(get, path = "/healthz", security(()), responses((status = 200, description = "The process answers", body = String)))]
-pub(super) async fn health() -> &'static str {
-    "ok\n"
+/// Returns 200 unless a thread of the node has ended.
+#[utoipa::path(
+    get,
+    path = "/healthz",
+    security(()),
+    responses((status = 200, description = "The process answers", body = String), (status = 503, description = "The node needs a restart: `detail` names the thread"))
+)]
+pub(super) async fn health(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
+    node.ended_part().map_or(Ok("ok\n"), |part| Err(needs_restart(part)))
+}
+
+/// Probes have no key, and the name of a thread is no secret.
+fn needs_restart(part: EndedPart) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", part.to_string()).for_limited(None)
 }
 
 /// Returns 200 if the log accepts events and the views are current.
@@ -36,6 +46,7 @@ pub(super) async fn health() -> &'static str {
 pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
     match node.health().gravest() {
         None => Ok("ready\n"),
+        Some(NodeTrouble::Ended(part)) => Err(needs_restart(*part)),
         Some(trouble) => {
             Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", trouble.to_string()))
         }

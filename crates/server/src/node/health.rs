@@ -5,13 +5,15 @@ use std::time::Instant;
 use everview_core::Position;
 use everview_protocol::wire::Liveness;
 
-use super::Node;
+use super::{EndedPart, Node};
 use crate::cluster::Heard;
 use crate::slices::ClosingCause;
 
 /// A reason why a node is not ready.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum NodeTrouble {
+    #[error("{0}")]
+    Ended(EndedPart),
     /// The log takes no events.
     #[error("{0}")]
     Writes(String),
@@ -61,9 +63,12 @@ impl Health {
 
     /// Returns why the views may lack events, and cannot get them now.
     pub(crate) fn of_rows(&self) -> Option<&NodeTrouble> {
-        self.0
-            .iter()
-            .find(|trouble| matches!(trouble, NodeTrouble::OutOfTouch | NodeTrouble::Views(_)))
+        self.0.iter().find(|trouble| {
+            matches!(
+                trouble,
+                NodeTrouble::Ended(_) | NodeTrouble::OutOfTouch | NodeTrouble::Views(_)
+            )
+        })
     }
 }
 
@@ -74,6 +79,7 @@ impl Node {
         let closes_alone =
             views.closing_cause == Some(ClosingCause::Resources) && !self.others_close_slices();
         let troubles = [
+            self.ended_part().map(NodeTrouble::Ended),
             self.writer.trouble().map(NodeTrouble::Writes),
             (!self.is_in_touch()).then_some(NodeTrouble::OutOfTouch),
             self.writer.rules.borrow().trouble.clone().map(NodeTrouble::Rules),

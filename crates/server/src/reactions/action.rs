@@ -1,6 +1,8 @@
-//! One attempt at a piece of work: a command, or a webhook and the command with its response.
+//! One attempt at a piece of work: a command, or a webhook or function and the command with its response.
 
+use std::fmt::Display;
 use std::sync::Arc;
+use std::time::Duration;
 
 use everview_core::command::{Command, DispatchError, Outcome, RejectionReason};
 use everview_core::json::Json;
@@ -9,6 +11,7 @@ use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 use serde_json::{Value, json};
 
 use super::columns::Columns;
+use super::function::{ReactionCall, ReactionFunction};
 use super::id::Id;
 use super::ledger::{Delivery, Work};
 use super::webhook::{Inputs, NoResponse, Response, RowError, Webhook, WebhookClient};
@@ -80,7 +83,7 @@ pub(super) enum Ending {
     },
 }
 
-fn failed(reason: &dyn ToString, may_pass: bool) -> Ending {
+pub(super) fn failed(reason: &dyn ToString, may_pass: bool) -> Ending {
     Ending::Failed { reason: reason.to_string(), wait: may_pass.then_some(0), is_overloaded: false }
 }
 
@@ -158,11 +161,15 @@ impl DueWork {
         if needs_body && sender.node.writer.has_answer(self.work.chain.key(self.id)).await? {
             return Err(Ending::Done);
         }
+        let settings = &sender.node.reactions.settings;
+        if let Some(function) = settings.function(&self.reaction).map_err(|_| Ending::Postponed)? {
+            return self.call_function(function, row, settings.timeout).await;
+        }
         let Some(webhook) = self.columns.webhook.clone() else { return Err(Ending::Postponed) };
-        let secrets = &sender.node.reactions.settings.named_secrets;
+        let secrets = &settings.named_secrets;
         let request = Json::parse(row).map_err(|_| RowError::Depth).and_then(|row| {
             let timestamp = Timestamp::from_millis(self.work.time);
-            webhook.check(&sender.node.reactions.settings)?;
+            webhook.check(settings)?;
             webhook.request(&Inputs { id: self.id, timestamp, row, secrets }, &sender.keys)
         });
         let request = match request {
@@ -177,11 +184,39 @@ impl DueWork {
         if !response.status.is_success() {
             return self.after_failure(self.refusal(&webhook, &response), row, Some(response));
         }
+        let body = response.body.map_err(|it| failed(&it, !matches!(it, NoResponse::TooLong)));
+        self.after_success(row, response.status.as_u16(), body)
+    }
+
+    async fn call_function(
+        &mut self,
+        function: ReactionFunction,
+        row: &str,
+        timeout: Duration,
+    ) -> Result<ReplyCommand, Ending> {
+        let call = ReactionCall {
+            id: self.id.to_string(),
+            reaction: self.reaction.name.clone(),
+            attempt: self.work.attempts() + 1,
+            time: Timestamp::from_millis(self.work.time),
+        };
+        match function.call(self.columns.all.clone(), self.row.clone(), call, timeout).await {
+            // With a status, the same rules serve a webhook and a function.
+            Ok(body) => self.after_success(row, 200, body.map_err(|it| failed(&it, false))),
+            Err(error) => self.after_failure(error.into(), row, None),
+        }
+    }
+
+    /// Returns the command for a response whose `body` displays as JSON, if the reaction has one.
+    fn after_success(
+        &mut self,
+        row: &str,
+        status: u16,
+        body: Result<impl Display, Ending>,
+    ) -> Result<ReplyCommand, Ending> {
         let command_type = self.reaction.webhook.on_response.clone().ok_or(Ending::Done)?;
         self.work.delivery = Some(Delivery::Accepted);
-        let body = response.body.map_err(|it| failed(&it, !matches!(it, NoResponse::TooLong)))?;
-        let data =
-            format!(r#"{{"row":{row},"status":{},"body":{body}}}"#, response.status.as_u16());
+        let data = format!(r#"{{"row":{row},"status":{status},"body":{}}}"#, body?);
         Ok(ReplyCommand { command_type, data, failure: None })
     }
 

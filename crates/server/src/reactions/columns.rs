@@ -24,6 +24,8 @@ pub(super) struct Columns {
     /// The receiver, if its webhooks are ordered, and the column with the stream that they are about.
     ordered_receiver: Option<Id>,
     ordered_by: Option<usize>,
+    /// True for a webhook and for a function.
+    pub(super) has_receiver: bool,
     pub(super) webhook: Option<Arc<Webhook>>,
 }
 
@@ -63,6 +65,7 @@ impl Columns {
                 .collect::<Result<_, _>>()?,
             ordered_receiver: receiver_of(reaction).filter(|_| !reaction.webhook.is_unordered),
             ordered_by: stream,
+            has_receiver: receiver_of(reaction).is_some(),
             webhook: webhook.map(Arc::new),
         })
     }

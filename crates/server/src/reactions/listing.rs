@@ -52,7 +52,7 @@ struct ListedReaction {
     skipped: u64,
     /// The first of these rows.
     skipped_rows: Vec<Value>,
-    /// The URL of its webhook.
+    /// The URL of its webhook, or `rust:` and the name of its function.
     #[serde(skip_serializing_if = "Option::is_none")]
     post: Option<String>,
     /// The type of its command.

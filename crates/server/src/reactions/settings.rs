@@ -2,7 +2,7 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -10,6 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use everview_protocol::definitions::reactions::Reaction;
 use url::Url;
 
+use super::function::{ReactionFunction, ReactionFunctions};
 use super::webhook::{NamedSecrets, Webhook};
 
 /// The beginning of a secret in Standard Webhooks.
@@ -39,6 +40,8 @@ pub(crate) struct ReactionSettings {
     /// The file with the secrets that reactions name, and those once it is read.
     pub(crate) secrets_file: Option<PathBuf>,
     pub(super) named_secrets: Arc<NamedSecrets>,
+    /// The running node owns them. A function may hold an `Everview`, whose log would otherwise never close.
+    pub(crate) functions: Weak<ReactionFunctions>,
     pub(crate) timeout: Duration,
     /// The number of failures after which work waits for an operator.
     pub(crate) attempts: u32,
@@ -54,6 +57,7 @@ impl Default for ReactionSettings {
             secrets: Vec::new(),
             secrets_file: None,
             named_secrets: Arc::default(),
+            functions: Weak::new(),
             timeout,
             attempts: 20,
             regions: None,
@@ -92,7 +96,12 @@ impl ReactionSettings {
                            --reactions-in NUMBER";
             return Err(Unfit::new("view", problem));
         }
+        self.function(reaction)?;
         Webhook::of(reaction)?.map_or(Ok(()), |webhook| webhook.check(self))
+    }
+
+    pub(super) fn function(&self, reaction: &Reaction) -> Result<Option<ReactionFunction>, Unfit> {
+        self.functions.upgrade().unwrap_or_default().find(reaction)
     }
 
     /// Returns false if another region does the work, or none.

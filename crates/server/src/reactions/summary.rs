@@ -20,6 +20,9 @@ use crate::node::Node;
 pub(super) enum ReactionProblem {
     #[error(transparent)]
     Unfit(Unfit),
+    /// Its function cannot be called. Unlike the URL of a webhook, the reason is no secret.
+    #[error(transparent)]
+    Function(Unfit),
     #[error("no decider takes its command `{0}`: correct the name, or release the rules that do")]
     UnknownCommand(String),
     #[error("{0}. It gets no more requests until the reaction is resumed, or has another URL")]
@@ -98,6 +101,9 @@ impl Summary {
                         ),
                         open,
                     );
+                }
+                Some(ReactionProblem::Function(unfit)) => {
+                    add(&format!("cannot go on, since {unfit}; open work"), open)
                 }
                 Some(_) => add("cannot go on; open work", open),
                 None => {}

@@ -17,11 +17,12 @@ use reqwest::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use reqwest::{Method, Request};
 use url::Url;
 
+use super::function::function_name;
 use super::settings::{ReactionSettings, Unfit, key_of};
 use crate::clock;
 use body::Body;
 pub(super) use client::WebhookClient;
-pub(super) use response::{NoResponse, Response};
+pub(super) use response::{MAX_BODY_KIB, MAX_PAUSE, NoResponse, Response};
 pub(super) use secrets::NamedSecrets;
 pub(super) use template::{Inputs, RowError};
 use template::{Part, Template};
@@ -55,9 +56,12 @@ pub(super) struct Webhook {
 }
 
 impl Webhook {
-    /// Reads the templates of a reaction. Returns none if it sends a command.
+    /// Reads the templates of a reaction. Returns none if it sends a command or calls a function.
     pub(super) fn of(reaction: &Reaction) -> Result<Option<Self>, Unfit> {
         let ReactionAction::Post(url) = &reaction.action else { return Ok(None) };
+        if function_name(reaction).is_some() {
+            return Ok(None);
+        }
         let options = &reaction.webhook;
         let name = options.method.as_deref().unwrap_or("POST");
         let method = METHODS.into_iter().find(|it| it.as_str().eq_ignore_ascii_case(name));

@@ -11,7 +11,7 @@ use everview_protocol::definitions::reactions::ReactionAction;
 use everview_protocol::wire::{MemberReport, MemberRole};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesOrdered;
-use tokio::runtime::Runtime;
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
@@ -58,17 +58,18 @@ pub(crate) struct Working {
 }
 
 impl Working {
-    pub(crate) fn start(runtime: &Runtime, node: Arc<Node>) -> Self {
+    pub(crate) fn start(runtime: &Handle, node: Arc<Node>) -> Self {
         let (stop, stopped) = oneshot::channel();
         // A release right after the start has to wait for the first turn.
         node.reactions.looked.send_replace(0);
         let worker = Worker::new(Arc::clone(&node));
-        let task = runtime.spawn(async move {
+        let supervisor = node.supervisor.clone();
+        let task = runtime.spawn(supervisor.watch("reactions", async move {
             tokio::select! {
                 () = worker.run(stopped) => {}
                 _ = node.keep_reactions_synced() => {}
             }
-        });
+        }));
         Self { stop, task }
     }
 
@@ -498,14 +499,14 @@ impl Worker {
         if let Some(agenda) = self.agendas.get_mut(&first.reaction.name) {
             agenda.started = clock::now().millis();
         }
-        self.flights.spawn(async move {
+        self.flights.spawn(self.node.supervisor.watch("reaction attempts", async move {
             let mut attempts = FuturesOrdered::new();
             for task in &mut tasks {
                 attempts.push_back(task.run(&sender));
             }
             let endings: Vec<Ending> = attempts.collect().await;
             tasks.into_iter().zip(endings).collect()
-        });
+        }));
     }
 }
 

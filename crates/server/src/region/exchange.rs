@@ -4,6 +4,7 @@
 
 use std::error::Error;
 use std::io::{BufRead as _, BufReader, Read as _};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::thread;
@@ -23,7 +24,7 @@ use crate::clock;
 use crate::log::LogError;
 use crate::logging;
 use crate::logging::printable;
-use crate::node::Node;
+use crate::node::{EndedPart, Node};
 use crate::tls::CertificateError;
 use crate::transaction::{halves, may_end_batch};
 use crate::writer::{Append, WriteError};
@@ -55,8 +56,14 @@ pub(crate) struct Exchange {
 impl Exchange {
     /// Starts its thread, which ends with the node.
     pub(crate) fn start(self, node: &Arc<Node>) -> std::io::Result<()> {
+        let supervisor = node.supervisor.clone();
         let node = Arc::downgrade(node);
-        thread::Builder::new().name("exchange".into()).spawn(move || self.run(&node)).map(drop)
+        let run = move || {
+            if catch_unwind(AssertUnwindSafe(|| self.run(&node))).is_err() {
+                supervisor.report(EndedPart::Thread("exchange"));
+            }
+        };
+        thread::Builder::new().name("exchange".into()).spawn(run).map(drop)
     }
 
     /// `own` are the files of the node's certificate and key.

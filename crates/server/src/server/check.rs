@@ -94,7 +94,7 @@ impl Server {
     }
 
     fn check_entrance(&self, entrance: &Entrance, report: &mut CheckReport) {
-        let address = self.listen;
+        let Some(address) = self.listen else { return };
         match TcpListener::bind(address) {
             Ok(_) => report.pass(format!("{address} is free")),
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {

@@ -81,6 +81,21 @@ pub enum ServeError {
         /// The address.
         address: SocketAddr,
     },
+    /// Other machines could read and change everything through the router of the program.
+    #[error(
+        "other machines can reach the router at {address}: add `Server::access`, or `Server::unguarded` \
+         if the program or a proxy guards the node"
+    )]
+    ServiceExposed {
+        /// The address that the program listens on.
+        address: SocketAddr,
+    },
+    /// The router of the program would let in clients without the certificate that the node asks for.
+    #[error(
+        "a mounted node cannot check the certificates of clients: check them in the program, and add \
+         `Server::unguarded`"
+    )]
+    ServiceWithMutualTls,
     /// An allowed origin or host name is none, so no request could match it.
     #[error("expected {expected}, found `{found}`: name each one, without a path or `*`")]
     Allowed {

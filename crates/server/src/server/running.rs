@@ -6,18 +6,18 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
-use tokio::runtime::Runtime;
 use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
+use super::runtime::{NodeRuntime, in_blocking_pool, outside_runtime};
 use crate::access::Access;
 use crate::cluster::Copied;
 use crate::everview::Everview;
-use crate::http::{self, Allowed, Forwarder, Guard, Listener};
+use crate::http::{self, Allowed, Forwarder, Guard, Listener, NodeService, ServiceOwner};
 use crate::logging;
 use crate::machine::stop_signal;
-use crate::node::{Action, Node};
-use crate::reactions::Working;
+use crate::node::{Action, EndedPart, Node};
+use crate::reactions::{ReactionFunctions, Working};
 use crate::tls::{Acceptor, Certificate};
 use crate::watched::CHECK_PAUSE;
 use crate::writer::ClusterJob;
@@ -29,26 +29,38 @@ const FILES: usize = 64;
 /// The time until a node that starts says how far it is, and between two such lines.
 const PROGRESS_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
 
+/// The addresses at which a program may serve the routes of its node.
+#[derive(Clone, Copy)]
+pub(super) enum ServiceScope {
+    Anywhere,
+    /// Nothing authenticates the clients.
+    Loopback,
+    /// Clients need certificates, which only the node's own listener checks.
+    Nowhere,
+}
+
 /// The address of a node, and the checks for all who come in there.
 pub(crate) struct Entrance {
-    pub(super) address: SocketAddr,
+    pub(super) address: Option<SocketAddr>,
     pub(super) allowed: Allowed,
     pub(super) access: Option<Arc<Access>>,
     pub(super) certificate: Option<Arc<Certificate>>,
     pub(super) tls: Option<Arc<Acceptor>>,
     pub(super) forwarder: Forwarder,
+    pub(super) service_scope: ServiceScope,
+    pub(super) functions: Arc<ReactionFunctions>,
     /// None until it listens.
     pub(super) socket: Option<Socket>,
 }
 
-/// A socket that a node listens on before it can answer.
+/// A socket that a node listens on before it can answer. Without a port, only its runtime works.
 pub(super) struct Socket {
     address: SocketAddr,
     /// Takes the routes of the node.
     ready: Box<dyn FnOnce(Router)>,
     stop: oneshot::Sender<()>,
     serving: tokio::task::JoinHandle<()>,
-    runtime: Runtime,
+    runtime: NodeRuntime,
 }
 
 impl Entrance {
@@ -61,11 +73,15 @@ impl Entrance {
 
     /// Listens. Until the node is there, requests are told the progress of its copy, or else wait.
     fn listen(&self, copied: Option<watch::Receiver<Copied>>) -> Result<Socket, ServeError> {
-        let (address, tls) = (self.address, self.tls.clone());
-        let runtime = Runtime::new().map_err(ServeError::System)?;
-        let listener = runtime.block_on(Listener::bind(address, connections()));
-        let listener = listener.map_err(|error| ServeError::Listen { address, error })?;
-        let address = listener.address().map_err(ServeError::System)?;
+        let tls = self.tls.clone();
+        let runtime = NodeRuntime::new().map_err(ServeError::System)?;
+        let bind = |address| {
+            let listener = runtime.block_on(Listener::bind(address, connections()));
+            listener.map_err(|error| ServeError::Listen { address, error })
+        };
+        let listener = self.address.map(bind).transpose()?;
+        let address = listener.as_ref().map_or(Ok(([0, 0, 0, 0], 0).into()), Listener::address);
+        let address = address.map_err(ServeError::System)?;
         let ((stop, stopped), (begin, first)) = (oneshot::channel::<()>(), oneshot::channel());
         let routes = Arc::new(OnceLock::new());
         let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
@@ -79,6 +95,7 @@ impl Entrance {
             Box::new(move |own| drop(begin.send(own)))
         };
         let serving = runtime.spawn(async move {
+            let Some(listener) = listener else { return };
             let Ok(first) = first.await else { return };
             // `Running` may be dropped without `stop`, which also ends the server.
             let stopped = async { _ = stopped.await };
@@ -90,9 +107,10 @@ impl Entrance {
     /// Listens, and answers requests from this node.
     pub(crate) fn open(mut self, everview: Everview) -> Result<Running, ServeError> {
         let socket = self.socket.take().map_or_else(|| self.listen(None), Ok)?;
-        let Self { allowed, access, tls, forwarder, .. } = self;
+        let Self { allowed, access, tls, forwarder, service_scope, functions, .. } = self;
         let Socket { address, ready, stop, serving, runtime } = socket;
         let node = everview.node();
+        let supervisor = &node.supervisor;
         node.set_stopping(false);
         if let Some(cluster) = &node.cluster {
             let scheme = if tls.is_some() { "https" } else { "http" };
@@ -109,8 +127,10 @@ impl Entrance {
             }
             drop(members);
             cluster.meet_others()?;
-            runtime.spawn(Arc::clone(node).watch_cluster(Arc::clone(cluster)));
-            runtime.spawn(Arc::clone(node).prepare_erasures_of_others(Arc::clone(cluster)));
+            let membership = Arc::clone(node).watch_cluster(Arc::clone(cluster));
+            runtime.spawn(supervisor.watch("membership", membership));
+            let erasures = Arc::clone(node).prepare_erasures_of_others(Arc::clone(cluster));
+            runtime.spawn(supervisor.watch("erasures", erasures));
         }
         let (starting, digest) = (Arc::clone(node), access.as_deref().map(Access::digest));
         let recording = runtime.spawn(async move { starting.record_start(digest).await });
@@ -118,28 +138,55 @@ impl Entrance {
         if node.is_in_touch() {
             drop(runtime.block_on(recording));
         }
-        runtime.spawn(Arc::clone(node).watch_vitals());
-        let beating = Arc::clone(node);
-        runtime.spawn(async move {
-            loop {
-                beating.refresh_heartbeat().await;
-                tokio::time::sleep(Duration::from_millis(500)).await;
-            }
-        });
-        runtime.spawn(Arc::clone(node).observe());
-        #[cfg(not(feature = "demo"))]
-        runtime.spawn(crate::sources::postgres::run(Arc::clone(node)));
-        let views = node.views.clone();
-        let rules = node.writer.rules.clone();
-        runtime.spawn(async move { views.print_notices(rules).await });
-        runtime.spawn(crate::slices::sample_slices(node.views.clone(), node.readers.clone()));
+        spawn_regular_tasks(&runtime, node);
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());
-        runtime.spawn(read_again((access, tls), Arc::clone(node), reloaded));
+        let reloading = read_again((access, tls), Arc::clone(node), reloaded);
+        runtime.spawn(supervisor.watch("access file", reloading));
         let working = Working::start(&runtime, Arc::clone(node));
-        ready(http::routes(Arc::clone(node), allowed, guard, forwarder));
-        Ok(Running { address, stop, serving, working, reloads, runtime, everview })
+        let routes = http::routes(Arc::clone(node), allowed.clone(), guard, forwarder);
+        let mounted = ServiceOwner::new(routes.clone(), allowed, runtime.clone());
+        ready(routes);
+        // The listener is older than the node and its supervisor.
+        let supervisor = supervisor.clone();
+        let serving = runtime.spawn(async move {
+            if serving.await.is_err_and(|error| error.is_panic()) {
+                supervisor.report(EndedPart::Task("listener"));
+            }
+        });
+        Ok(Running {
+            address,
+            stop,
+            serving,
+            mounted,
+            service_scope,
+            working,
+            reloads,
+            runtime,
+            _functions: functions,
+            everview,
+        })
     }
+}
+
+fn spawn_regular_tasks(runtime: &NodeRuntime, node: &Arc<Node>) {
+    let supervisor = &node.supervisor;
+    runtime.spawn(supervisor.watch("vitals", Arc::clone(node).watch_vitals()));
+    let beating = Arc::clone(node);
+    runtime.spawn(supervisor.watch("heartbeat", async move {
+        loop {
+            beating.refresh_heartbeat().await;
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+    }));
+    runtime.spawn(supervisor.watch("status", Arc::clone(node).observe()));
+    #[cfg(not(feature = "demo"))]
+    runtime.spawn(supervisor.watch("source", crate::sources::postgres::run(Arc::clone(node))));
+    let views = node.views.clone();
+    let rules = node.writer.rules.clone();
+    runtime.spawn(supervisor.watch("notices", async move { views.print_notices(rules).await }));
+    let sampling = crate::slices::sample_slices(node.views.clone(), node.readers.clone());
+    runtime.spawn(supervisor.watch("slice sampling", sampling));
 }
 
 /// Says now and then how far the shared log is copied, until it is.
@@ -162,6 +209,9 @@ async fn read_again(
 ) {
     loop {
         if let Some(access) = &access {
+            if access.has_lost_issuer_thread() {
+                node.supervisor.report(EndedPart::Thread("issuer"));
+            }
             for change in access.refresh() {
                 node.audit.record(&Action::AccessChanged { change, access: access.digest() }).await;
             }
@@ -193,9 +243,12 @@ pub struct Running {
     address: SocketAddr,
     stop: oneshot::Sender<()>,
     serving: tokio::task::JoinHandle<()>,
+    mounted: ServiceOwner,
+    service_scope: ServiceScope,
     working: Working,
     pub(super) reloads: watch::Sender<()>,
-    pub(super) runtime: Runtime,
+    pub(super) runtime: NodeRuntime,
+    _functions: Arc<ReactionFunctions>,
     /// Dropped last, since it waits until no task of the runtime has the node.
     everview: Everview,
 }
@@ -207,9 +260,35 @@ impl fmt::Debug for Running {
 }
 
 impl Running {
-    /// Returns the address that the node listens on.
+    /// Returns the address that the node listens on, or `0.0.0.0:0` if it has no port.
     pub const fn address(&self) -> SocketAddr {
         self.address
+    }
+
+    /// Returns the routes of the node as a tower service. `address` is the one that the program listens
+    /// on. TLS and the limits of connections are the program's task there.
+    ///
+    /// # Errors
+    ///
+    /// When other machines can reach the address and the node has no access file, or when it asks
+    /// clients for certificates. [`Server::unguarded`](crate::Server::unguarded) allows both.
+    pub fn service(&self, address: SocketAddr) -> Result<NodeService, ServeError> {
+        match self.service_scope {
+            ServiceScope::Nowhere => Err(ServeError::ServiceWithMutualTls),
+            ServiceScope::Loopback if !address.ip().is_loopback() => {
+                Err(ServeError::ServiceExposed { address })
+            }
+            _ => Ok(self.mounted.service.clone()),
+        }
+    }
+
+    /// Starts a task that the node cannot work without.
+    pub(super) fn spawn(
+        &self,
+        name: &'static str,
+        task: impl Future<Output = ()> + Send + 'static,
+    ) {
+        self.runtime.spawn(self.everview.node().supervisor.watch(name, task));
     }
 
     /// Returns a handle by which the program sends commands and reads views itself.
@@ -230,29 +309,39 @@ impl Running {
     /// Blocks until the process receives Ctrl+C or SIGTERM. On Windows, Ctrl+Break, the end of its
     /// console and a shutdown count too.
     pub fn wait_for_signal(&self) {
-        self.runtime.block_on(async {
-            match stop_signal() {
-                Ok(stop) => stop.await,
-                Err(error) => logging::warn!("signals cannot be received: {error}"),
-            }
-        });
+        outside_runtime(|| self.runtime.block_on(self.wait_for_signal_async()));
+    }
+
+    /// Waits like [`Running::wait_for_signal`], without blocking. It needs a Tokio runtime with I/O.
+    pub async fn wait_for_signal_async(&self) {
+        match stop_signal() {
+            Ok(stop) => stop.await,
+            Err(error) => logging::warn!("signals cannot be received: {error}"),
+        }
     }
 
     /// Accepts no more requests, answers the current ones, and ends the node.
     pub fn stop(self) {
-        self.runtime.block_on(self.working.stop());
-        self.runtime.block_on(self.everview.node().save_uptime());
-        // If this fails, a standby takes over when the lease has expired.
-        if self.everview.node().is_in_touch() {
-            let writer = &self.everview.node().writer;
-            let _ = self.runtime.block_on(writer.in_cluster(ClusterJob::HandOver));
-        }
-        self.everview.node().set_stopping(true);
-        // The server may have ended already.
-        let _ = self.stop.send(());
-        let _ = self.runtime.block_on(self.serving);
-        self.runtime.block_on(finish_audit(self.everview.node()));
-        self.runtime.shutdown_timeout(Duration::from_secs(5));
+        let node = self.everview.node();
+        let stopping = async {
+            self.working.stop().await;
+            node.save_uptime().await;
+            // If this fails, a standby takes over when the lease has expired.
+            if node.is_in_touch() {
+                let _ = node.writer.in_cluster(ClusterJob::HandOver).await;
+            }
+            node.set_stopping(true);
+            // The server may have ended already.
+            let _ = self.stop.send(());
+            let _ = tokio::join!(self.serving, self.mounted.stop());
+            finish_audit(node).await;
+        };
+        outside_runtime(|| self.runtime.block_on(stopping));
+    }
+
+    /// Ends the node like [`Running::stop`], without blocking. It needs a Tokio runtime.
+    pub async fn stop_async(self) {
+        in_blocking_pool(|| self.stop()).await;
     }
 }
 

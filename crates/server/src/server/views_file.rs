@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use everview_core::{Concern, Warning};
 use everview_protocol::release::{check_keeps_hidden, check_keeps_rules};
-use tokio::runtime::Runtime;
+use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
@@ -206,7 +206,7 @@ async fn replace(
 
 /// Stores or shares the definitions that a node has started with, and keeps them up to date.
 pub(super) fn keep_definitions(
-    runtime: &Runtime,
+    runtime: &Handle,
     node: Arc<Node>,
     file: Option<ViewsFile>,
     are_proposed: bool,
@@ -218,7 +218,8 @@ pub(super) fn keep_definitions(
     let has_module =
         file.as_ref().is_some_and(|file| file.module.is_some()) && !is_slow && node.is_in_touch();
     let writer = node.writer.clone();
-    let keeping = runtime.spawn(async move {
+    let supervisor = node.supervisor.clone();
+    let keeping = runtime.spawn(supervisor.watch("definitions", async move {
         let (file, can_share) = match file {
             Some(file) => {
                 file.with_module(&node).await.map_or((None, false), |it| (Some(it), true))
@@ -261,7 +262,7 @@ pub(super) fn keep_definitions(
         } else {
             node.record_first_release(None, publication).await;
         }
-    });
+    }));
     // So a node that is stopped at once has stored them.
     if can_wait {
         drop(runtime.block_on(keeping));

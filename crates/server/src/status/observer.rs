@@ -117,8 +117,8 @@ impl Node {
             untold: Counts::default(),
             told: now,
         };
-        tokio::spawn(Arc::clone(&self).keep_uptime());
-        tokio::spawn(Arc::clone(&self).keep_roster());
+        tokio::spawn(self.supervisor.watch("uptime", Arc::clone(&self).keep_uptime()));
+        tokio::spawn(self.supervisor.watch("roster", Arc::clone(&self).keep_roster()));
         loop {
             observer.look(Instant::now(), now_ms());
             tokio::time::sleep(TICK).await;

@@ -4,6 +4,7 @@
 //! on the latest events.
 
 use std::collections::VecDeque;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -69,7 +70,7 @@ impl WriterThread<Replica> {
         self.log.trouble.reason = self.trouble.clone();
         let mut queue = VecDeque::new();
         let mut new = Vec::new();
-        loop {
+        while !self.log.cluster.has_left.load(Ordering::Relaxed) {
             match jobs.try_recv() {
                 Ok((_, Job::Aside(task), _)) => self.run_aside(task),
                 Ok((trace, job, sent)) => {

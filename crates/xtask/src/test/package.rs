@@ -147,6 +147,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "failover.test.mjs",
         "full.test.mjs",
         "import.test.mjs",
+        "mounted.test.mjs",
         "releases.test.mjs",
         "operate.test.mjs",
         "operators.test.mjs",

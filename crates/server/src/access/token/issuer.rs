@@ -100,6 +100,11 @@ impl Issuer {
         !fetched.has_succeeded || fetched.begun < Some(asked)
     }
 
+    /// Returns true if the thread is gone.
+    pub(in crate::access) fn has_ended(&self) -> bool {
+        self.fetched.has_changed().is_err()
+    }
+
     /// Returns true if the keys have changed since the last call.
     pub(in crate::access) fn take_change(&self) -> bool {
         let changes = self.fetched.borrow().changes;

@@ -123,7 +123,7 @@ impl Agenda {
         let Some(work) = self.work(turn, id) else { return };
         let is_own = cause.parent.is_some_and(|(parent, _)| parent == id);
         let is_flying = self.flights.contains_key(&id);
-        if is_own && !(is_flying && self.columns.webhook.is_some()) {
+        if is_own && !(is_flying && self.columns.has_receiver) {
             self.finish(turn, id, Outcome::Done);
         } else if is_flying {
             // The receiver may have removed the row itself, so its answer decides.

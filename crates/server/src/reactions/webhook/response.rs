@@ -10,13 +10,13 @@ use super::NamedSecrets;
 use crate::client;
 use crate::reactions::ledger::shortened;
 
-const MAX_BODY_KIB: usize = 256;
+pub(in crate::reactions) const MAX_BODY_KIB: usize = 256;
 
 /// The longest wait for a body that no command needs.
 const BODY_TIME: Duration = Duration::from_millis(250);
 
 /// The longest pause that a receiver can ask for.
-const MAX_PAUSE: Duration = Duration::from_hours(24);
+pub(in crate::reactions) const MAX_PAUSE: Duration = Duration::from_hours(24);
 
 /// Why there is no response, or no body of it.
 #[derive(Debug, Clone, thiserror::Error)]
