@@ -57,6 +57,8 @@ export class Node extends Machine {
 export class Cluster {
   folder = mkdtempSync(join(root, "of-"));
   nodes = [];
+  /** The program of the next nodes, if it is not EVERVIEW. */
+  program;
   /** The ports for the next nodes, if they must be known beforehand. */
   ports = [];
 
@@ -82,7 +84,7 @@ export class Cluster {
     const log = this.store.url(this.hasLinks ? links.map(({ port }) => port) : ports);
     const own = [...(log ? ["--log", log, "--name", name] : []), "--listen", listen, "--data", join(this.folder, name)];
     if (this.rate) own.push("--example", this.rate);
-    const node = new Node([process.env.EVERVIEW, "serve", ...own, ...options], /everview: https?:/);
+    const node = new Node([this.program ?? process.env.EVERVIEW, "serve", ...own, ...options], /everview: https?:/);
     if (this.hasClocks) node.fakeClock(join(this.folder, `${name}.clock`));
     await Object.assign(node, { name, links, headers: this.headers, url: `http://${listen}` }).start();
     this.nodes.push(node);

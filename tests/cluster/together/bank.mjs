@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
+import { RUST_BANK } from "../rust.mjs";
 import { Team } from "../source.mjs";
 import { token, writeAccess } from "../users.mjs";
 import { eventually, PATIENCE } from "./patience.mjs";
@@ -18,7 +19,8 @@ export class Bank extends Team {
   #turn = 0;
   #files = 0;
 
-  async open({ createStore, isCluster, isEncrypted, mode }, receiver) {
+  async open({ createStore, isCluster, isEncrypted, mode, hasRust }, receiver) {
+    if (hasRust) this.program = RUST_BANK;
     if (isEncrypted) {
       this.keys = ["--log-keys", this.newPath("keys")];
       await this.everview("log-key", this.keys[1]);

@@ -10,6 +10,7 @@ import * as deliveries from "./invariants/deliveries.mjs";
 import * as nodes from "./invariants/nodes.mjs";
 import * as reactions from "./invariants/reactions.mjs";
 import * as rules from "./invariants/rules.mjs";
+import * as rust from "./invariants/rust.mjs";
 import * as transfers from "./invariants/transfers.mjs";
 import * as writes from "./invariants/writes.mjs";
 import { Model } from "./model.mjs";
@@ -53,7 +54,7 @@ async function assertAll(invariants, world, seen) {
 /** Throws for the first invariant that does not hold. Returns what it has observed. */
 export async function check(world) {
   const seen = await observe(world);
-  await assertAll({ ...writes, ...rules, ...reactions, ...nodes, ...clients, ...transfers }, world, seen);
+  await assertAll({ ...writes, ...rules, ...reactions, ...nodes, ...clients, ...rust, ...transfers }, world, seen);
   // Only now is it certain that the clients have got everything.
   seen.deliveries = [...world.wiretaps].flatMap(([user, wiretap]) => wiretap.drain().map((it) => ({ ...it, user })));
   await assertAll(deliveries, world, seen);

@@ -52,6 +52,22 @@ export class Model {
     return all.map(({ closed, ...row }) => ({ ...row, edition: version, ...(hidesClosed(version) && { closed }) }));
   }
 
+  /** Returns the `rows` of the view in Rust, the number of `stale` ones, and that of its `quarantined` events. */
+  bonuses() {
+    const view = { rows: [], stale: 0, quarantined: 0 };
+    for (const [subject, all] of this.#streams) {
+      const events = all.filter(({ type }) => type === "Deposited" || type === "Divided");
+      const panic = events.findIndex(({ data }) => data.by === 0);
+      if (panic >= 0) {
+        view.stale += 1;
+        view.quarantined += events.splice(panic).length;
+      }
+      const fold = (points, { data }) => (data.by ? Math.trunc(points / data.by) : points + data.cents);
+      if (events.length > 0) view.rows.push({ subject, points: events.reduce(fold, 0) });
+    }
+    return { ...view, rows: sortedBySubject(view.rows) };
+  }
+
   /** Returns true if a user may read a stream, or write to it, after a position, in a version of the application. */
   may(user, stream, { version, at = Infinity, toWrite = false }) {
     if (!toWrite && this.isReader(user, stream, { version, at })) return true;

@@ -16,6 +16,7 @@ import * as damage from "./steps/damage.mjs";
 import * as devices from "./steps/devices.mjs";
 import * as erasures from "./steps/erasures.mjs";
 import * as faults from "./steps/faults.mjs";
+import * as panics from "./steps/panics.mjs";
 import * as people from "./steps/people.mjs";
 import * as quarantine from "./steps/quarantine.mjs";
 import * as reactions from "./steps/reactions.mjs";
@@ -28,6 +29,7 @@ const STEPS = {
   ...devices,
   ...erasures,
   ...faults,
+  ...panics,
   ...people,
   ...quarantine,
   ...releases,
@@ -52,6 +54,8 @@ function setupOf(seed) {
     ...STORES[seed % STORES.length],
     mode: seed % 2 === 0 ? "active-passive" : "active-active",
     isEncrypted: seed % 18 < 12,
+    // Not all seeds have code in Rust, since a node then skips some checks, such as that of slices.
+    hasRust: (seed % 7) % 2 === 1,
     // A window forgets events in whole segments of 4,096. The longer log has a snapshot too.
     archivedEvents: seed % 5 < 3 ? 8_500 : 14_000,
   };
@@ -78,7 +82,12 @@ export function planOf(seed, chosen) {
     assert.ok(known.includes(name), `expected one of ${known.join(", ")}; found ${name}`);
   const setup = setupOf(seed);
   const names = chosen ?? new Dice(`${seed}`).shuffled(QUICK_SEEDS.includes(seed) ? shareOf(seed) : known);
-  const traits = [setup.store, setup.isCluster && setup.mode, setup.isEncrypted ? "encrypted" : "plain"];
+  const traits = [
+    setup.store,
+    setup.isCluster && setup.mode,
+    setup.isEncrypted ? "encrypted" : "plain",
+    setup.hasRust && "Rust",
+  ];
   return {
     title: `seed ${seed}: ${traits.filter(Boolean).join(", ")}`,
     setup,

@@ -1,5 +1,7 @@
 // All that steps act on and invariants look at: the bank, its users' devices, and the test's ledger.
 
+import { startRust } from "../rust.mjs";
+import { token } from "../users.mjs";
 import { moduleOf } from "./app.mjs";
 import { Bank } from "./bank.mjs";
 import { EngineClient, PageClient } from "./clients.mjs";
@@ -26,6 +28,8 @@ export class World {
   accounts = [];
   /** The rows of transfers that did not sum to zero in some state of the auditor. */
   halves = [];
+  /** If the nodes have code in Rust, a follower of a slice and one of the whole log, each with `user` and `program`. */
+  rustFollowers = [];
   #names = 0;
 
   constructor(setup) {
@@ -63,6 +67,11 @@ export class World {
     await Promise.all([...this.devices, this.auditor].map((device) => device.start(this.bank.nodes)));
     const { client } = this.auditor;
     client.live.watch(() => this.halves.push(...client.rows("halves")));
+    for (const { user } of this.setup.hasRust ? [this.devices[0], this.auditor] : []) {
+      const urls = this.bank.nodes.map(({ url }) => url);
+      const program = await startRust("follow", token(user.name, { role: user.role }), ...urls);
+      this.rustFollowers.push({ user, program });
+    }
   }
 
   /** Pushes the first events of all groups and accounts out of the window. */
@@ -109,6 +118,7 @@ export class World {
 
   async close() {
     for (const device of [...this.devices, this.auditor]) device.close();
+    for (const { program } of this.rustFollowers) await program.kill();
     this.receiver.close();
     await this.bank.end();
   }

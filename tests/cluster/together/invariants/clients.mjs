@@ -56,8 +56,13 @@ export async function eachLiveListEqualsTheModel({ devices, ledger: { version } 
   }
 }
 
-export async function theAuditorEqualsTheNodes({ bank, auditor }) {
-  await bank.agree([auditor.client.live], PATIENCE);
+/** The digest of the nodes includes their view in Rust, which this client lacks. */
+export async function theAuditorEqualsTheNodes({ bank, auditor: { client }, setup }) {
+  if (!setup.hasRust) return await bank.agree([client.live], PATIENCE);
+  await eventually("the auditor has the rows of the nodes", async () => {
+    assert.equal(client.live.position, (await bank.demand("/views")).position);
+    assert.deepEqual(client.rows("accounts"), (await bank.demand("/views/accounts")).rows);
+  });
 }
 
 /** A client reloads if its sum differs from the node's, which would hide another fault. */

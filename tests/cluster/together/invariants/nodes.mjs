@@ -8,8 +8,9 @@ import { assertErased } from "../erasure.mjs";
 import { sortedBySubject } from "../model.mjs";
 import { SHARED } from "../world.mjs";
 
+/** Only the rule and the projector of the test may panic. */
 export function noNodePanics({ bank }) {
-  for (const { said } of bank.nodes) assert.doesNotMatch(said, /panicked/);
+  for (const { said } of bank.nodes) assert.doesNotMatch(said, /panicked at (?!\S*cluster\/rust\/main\.rs)/);
 }
 
 /** The past is a position among the first archived events, which the window has forgotten. */
@@ -27,10 +28,10 @@ export async function branchesEqualTheirTable({ bank }) {
   for (const node of bank.nodes) await bank.equals("branches", "SELECT * FROM branches", node);
 }
 
-export async function noEventStaysQuarantined({ bank }) {
+export async function onlyPanicsStayQuarantined({ bank }, { model }) {
   for (const node of bank.nodes) {
     const { text } = await bank.demand("/metrics", { node });
-    assert.equal(Number(text.match(/^everview_quarantined_events (\d+)/m)[1]), 0);
+    assert.equal(Number(text.match(/^everview_quarantined_events (\d+)/m)[1]), model.bonuses().quarantined);
   }
 }
 
