@@ -7,6 +7,7 @@ mod definitions;
 mod erasure;
 mod health;
 mod membership;
+mod memory_pool;
 mod paging;
 mod releases;
 mod setup;
@@ -43,7 +44,8 @@ pub(crate) use definitions::{
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use health::NodeTrouble;
-pub(crate) use paging::Pager;
+pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
+pub(crate) use paging::{PAGE_BYTES, Pager};
 use paging::ResponseMemory;
 pub(crate) use releases::{KEPT_BYTES, Publication};
 pub(crate) use setup::NodeSetup;

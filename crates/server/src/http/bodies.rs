@@ -5,7 +5,6 @@
 
 mod cost;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
@@ -16,10 +15,10 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt as _;
 use opentelemetry::trace::FutureExt as _;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Problem;
+use crate::node::{MemoryPool, MemoryReservation};
 use crate::views::{MemoryBudget, Views};
 
 /// The largest body, in bytes.
@@ -63,51 +62,26 @@ impl Memory {
         }
     }
 
-    async fn reserve_body(&self, bytes: usize) -> Reservation {
+    async fn reserve_body(&self, bytes: usize) -> MemoryReservation {
         let pool = if bytes <= SHORT_BODY_BYTES { &self.short_bodies } else { &self.long_bodies };
         pool.reserve(bytes).await
     }
 
-    async fn reserve_cost(&self, bytes: usize) -> Reservation {
+    async fn reserve_cost(&self, bytes: usize) -> MemoryReservation {
         let pool = if bytes <= LOW_COST_BYTES { &self.low_costs } else { &self.high_costs };
         pool.reserve(bytes).await
     }
 
     /// Ends the reservation of a request that has its response. If it has over half of the pool, the
     /// next request first lets the views fold its events, and the allocator return what they all took.
-    fn release(self, reservation: Reservation) {
-        let kibibytes = reservation.as_ref().map_or(0, OwnedSemaphorePermit::num_permits);
-        if self.high_costs.kibibytes as usize / 2 < kibibytes {
+    fn release(self, reservation: MemoryReservation) {
+        if self.high_costs.bytes() / 2 < reservation.bytes() {
             tokio::spawn(async move {
                 // Writes go on if the views are far behind, or have stopped.
                 let _ = timeout(FOLD_TIMEOUT, self.views.release_memory()).await;
                 drop(reservation);
             });
         }
-    }
-}
-
-/// Some memory, with a permit for each KiB.
-#[derive(Debug, Clone)]
-struct MemoryPool {
-    permits: Arc<Semaphore>,
-    kibibytes: u32,
-}
-
-/// Memory that is free again when this is dropped. It is none only for a closed pool, and none is closed.
-type Reservation = Option<OwnedSemaphorePermit>;
-
-impl MemoryPool {
-    fn new(bytes: u64) -> Self {
-        // A semaphore has no more permits on a system with 32 bits.
-        let kibibytes = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).clamp(1, u32::MAX >> 3);
-        Self { permits: Arc::new(Semaphore::new(kibibytes as usize)), kibibytes }
-    }
-
-    /// Waits for memory, in the order of arrival. A request that needs more than the pool gets all of it.
-    async fn reserve(&self, bytes: usize) -> Reservation {
-        let needed = u32::try_from(bytes.div_ceil(1_024)).unwrap_or(u32::MAX);
-        Arc::clone(&self.permits).acquire_many_owned(needed.min(self.kibibytes)).await.ok()
     }
 }
 
@@ -165,7 +139,7 @@ pub(super) async fn receive(
 }
 
 /// Reads a body. The reservation is for the memory that it takes.
-async fn read(mut body: Body, memory: &Memory) -> Result<(Bytes, Reservation), Problem> {
+async fn read(mut body: Body, memory: &Memory) -> Result<(Bytes, MemoryReservation), Problem> {
     let length = body.size_hint().upper();
     let mut reserved =
         length.map_or(SHORT_BODY_BYTES, |length| length.try_into().unwrap_or(usize::MAX));
@@ -223,6 +197,8 @@ fn too_large() -> Problem {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use axum::Router;
     use axum::middleware::from_fn_with_state;
     use axum::routing::post;

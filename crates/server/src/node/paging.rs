@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::Position;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::Node;
+use super::{MemoryPool, MemoryReservation, Node};
 use crate::feed::{EventFilter, LARGE_EVENT_BYTES};
 use crate::log::{ERASED_STREAM, LogError, Record};
 use crate::views::MemoryBudget;
 
 /// The bytes of events after which a page ends.
-const PAGE_BYTES: usize = 1 << 20;
+pub(crate) const PAGE_BYTES: usize = 1 << 20;
 
 /// The copies of an event that exist while it is written and compressed.
 const COPIES: usize = 3;
@@ -25,55 +25,46 @@ const COPIES: usize = 3;
 /// How long a response keeps its share of the pool, so that a slow client holds up the others only briefly.
 const RESERVATION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The memory that the responses of a node share, with a permit for each MiB.
+/// The pool that the responses of a node share. Its reservations expire.
 #[derive(Debug, Clone)]
-pub(super) struct ResponseMemory {
-    permits: Arc<Semaphore>,
-    mebibytes: u16,
-}
+pub(super) struct ResponseMemory(MemoryPool);
 
 /// Some of that memory, which is free again when this is dropped.
 type ResponseReservation = oneshot::Sender<()>;
 
 impl ResponseMemory {
     pub(super) fn new(budget: MemoryBudget) -> Self {
-        let mebibytes = u16::try_from((budget.requests() >> 20) * 3 / 4).unwrap_or(u16::MAX).max(1);
-        Self { permits: Arc::new(Semaphore::new(mebibytes.into())), mebibytes }
+        Self(MemoryPool::new(budget.requests() / 4 * 3))
     }
 
-    /// Returns the permits that some events need, or none if they have no large one.
-    fn permits_for(&self, records: &[Record]) -> Option<u32> {
-        let largest = records.iter().map(|record| record.json.len()).max()?;
-        let needed = u16::try_from((COPIES * largest).div_ceil(1 << 20)).unwrap_or(u16::MAX);
-        (LARGE_EVENT_BYTES < largest).then_some(needed.min(self.mebibytes).into())
-    }
-
-    fn try_reserve(&self, permits: u32) -> Option<ResponseReservation> {
-        let permit = Arc::clone(&self.permits).try_acquire_many_owned(permits).ok()?;
-        let (reservation, dropped) = oneshot::channel();
-        tokio::spawn(hold(permit, dropped));
-        Some(reservation)
+    fn try_reserve(&self, bytes: usize) -> Option<ResponseReservation> {
+        self.0.try_reserve(bytes).map(with_timeout)
     }
 
     /// Waits for memory in a task of its own, since a response is not polled while its client does not read.
-    fn queue(&self, permits: u32) -> oneshot::Receiver<ResponseReservation> {
-        let acquired = Arc::clone(&self.permits).acquire_many_owned(permits);
+    fn queue(&self, bytes: usize) -> oneshot::Receiver<ResponseReservation> {
+        let pool = self.0.clone();
         let (grant, granted) = oneshot::channel();
-        tokio::spawn(async move {
-            let (reservation, dropped) = oneshot::channel();
-            if let Ok(permit) = acquired.await
-                && grant.send(reservation).is_ok()
-            {
-                hold(permit, dropped).await;
-            }
-        });
+        // If the client has hung up, the reservation is dropped here.
+        tokio::spawn(async move { drop(grant.send(with_timeout(pool.reserve(bytes).await))) });
         granted
     }
 }
 
-async fn hold(_permit: OwnedSemaphorePermit, dropped: oneshot::Receiver<()>) {
-    // The permit is freed in both cases: when the response is done with it, and after the timeout.
-    let _ = timeout(RESERVATION_TIMEOUT, dropped).await;
+fn with_timeout(memory: MemoryReservation) -> ResponseReservation {
+    let (reservation, dropped) = oneshot::channel();
+    tokio::spawn(async move {
+        // The memory is freed in both cases: when the response is done with it, and after the timeout.
+        let _ = timeout(RESERVATION_TIMEOUT, dropped).await;
+        drop(memory);
+    });
+    reservation
+}
+
+/// Returns the memory that some events need, or none if they have no large one.
+fn needed_bytes(records: &[Record]) -> Option<usize> {
+    let largest = records.iter().map(|record| record.json.len()).max()?;
+    (LARGE_EVENT_BYTES < largest).then_some(COPIES * largest)
 }
 
 /// Reads the pages of one response.
@@ -141,9 +132,9 @@ impl Pager {
     /// Returns true if there is memory for some events. Otherwise it joins the queue.
     fn reserve(&mut self, records: &[Record]) -> bool {
         let memory = &self.node.response_memory;
-        if let (None, Some(permits)) = (&self.reservation, memory.permits_for(records)) {
-            self.reservation = memory.try_reserve(permits);
-            self.queued = self.reservation.is_none().then(|| memory.queue(permits));
+        if let (None, Some(bytes)) = (&self.reservation, needed_bytes(records)) {
+            self.reservation = memory.try_reserve(bytes);
+            self.queued = self.reservation.is_none().then(|| memory.queue(bytes));
         }
         self.queued.is_none()
     }

@@ -19,13 +19,12 @@ use crate::http::following::{heartbeat, spread, until_next_history};
 use crate::http::guard::Limited;
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
-use crate::node::{Node, Pager};
+use crate::node::{Node, PAGE_BYTES, Pager};
 use crate::slices::{Following, Missing, SliceChange};
 use crate::status::{Connected, Visitor};
 
-/// The most events in a piece, and the bytes after which it ends.
+/// The most events in a piece. It also ends after [`PAGE_BYTES`].
 const PIECE_EVENTS: usize = 2_000;
-const PIECE_BYTES: usize = 1 << 20;
 
 /// The number of missing streams from which compressing densely takes longer than it saves.
 const LARGE_STREAMS: usize = 10_000;
@@ -233,7 +232,7 @@ impl Sending {
         // A few events take fewer bytes with their distances.
         let is_behind = self.takes_pieces && self.unsent.len() > PIECE_EVENTS;
         let mut piece = is_behind.then(|| PieceWriter::new(node.feed.head()));
-        while bytes < PIECE_BYTES
+        while bytes < PAGE_BYTES
             && let Some((position, stream)) = self.unsent.last()
             && let Some(json) = node.feed.json_at(*position, stream)
         {
