@@ -28,8 +28,16 @@ impl Ownership {
     pub(super) fn claim(log: &Connection, own: &Locations) -> Result<Self, LogError> {
         let slot = first_slot(log)?;
         let path = format!("{}.owner-{}", own.secrets, slot.unwrap_or_default());
-        let lock = FileLock::guarding(Path::new(&path)).ok();
-        let is_running = matches!(lock.as_ref().map(FileLock::try_acquire), Some(Ok(false)));
+        // Secrets on a read-only volume must not keep a node from starting.
+        let warn = |error: &io::Error| {
+            crate::logging::warn!(
+                "{path} cannot be locked, so a running copy of this log is not noticed, and may \
+                 destroy its secrets: {error}. Let the node create and lock that file"
+            );
+        };
+        let lock = FileLock::guarding(Path::new(&path)).inspect_err(warn).ok();
+        let acquired = lock.as_ref().map(|lock| lock.try_acquire().inspect_err(warn));
+        let is_running = matches!(acquired, Some(Ok(false)));
         let named: Option<Locations> =
             fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
         let noted = Locations::read(log);

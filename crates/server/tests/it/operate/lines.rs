@@ -4,7 +4,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use std::{env, thread};
+use std::{env, fs, thread};
 
 use everview_server::Server;
 use serde_json::{Value, json};
@@ -157,4 +157,23 @@ fn a_program_sees_warnings_without_a_subscriber_and_can_install_its_own_later() 
     tracing_subscriber::fmt().with_writer(std::io::stdout).init();
     post("/views");
     running.stop();
+}
+
+#[test]
+fn a_node_that_cannot_lock_its_secrets_says_so_and_goes_on() {
+    let machine = Machine::new();
+    machine.run("log-key keys");
+    let node = machine.serve("serve --log-keys keys");
+    assert_eq!(node.pay("card-1", 1), 201);
+    assert!(!node.stop().concat().contains("cannot be locked"));
+    let mut files = fs::read_dir(&machine.0).unwrap().map(|entry| entry.unwrap().path());
+    let owner = files.find(|file| file.to_string_lossy().contains(".owner-")).unwrap();
+    // Permissions would not keep root from opening the file.
+    fs::remove_file(&owner).unwrap();
+    fs::create_dir(&owner).unwrap();
+
+    let node = machine.serve("serve --log-keys keys");
+
+    assert!(node.says("cannot be locked").contains(".owner-"));
+    assert_eq!(node.pay("card-2", 1), 201);
 }
