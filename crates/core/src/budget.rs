@@ -37,6 +37,25 @@ pub enum OverBudget {
     Source,
 }
 
+/// The size of a view or of a nested `SELECT`, as far as it counts towards the view's budget.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct ViewSize<'a> {
+    /// The name under which it was defined.
+    pub view: &'a str,
+    /// True for a nested `SELECT`.
+    pub is_nested: bool,
+    /// The number of its rows.
+    pub rows: u64,
+    /// Its memory. For a table view, that is only the texts which it has computed.
+    pub bytes: u64,
+    /// The pairs of its largest join.
+    pub pairs: u64,
+    /// The reason why it has failed, if it has.
+    pub failure: Option<OverBudget>,
+}
+
 /// The inputs from which the budget of a view is computed.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct ViewBudget {

@@ -408,6 +408,18 @@ impl Dictionary {
         }
     }
 
+    /// Returns the memory that [`Dictionary::values`] would allocate, roughly, in bytes.
+    pub(crate) fn values_bytes(&self, cells: &[Cell]) -> u64 {
+        let of_text = |cell: &Cell| match cell.text_code() {
+            Some(code) => self.text_at(code).len(),
+            None if cell.kind() == MOMENT => TEXT_BYTES,
+            None => self.list_bytes(*cell),
+        };
+        let texts = cells.iter().filter(|cell| cell.is_text());
+        let texts: u64 = texts.map(|cell| of_text(cell) as u64 + ENTRY_BYTES).sum();
+        texts + (cells.len() * size_of::<Value>()) as u64 + ENTRY_BYTES
+    }
+
     /// Returns the values of a row.
     pub(crate) fn values<T: FromIterator<Value>>(&self, cells: &[Cell]) -> T {
         cells.iter().map(|cell| self.value(*cell)).collect()

@@ -46,7 +46,7 @@ mod upcast;
 mod value;
 mod version;
 
-pub use budget::{OverBudget, VIEW_BUDGET};
+pub use budget::{OverBudget, VIEW_BUDGET, ViewSize};
 pub use cold::{ColdError, ColdFile, ColdStorage};
 pub use command::{Command, CommandBus, Decider, DispatchError, EventStore, Outcome};
 pub use decimal::{Decimal, DecimalError};

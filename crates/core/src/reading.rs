@@ -159,6 +159,13 @@ pub enum ReadError {
         /// The names of all views.
         known: String,
     },
+    /// The rows exceed [`Selection::max_bytes`].
+    #[doc(hidden)]
+    #[error("the rows would take {bytes} bytes: ask for fewer")]
+    TooLarge {
+        /// The memory that they would take.
+        bytes: u64,
+    },
     /// The view is among the [`Engine::absent_views`](crate::Engine::absent_views).
     #[error("the view `{view}` needs Rust code that only the server has: read its rows from there")]
     Absent {

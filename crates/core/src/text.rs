@@ -139,9 +139,9 @@ impl Texts {
 
     /// Lets copies share the current texts. Each copy adds later ones for itself.
     pub(crate) fn share(&mut self) {
-        // It is cheaper to copy a few texts each time than to copy all others once.
-        if self.own.len() > self.shared.len() / 4 {
-            let own = core::mem::take(&mut self.own);
+        // While a copy lives, it is cheaper to copy a few texts each time than to copy all others once.
+        if Rc::strong_count(&self.shared) == 1 || self.own.len() > self.shared.len() / 4 {
+            let mut own = core::mem::take(&mut self.own);
             if self.shared.len() == 0 {
                 self.shared = own.into();
                 return;
@@ -150,6 +150,10 @@ impl Texts {
             for code in 0..own.len() {
                 let text = own.get(code);
                 shared.add(hash(text.as_bytes()), text);
+                // Otherwise all of these texts would be in memory twice.
+                if let Some(copied) = own.places[code].chunk.checked_sub(1) {
+                    own.chunks[copied as usize] = String::new();
+                }
             }
         }
     }

@@ -3,8 +3,9 @@
 use alloc::string::ToString as _;
 
 use super::{Engine, Fold, Quarantine, ViewState, Views};
+use crate::query::Query;
 use crate::table::Table;
-use crate::{OverBudget, ReadError};
+use crate::{OverBudget, ReadError, ViewSize};
 
 impl Engine {
     /// Sets the bytes that one view may take: the rows and joins of a derived view, and the texts
@@ -24,6 +25,19 @@ impl Engine {
     /// Returns the bytes that one view may take with the present number of events.
     pub fn view_budget(&self) -> u64 {
         self.views.budget.bytes()
+    }
+
+    /// Returns the sizes that are compared with [`Engine::view_budget`].
+    #[doc(hidden)]
+    pub fn view_sizes(&self) -> impl Iterator<Item = ViewSize<'_>> {
+        self.views.all.iter().map(|view| ViewSize {
+            view: view.definition(),
+            is_nested: view.outer_view.is_some(),
+            rows: view.table.len() as u64,
+            bytes: view.bytes,
+            pairs: view.fold.query().map_or(0, Query::max_pairs),
+            failure: view.failure,
+        })
     }
 }
 

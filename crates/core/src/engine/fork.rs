@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use super::late::Splice;
 use super::reading::Subscriptions;
-use super::{Diff, Engine};
+use super::{Checkpoints, Diff, Engine, Index};
 use crate::cold::ColdError;
 use crate::order;
 use crate::{AppendError, Delta, Key, Log, NewEvent, Position, ReadError};
@@ -174,12 +174,38 @@ impl Engine {
         let checked = self.check_edits(last, edits);
         self.log.check()?;
         checked?;
-        self.views.dictionary.share();
         if last < self.head() {
             // Otherwise each fork would do it for itself.
             self.views.checkpoints.complete(&self.views.dictionary);
         }
-        let mut fork = Self {
+        let mut fork = self.shared_copy();
+        if last < self.head() {
+            fork.rewind(last);
+        }
+        let edited = fork.edit(edits);
+        fork.log.check()?;
+        edited?;
+        // Most of what was folded again is the same as before.
+        fork.log.share(&self.log);
+        fork.views.share(&self.views);
+        Ok(fork)
+    }
+
+    /// Returns a fork for trying further events. It is cheaper, since it has no checkpoints and indexes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn forward_fork(&mut self) -> Self {
+        let checkpoints =
+            core::mem::replace(&mut self.views.checkpoints, Checkpoints::new(u32::MAX));
+        let mut fork = self.shared_copy();
+        self.views.checkpoints = checkpoints;
+        fork.views.all.iter_mut().flat_map(|view| &mut view.indexes).for_each(Index::forget);
+        fork
+    }
+
+    fn shared_copy(&mut self) -> Self {
+        self.views.dictionary.share();
+        Self {
             log: self.log.fork(),
             limits: self.limits,
             intake: self.intake.clone(),
@@ -194,17 +220,7 @@ impl Engine {
             previous: None,
             indexes: self.indexes.clone(),
             subscriptions: Subscriptions::default(),
-        };
-        if last < self.head() {
-            fork.rewind(last);
         }
-        let edited = fork.edit(edits);
-        fork.log.check()?;
-        edited?;
-        // Most of what was folded again is the same as before.
-        fork.log.share(&self.log);
-        fork.views.share(&self.views);
-        Ok(fork)
     }
 
     fn check_edits(&mut self, last: Position, edits: &[Edit]) -> Result<(), ForkError> {

@@ -86,6 +86,9 @@ impl Engine {
         as_of.digest = views.digest_of(view);
         let (rows, next, since) = views.with_source(view, |source, dictionary| {
             let (compiled, after, rows) = find(selection, source, dictionary)?;
+            let table = source.table;
+            let cells = |slot: &Slot| [table.key(*slot), table.row(*slot).unwrap_or_default()];
+            selection.check_size(rows.slots.iter().map(cells), dictionary)?;
             let next = compiled.cursor(&rows, (as_of.position, as_of.digest), source, dictionary);
             Ok::<_, ReadError>((rows, next, after.map(|cursor| cursor.since(as_of.digest))))
         })?;

@@ -31,6 +31,12 @@ impl Query {
             + self.branches.iter().map(Branch::bytes).sum::<u64>()
     }
 
+    /// Returns the pairs of its largest join.
+    pub(crate) fn max_pairs(&self) -> u64 {
+        let joins = self.branches.iter().flat_map(|branch| &branch.joins);
+        joins.map(|join| join.pairs).max().unwrap_or(0)
+    }
+
     /// Returns the bytes of a result row. In a large change a table has each row three times.
     fn row_bytes(&self, table: &Table) -> u64 {
         let cells = table.key_width() + 3 * (table.columns.len() + 1);

@@ -4,8 +4,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::Read;
 use super::cursor::{Cursor, LastRow, RowReference, RowValues};
+use super::{Read, ReadError};
+use crate::cell::{Cell, Dictionary};
 use crate::sql::bind_parameter;
 use crate::{Position, Value};
 
@@ -26,6 +27,7 @@ pub struct Selection {
     pub(crate) select: Option<String>,
     pub(crate) budget: Option<u64>,
     pub(crate) is_explained: bool,
+    max_bytes: Option<u64>,
     skip: usize,
     /// The text that a row must contain, in lower case.
     pub(super) text: Option<String>,
@@ -112,6 +114,23 @@ impl Selection {
     /// [view's budget](crate::Engine::view_budget).
     pub fn budget(self, bytes: u64) -> Self {
         Self { budget: Some(bytes), ..self }
+    }
+
+    /// Makes a single read end with [`ReadError::TooLarge`] before it copies rows of more than so many bytes.
+    #[doc(hidden)]
+    pub fn max_bytes(self, bytes: u64) -> Self {
+        Self { max_bytes: Some(bytes), ..self }
+    }
+
+    /// Returns an error if the values of some keys and rows exceed [`Selection::max_bytes`].
+    pub(crate) fn check_size<'a>(
+        &self,
+        rows: impl Iterator<Item = [&'a [Cell]; 2]>,
+        dictionary: &Dictionary,
+    ) -> Result<(), ReadError> {
+        let Some(max_bytes) = self.max_bytes else { return Ok(()) };
+        let bytes = rows.flatten().map(|cells| dictionary.values_bytes(cells)).sum();
+        if max_bytes < bytes { Err(ReadError::TooLarge { bytes }) } else { Ok(()) }
     }
 
     /// Lets a `SELECT` keep the rows that it reads, which [`list_contributions`](crate::Engine::list_contributions) needs.

@@ -108,6 +108,9 @@ impl Engine {
             // The constants of a query leave the dictionary after each step.
             let compiled = Compiled::new(selection, source, dictionary)?;
             let after = compiled.open(selection, source)?;
+            if let Some(cells) = compiled.uncopied(state, source.table) {
+                selection.check_size(cells, dictionary)?;
+            }
             if !compiled.scan(state, (source.table, after.as_ref()), rows.max(1), dictionary) {
                 return Ok(ScanStep::Partly);
             }

@@ -147,6 +147,18 @@ impl Compiled {
         rows.len() == wanted.len()
     }
 
+    /// Returns the keys and cells of the result, if the next step of a scan begins to copy them.
+    pub(crate) fn uncopied<'a>(
+        &self,
+        scan: &'a ScanState,
+        table: &'a Table,
+    ) -> Option<impl Iterator<Item = [&'a [Cell]; 2]>> {
+        (scan.next == scan.frozen.slots() && scan.rows.is_empty()).then(|| {
+            let slots = scan.best.iter_after(self.range.start).take(self.range.len());
+            slots.map(|slot| [table.key(slot), scan.frozen.row(slot).unwrap_or_default()])
+        })
+    }
+
     /// Returns the number of rows that a finished scan has found to match, if the query counts them.
     pub(crate) fn matching(&self, scan: &ScanState) -> Option<usize> {
         self.is_counted.then_some(scan.matching)
