@@ -158,6 +158,26 @@ tests:
             exp_annotations: { summary: "The views of a are behind the log" }
   - interval: 1m
     input_series:
+      - { series: 'everview_views_budget_ratio{job="everview-well",instance="a"}', values: 0.6x40 }
+      - { series: 'everview_views_budget_ratio{job="everview-ill",instance="a"}', values: 0.74x40 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewViewsNearlyFull
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a }
+            exp_annotations: { summary: "The views of a use over 70% of a budget" }
+  - interval: 1m
+    input_series:
+      - { series: 'everview_views_full_refusals_total{job="everview-well",instance="a"}', values: 7x40 }
+      - { series: 'everview_views_full_refusals_total{job="everview-ill",instance="a"}', values: 7x20 9x20 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EverviewWritesRefused
+        exp_alerts:
+          - exp_labels: { severity: warning, job: everview-ill, instance: a }
+            exp_annotations: { summary: "The views of a have no room for some writes" }
+  - interval: 1m
+    input_series:
       - { series: 'everview_failed_views{job="everview-well",instance="a"}', values: 0x40 }
       - { series: 'everview_failed_views{job="everview-ill",instance="a"}', values: 1x40 }
     alert_rule_test:

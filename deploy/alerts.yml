@@ -74,6 +74,15 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The views of {{ $labels.instance }} are behind the log" }
+      - alert: EverviewViewsNearlyFull
+        expr: everview_views_budget_ratio > 0.7
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "The views of {{ $labels.instance }} use over 70% of a budget" }
+      - alert: EverviewWritesRefused
+        expr: increase(everview_views_full_refusals_total[15m]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "The views of {{ $labels.instance }} have no room for some writes" }
       - alert: EverviewViewFailed
         expr: everview_failed_views > 0
         labels: { severity: critical }

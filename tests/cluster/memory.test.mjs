@@ -1,4 +1,4 @@
-// Nodes of a cluster whose budgets close all slices.
+// Nodes of a cluster whose views come near their budgets, or outgrow them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { Cluster } from "./cluster.mjs";
 import { until } from "./machine.mjs";
 import { Postgres } from "./stores.mjs";
+import { token, writeAccess } from "./users.mjs";
 
 // The pairs of 400 tickets take over 1 MiB.
 const VIEWS = `
@@ -47,4 +48,31 @@ test("nodes that close all slices are ready only while no other node has open on
   await readiness(cluster.nodes, [503, 503, 200]);
   await large.kill();
   await readiness(small, [200, 200]);
+});
+
+test("limited keys that write to two nodes at once make a view fail on neither", async (context) => {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  const options = ["--view-budget", "1", "--mode", "active-active", "--access", writeAccess(cluster.folder)];
+  const login = (name, claims) => ({ authorization: `Bearer ${token(name, claims)}` });
+  await cluster.start(new Postgres(), { count: 2, rate: 0, options, headers: login("root", { role: "admin" }) });
+  assert.equal((await cluster.nodes[0].ask("/definitions", { method: "PUT", body: VIEWS })).status, 202);
+  for (const node of cluster.nodes) {
+    await until(`${node.name} has the views`, async () => (await node.ask("/views/pairs")).status === 200);
+  }
+  const send = (body, at) => {
+    const headers = { ...login(`key-${at}`, { role: "writer", streams: ["t-*"] }), "content-type": "application/json" };
+    return cluster.nodes[at % 2].ask(`/streams/${body.subject}/events`, { body, headers });
+  };
+
+  const responses = await Promise.all(Array.from({ length: 120 }, opened).map(send));
+
+  assert.deepEqual(new Set(responses.map(({ code, status }) => code ?? status)), new Set([201, "views-full"]));
+  const warning = /a limited write was refused.*`pairs`.*sender="key-\d+"/;
+  await until("a node logs a refusal", () => cluster.nodes.some(({ said }) => warning.test(said)));
+  const positions = responses.flatMap(({ positions }) => positions ?? []);
+  for (const node of cluster.nodes) {
+    const { count } = await node.ask(`/views/pairs?limit=0&count=true&after=${Math.max(...positions)}`);
+    assert.equal(count, positions.length ** 2);
+  }
 });

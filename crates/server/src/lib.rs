@@ -55,4 +55,5 @@ pub use region::Region;
 pub use server::{Running, ServeError, Server};
 pub use sources::Source;
 pub use tls::CertificateError;
+pub use views::FullBudget;
 pub use writer::{BrokenView, WriteError};

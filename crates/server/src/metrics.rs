@@ -26,6 +26,8 @@ pub(crate) struct Metrics {
     pub(crate) retries: Counter,
     /// The events of another region that the log could not take.
     pub(crate) left_out: Counter,
+    /// The writes of limited senders for which the views had no room.
+    pub(crate) unadmitted: Counter,
     pub(crate) followers: Gauge,
     /// 1 if rates are counted in Redis.
     pub(crate) shared_rates: Gauge,
@@ -46,6 +48,7 @@ impl Default for Metrics {
             events: Counter::default(),
             retries: Counter::default(),
             left_out: Counter::default(),
+            unadmitted: Counter::default(),
             followers,
             shared_rates,
             answers: Arc::default(),

@@ -25,7 +25,9 @@ use crate::views::Views;
 use closing::name_of;
 pub(crate) use closing::{ClosingCause, values_of};
 use index::Index;
-pub(crate) use index::{GainedRight, Held, Missing, PatternError, PatternLease, SliceChange};
+pub(crate) use index::{
+    ENTRY_BYTES, GainedRight, Held, Missing, PatternError, PatternLease, SliceChange,
+};
 use preview::Logins;
 pub(crate) use preview::preview;
 pub(crate) use relations::Relations;

@@ -3,6 +3,7 @@
 //! Other threads send it commits and closures over one queue. A commit is queued before its
 //! requests are answered, so a client that was answered finds its events in the views.
 
+mod admission;
 mod archive;
 mod budget;
 mod cache;
@@ -21,6 +22,7 @@ mod second;
 mod snapshot;
 mod spill;
 mod streams;
+mod usage;
 mod windowed;
 
 use std::collections::BTreeSet;
@@ -36,8 +38,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 use crate::feed::Commit;
 use crate::log::LogError;
 use crate::slices::{ClosingCause, Relations, Slices};
+pub use admission::FullBudget;
+pub(crate) use admission::{AdmissionRequest, AdmissionTicket, LimitedWrite};
 pub(crate) use archive::Archive;
-pub(crate) use budget::{MemoryBudget, ReactionMemory};
+pub(crate) use budget::{MemoryBudget, ReactionMemory, WORK_BYTES};
 use dry_run::DryRunRequest;
 pub(crate) use dry_run::{DryRunError, ReactionForecast};
 use erasure::ErasureStep;
@@ -54,6 +58,7 @@ pub(crate) use ranges::RangeScans;
 use scans::LatestQuery;
 use spill::Spilling;
 pub(crate) use streams::LogStreams;
+use windowed::MemoryPressure;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);
@@ -75,6 +80,7 @@ enum Message {
     RunOnLatest(Task),
     Query(LatestQuery),
     Ranges(ranges::RangeTask),
+    Admission(admission::AdmissionTask),
     DryRun(DryRunRequest),
     /// A task that moves the views among the events that the engine has, and wants those after a position.
     RunInPast(Option<Position>, Box<dyn FnOnce(&mut Past<'_>) + Send>),
@@ -110,6 +116,8 @@ pub(crate) struct ViewsState {
     pub(crate) quarantined: u64,
     /// The number of views that have outgrown their budget.
     pub(crate) failed: u64,
+    /// Only the beginning and the end of a garbage collection count as a change of the state.
+    pub(crate) pressure: MemoryPressure,
     /// Why all slices are closed, if they are.
     pub(crate) closing_cause: Option<ClosingCause>,
     /// Why the views cannot go on, if so.

@@ -4,6 +4,7 @@
 //! the group is on disk. While a group is written, the next one collects. A refused request does
 //! not affect the others, but a group that cannot be written is refused as a whole.
 
+mod admission;
 mod append;
 mod command;
 mod erasure;
@@ -34,6 +35,7 @@ use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason, Times
 use everview_protocol::definitions::sources::{self, SourceTable};
 use everview_protocol::wire::EventStamp;
 use opentelemetry::Context;
+use prometheus_client::metrics::counter::Counter;
 use tokio::sync::{Semaphore, oneshot, watch};
 
 use crate::cluster::{Cluster, Replica};
@@ -43,7 +45,8 @@ use crate::log::{EventLog, LogError, LogReader, is_reserved};
 use crate::metrics::{AnswerTimes, Metrics};
 use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn, development};
 use crate::slices::Slice;
-use crate::views::Views;
+use crate::views::{AdmissionTicket, Views};
+use admission::LimitedAppend;
 use erasure::{Erase, Erased};
 pub use error::WriteError;
 use group::Group;
@@ -63,7 +66,7 @@ pub(crate) use user::with_user;
 const MAX_GROUP_EVENTS: usize = 4_096;
 const MAX_GROUP_BYTES: usize = 8 << 20;
 
-/// How long a command is tried again while the views are late.
+/// How long a write is tried again while the views are late.
 const VIEWS_PATIENCE: Duration = Duration::from_secs(10);
 
 /// How long a command waits for the rules of a module, as while they fold a very long stream.
@@ -83,6 +86,19 @@ pub(crate) struct Append {
     pub(crate) expected: Option<(String, Precondition)>,
 }
 
+impl Append {
+    fn check_unreserved(&self) -> Result<(), WriteError> {
+        for (event, json) in &self.events {
+            if EventStamp::of(json).is_some() {
+                return Err(WriteError::Reserved("everviewstamp".into()));
+            }
+            check_unreserved(&event.subject)?;
+            check_unreserved(&event.source)?;
+        }
+        Ok(())
+    }
+}
+
 /// A request to decide a command.
 #[derive(Debug)]
 pub(crate) struct Dispatch {
@@ -94,6 +110,8 @@ pub(crate) struct Dispatch {
     pub(crate) patterns: Option<Vec<String>>,
     /// The slice of an end user, whose rights change with the log.
     pub(crate) slice: Option<Slice>,
+    /// Present if the sender is limited, so that its events need admission.
+    pub(crate) ticket: Option<Arc<AdmissionTicket>>,
     /// A row without which the command is refused with [`WriteError::Precondition`].
     pub(crate) row: Option<NeededRow>,
     /// The time of the command, once it waits for a long range. The range may depend on that time.
@@ -108,6 +126,7 @@ impl Dispatch {
             precondition: Precondition::default(),
             patterns: None,
             slice: None,
+            ticket: None,
             row: None,
             time: OnceLock::new(),
         }
@@ -140,6 +159,7 @@ struct CommandJob {
 
 enum Job {
     Append(Append, Answer<Appended>),
+    LimitedAppend(LimitedAppend, Answer<Appended>),
     Command(CommandJob, Answer<Outcome>),
     Memos(Vec<(String, String)>, Answer<bool>),
     Source(SourceBatch, Answer<SourceReceipt>),
@@ -279,6 +299,7 @@ pub(crate) struct Writer {
     cluster: Option<Arc<Cluster>>,
     views: Views,
     answers: Arc<AnswerTimes>,
+    unadmitted: Counter,
     scan_permits: Arc<Semaphore>,
     pub(crate) recent: Arc<RecentCommands>,
     pub(crate) rules: watch::Receiver<RulesStatus>,
@@ -327,6 +348,7 @@ impl Writer {
             cluster,
             views: views.clone(),
             answers,
+            unadmitted: metrics.unadmitted.clone(),
             scan_permits: Semaphore::new(MAX_SCANNING_COMMANDS).into(),
             recent,
             rules,
@@ -362,13 +384,7 @@ impl Writer {
 
     /// Appends events, and returns when they are on disk.
     pub(crate) async fn append(&self, append: Append) -> Result<Appended, WriteError> {
-        for (event, json) in &append.events {
-            if EventStamp::of(json).is_some() {
-                return Err(WriteError::Reserved("everviewstamp".into()));
-            }
-            check_unreserved(&event.subject)?;
-            check_unreserved(&event.source)?;
-        }
+        append.check_unreserved()?;
         self.wait_for_release().await?;
         self.timed(self.append_own(append)).await
     }
@@ -400,10 +416,15 @@ impl Writer {
     }
 
     /// Decides the command of a client like [`Writer::dispatch`].
-    pub(crate) async fn decide(&self, dispatch: Dispatch) -> Result<Outcome, WriteError> {
+    pub(crate) async fn decide(&self, mut dispatch: Dispatch) -> Result<Outcome, WriteError> {
+        if dispatch.patterns.is_some() || dispatch.slice.is_some() {
+            dispatch.ticket = Some(AdmissionTicket::new(dispatch.envelope.identity()));
+        }
         let dispatch = Arc::new(dispatch);
         let erasures = self.recent.erasures();
-        let decided = self.decide_with_scans(&dispatch).await;
+        let decided = self
+            .with_admission(dispatch.ticket.as_deref(), || self.decide_with_scans(&dispatch))
+            .await;
         if let Some(entry) = recent::entry(&dispatch.envelope, &decided) {
             self.recent.add(entry, erasures);
         }

@@ -325,7 +325,7 @@ pub(super) async fn append(
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
         (status = 413, description = "The body is too large"),
         (status = 415, description = "The type of the body is not supported"),
-        (status = 422, description = "An event is invalid: `event` is its number in the request"),
+        (status = 422, description = "An event is invalid: `event` is its number in the request. Or the views have no room for the events of a limited key"),
         (status = 307, description = "Another node takes the writes: see `Location`"),
         (status = 503, description = "The log is unavailable: send the same again"),
         (status = 507, description = "The disk is full"),
@@ -344,8 +344,13 @@ pub(super) async fn append_to(
         check_ids(&node, &events).await?;
     }
     node.check_times(&events)?;
-    let expected = Some((stream, precondition));
-    Ok(done(&node.writer.append(Append { events, expected }).await?))
+    let append = Append { events, expected: Some((stream, precondition)) };
+    let appended = if is_limited {
+        node.writer.append_limited(append, user.as_deref()).await
+    } else {
+        node.writer.append(append).await
+    };
+    Ok(done(&appended?))
 }
 
 /// Refuses the ids that the node gives to the events of commands, which may be those of others.

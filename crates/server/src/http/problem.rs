@@ -257,6 +257,7 @@ impl From<WriteError> for Problem {
             }
             WriteError::ErasedStream { stream, event } => Self::of_erased(stream, event, detail),
             WriteError::BreaksView(broken) => Self::of_broken_view(*broken, detail),
+            WriteError::ViewsFull(_) => Self::of_full_views(detail),
             WriteError::SourceTable(_) => Self::new(StatusCode::CONFLICT, "source-table", detail),
             WriteError::TwoRegions(_) => {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, "two-regions", detail)
@@ -299,6 +300,14 @@ impl Problem {
                 "the command also writes to another stream, which is erased: nothing was written",
             )),
         }
+    }
+
+    /// After a status of 500 or more, clients would retry, and hold back the commands that remove rows.
+    fn of_full_views(detail: String) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "views-full", detail).for_limited(Some(
+            "nothing was written, since the views have no room for these events: send less at once, \
+             remove data, or ask an operator for more memory",
+        ))
     }
 
     fn of_broken_view(broken: BrokenView, detail: String) -> Self {

@@ -10,15 +10,13 @@ use super::census::{Census, KnownRows};
 use super::chain::Chain;
 use super::id::{Id, ShortId, ShortIds};
 use super::receiver::Backoff;
+use crate::views::WORK_BYTES;
 
 /// The most characters of a reason that are kept.
 const REASON_CHARS: usize = 240;
 
 /// The most keys in a change, which is then about as long as one with work.
 const CHANGE_KEYS: usize = 32;
-
-/// The estimated bytes of one item of open work, with its place in the worker's plan.
-const WORK_BYTES: u64 = 1_200;
 
 /// The estimated bytes of a known row.
 const KNOWN_ROW_BYTES: u64 = 20;

@@ -38,7 +38,7 @@ use table::StreamTable;
 const MAX_NOTED: usize = 256;
 
 /// The bytes of a stream or a user with one group, roughly.
-const ENTRY_BYTES: u64 = 275;
+pub(crate) const ENTRY_BYTES: u64 = 275;
 
 /// The bytes of each group that reads a stream, roughly.
 const READER_BYTES: u64 = 150;

@@ -69,6 +69,7 @@ pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
         registry.register(name, help, gauge(value));
     }
     node.metrics.requests.register(&mut registry);
+    register_budgets(node, &mut registry);
     register_cluster(node, &mut registry);
     register_source(node, &mut registry);
     register_machine(node, &mut registry);
@@ -83,6 +84,15 @@ fn gauge(value: u64) -> Gauge<u64, AtomicU64> {
     let gauge = Gauge::default();
     gauge.set(value);
     gauge
+}
+
+fn register_budgets(node: &Node, registry: &mut Registry) {
+    let help = "Writes of limited keys and users for which the views had no room";
+    registry.register("views_full_refusals", help, node.metrics.unadmitted.clone());
+    let percent = u32::try_from(node.views.state().pressure.percent).unwrap_or(u32::MAX);
+    let ratio = Gauge::<f64, AtomicU64>::default();
+    ratio.set(f64::from(percent) / 100.0);
+    registry.register("views_budget_ratio", "Used part of the fullest budget of the views", ratio);
 }
 
 fn register_cluster(node: &Node, registry: &mut Registry) {

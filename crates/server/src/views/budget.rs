@@ -13,6 +13,9 @@ const OWN_BYTES: u64 = 128 << 20;
 /// The least memory within which a node handles each request that it accepts.
 const MIN_BOUNDED_BYTES: u64 = 384 << 20;
 
+/// The estimated bytes of one item of a reaction's open work, with its place in the worker's plan.
+pub(crate) const WORK_BYTES: u64 = 1_200;
+
 /// The bytes of the open work of reactions, by the view that they read.
 pub(crate) type ReactionMemory = BTreeMap<String, u64>;
 

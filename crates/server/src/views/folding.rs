@@ -16,6 +16,7 @@ use everview_core::{Engine, Position};
 use everview_protocol::wire::transaction;
 use tokio::sync::watch;
 
+use super::admission::{AdmissionRequest, WriteAdmission};
 use super::dry_run::DryRuns;
 use super::far_past::FarPast;
 use super::scans::Scans;
@@ -76,6 +77,7 @@ pub(super) struct Folding {
     relations: Relations,
     scans: Scans,
     ranges: RangeScans,
+    admission: WriteAdmission,
     dry_runs: DryRuns,
     /// The time at which the views noticed that the node has stopped.
     stopped: OnceCell<Instant>,
@@ -122,6 +124,7 @@ impl Folding {
             relations,
             scans: Scans::default(),
             ranges: RangeScans::default(),
+            admission: WriteAdmission::default(),
             dry_runs: DryRuns::default(),
             stopped: OnceCell::new(),
         };
@@ -186,6 +189,7 @@ impl Folding {
         self.archive.follow(self.current.engine().log()).unwrap_or_else(|it| self.fail(it));
         self.limit_patterns();
         self.current.tend(&self.archive);
+        self.current.relieve(&self.archive);
         self.owed += 2.0 * start.elapsed().as_secs_f64();
         while 0.0 < self.owed && self.current.has_chore() && self.goes_on() {
             let start = Instant::now();
@@ -260,6 +264,7 @@ impl Folding {
                 self.update_slices();
                 task(&mut self.current.folded.engine, &mut self.ranges);
             }
+            Message::Admission(task) => task(&mut |request| self.admit(request)),
             Message::DryRun(request) => {
                 self.dry_runs.begin(request, &mut self.current.folded.engine);
             }
@@ -294,6 +299,14 @@ impl Folding {
                     self.state.send_modify(|state| state.is_current = state.failure.is_none());
                 }
             }
+        }
+    }
+
+    fn admit(&mut self, request: AdmissionRequest) {
+        let reacted = self.cursor.map(|(position, _)| position);
+        let judged = self.admission.judge(request, &mut self.current, &mut self.archive, reacted);
+        if let Err(problem) = judged {
+            logging::error!("the write of a limited sender cannot be tried: {problem}");
         }
     }
 
@@ -369,7 +382,10 @@ impl Folding {
             let before = (state.position, state.building, state.quarantined, state.failed);
             (state.position, state.building, state.quarantined, state.failed) = now;
             let cause = self.relations.closing_cause();
-            std::mem::replace(&mut state.closing_cause, cause) != cause || before != now
+            let pressure = std::mem::replace(&mut state.pressure, self.current.pressure());
+            std::mem::replace(&mut state.closing_cause, cause) != cause
+                || before != now
+                || pressure.is_collecting != state.pressure.is_collecting
         });
     }
 }

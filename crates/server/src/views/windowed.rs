@@ -4,13 +4,18 @@
 //! in an engine, so it is *renewed* when they outweigh the rows: a copy with only the rows catches up
 //! with it, and takes its place.
 
+mod pressure;
+
 use std::time::{Duration, Instant};
 
 use everview_core::{Changeover, Engine, Position};
 
+use super::admission::TrialFork;
 use super::second::SecondEngine;
 use super::snapshot::SnapshotWriter;
 use super::{Archive, LogEngine};
+use pressure::LastCollection;
+pub(crate) use pressure::MemoryPressure;
 
 /// The most events since the last snapshot for which a node that stops or pauses writes none, and
 /// their most bytes.
@@ -36,6 +41,10 @@ pub(super) struct Windowed {
     pub(super) beside: u64,
     /// The engine before the last renewal. It has the latest events up to there.
     pub(super) retired: Option<Engine>,
+    /// The fork in which limited writes were last tried.
+    pub(super) trial_fork: Option<TrialFork>,
+    pressure: MemoryPressure,
+    last_collection: Option<LastCollection>,
     chore: Option<Chore>,
     /// Since when a complete renewal has waited, because events before it are still needed.
     parked: Option<Instant>,
@@ -72,6 +81,9 @@ impl Windowed {
             spacing,
             beside: 0,
             retired: None,
+            trial_fork: None,
+            pressure: MemoryPressure::default(),
+            last_collection: None,
             chore: None,
             is_over: false,
             is_stuck: false,
@@ -99,6 +111,7 @@ impl Windowed {
         (self.chore, self.first, self.fresh, self.measured) = (None, next.first, next.fresh, 0);
         (self.snapshot, self.is_stuck) = (next.snapshot, false);
         self.fresh_constants = 0;
+        self.trial_fork = None;
         self.folded.unchecked = u64::MAX;
         self.folded.engine.hand_over(next.folded.engine)
     }
@@ -140,6 +153,7 @@ impl Windowed {
         }
         self.forget(archive);
         self.check_views(archive);
+        self.measure();
         if let Some(spacing) = self.spacing {
             let views = self.engine().views_bytes();
             let events = spacing * archive.budget.interval(views);
@@ -172,7 +186,9 @@ impl Windowed {
     }
 
     /// Notes that the earlier measures say nothing about the present views.
-    pub(super) const fn note_other_views(&mut self) {
+    pub(super) fn note_other_views(&mut self) {
+        self.trial_fork = None;
+        self.last_collection = None;
         (self.fresh, self.measured, self.folded.unchecked) = ((0, 0), 0, u64::MAX);
     }
 
@@ -213,7 +229,7 @@ impl Windowed {
         let all = bytes + self.beside + unspilled.saturating_sub(archive.spilling.bytes);
         let is_over = most < all;
         self.is_over = is_over;
-        if matches!(self.chore, Some(Chore::Renewal(_))) {
+        if self.is_renewing() {
             // The copy stays within the memory that is left, or is given up.
             return;
         }
@@ -243,9 +259,7 @@ impl Windowed {
             && (has_garbage || is_worn)
             && engine.building().is_none_or(|_| engine.awaited().is_some())
         {
-            if let Some(second) = SecondEngine::renewing(engine) {
-                (self.chore, self.parked) = (Some(Chore::Renewal(second.into())), None);
-            }
+            self.begin_renewal();
         } else if is_over {
             self.chore = None;
             let of_reactions = |view: &str| archive.reaction_memory.get(view).copied().unwrap_or(0);
@@ -254,6 +268,19 @@ impl Windowed {
         } else if has_garbage {
             self.measured = 0;
         }
+    }
+
+    fn begin_renewal(&mut self) {
+        if let Some(second) = SecondEngine::renewing(self.engine()) {
+            self.chore = Some(Chore::Renewal(second.into()));
+            self.parked = None;
+        }
+    }
+
+    /// Returns the bytes that a renewed engine may take. A small copy is always worth it, since it frees
+    /// all the rest.
+    fn room_for_copy(&self, archive: &Archive) -> u64 {
+        archive.budget.beside(self.bytes()).max(archive.budget.bytes / 8)
     }
 
     /// Returns true if a renewed engine would lack events that are needed.
@@ -281,8 +308,7 @@ impl Windowed {
                 self.measured = 0;
             }
             Some(Chore::Renewal(mut second)) => {
-                // A small copy is always worth it, since it frees all the rest.
-                second.limit(archive.budget.beside(self.bytes()).max(archive.budget.bytes / 8));
+                second.limit(self.room_for_copy(archive));
                 match second.step(engine, engine.head(), archive) {
                     Ok(false) => self.chore = Some(Chore::Renewal(second)),
                     Ok(true) if self.must_wait(&second) => {
@@ -307,6 +333,8 @@ impl Windowed {
             retired.forget_up_to(part_of_window(&retired, 3));
             (self.retired, self.snapshot) = (Some(retired), snapshot);
         }
+        self.pressure.collections += 1;
+        self.note_collection();
         // If the copy did not fit, the views were no garbage.
         let engine = self.engine();
         (self.fresh, self.measured) =

@@ -7,6 +7,7 @@ use everview_core::{Position, RefuseReason};
 
 use super::BrokenView;
 use crate::log::LogError;
+use crate::views::FullBudget;
 
 /// Why a command or events were refused.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -86,6 +87,9 @@ pub enum WriteError {
     /// A view that rights, rules or reactions read could not fold the events of a command.
     #[error("nothing was written, since {0}")]
     BreaksView(Box<BrokenView>),
+    /// The write of a limited key or a user would bring a view too near to its budget. No answer is stored.
+    #[error("nothing was written, since {0} has no room for these events")]
+    ViewsFull(FullBudget),
     /// A command does this, which needs one order of all events.
     #[error("with two regions, a command cannot {0}: the other region may write meanwhile")]
     TwoRegions(&'static str),

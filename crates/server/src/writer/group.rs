@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::hash::BuildHasher as _;
+use std::ops::Range;
 
 use everview_core::{NewEvent, Position};
 use everview_protocol::wire::{EventStamp, transaction};
 use hashbrown::HashTable;
 
-use super::trial::UntriedCommand;
-use super::{Answer, MAX_GROUP_BYTES, MAX_GROUP_EVENTS, WriteError, check_length};
+use super::trial::UntriedWrite;
+use super::{Answer, Job, MAX_GROUP_BYTES, MAX_GROUP_EVENTS, WriteError, check_length};
 use crate::log::{Draft, EventLog, LogError, Remembered};
 use crate::traces::Spans;
 
@@ -27,8 +28,8 @@ pub(super) struct Group {
     /// The types of the events, maybe also of some that were taken back.
     types: BTreeSet<String>,
     replies: Replies,
-    /// The commands at its beginning, until their trial.
-    pub(super) untried: Vec<UntriedCommand>,
+    /// Its last requests, until their trial: either all of its commands, or appends of limited senders.
+    pub(super) untried: Vec<UntriedWrite>,
     /// A trace span for each request.
     pub(super) spans: Spans,
 }
@@ -97,7 +98,21 @@ impl Group {
 
     /// Returns the events from a savepoint up to another one, or to the end.
     pub(super) fn between(&self, start: Savepoint, end: Option<Savepoint>) -> &[Draft] {
-        &self.drafts[start.drafts..end.map_or(self.len(), |end| end.drafts)]
+        &self.drafts[self.range(start, end)]
+    }
+
+    /// Returns the indexes of those events.
+    pub(super) fn range(&self, start: Savepoint, end: Option<Savepoint>) -> Range<usize> {
+        start.drafts..end.map_or(self.len(), |end| end.drafts)
+    }
+
+    /// Returns true if a job can be added before the trial of the last requests.
+    pub(super) fn shares_trial_with(&self, job: &Job) -> bool {
+        self.untried.last().is_none_or(|last| match job {
+            Job::Command(..) => last.dispatch.is_some(),
+            Job::LimitedAppend(..) => last.dispatch.is_none(),
+            other => matches!(other, Job::Aside(_)),
+        })
     }
 
     /// Returns the events and the answers to write.

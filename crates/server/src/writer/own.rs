@@ -66,15 +66,19 @@ impl WriterThread<OwnLog> {
     }
 
     fn take(&mut self, (trace, job, _): Request, group: &mut Group) {
-        if matches!(job, Job::Append(..) | Job::Command(..)) {
+        if matches!(job, Job::Append(..) | Job::LimitedAppend(..) | Job::Command(..)) {
             group.spans.begin("append", &trace);
         }
-        if !matches!(job, Job::Command(..) | Job::Aside(_)) {
-            self.end_commands(group);
+        if !group.shares_trial_with(&job) {
+            self.end_trial(group);
         }
         match job {
             Job::Append(append, answer) => {
                 let result = self.append(group, append);
+                group.answer_later(result, answer);
+            }
+            Job::LimitedAppend(append, answer) => {
+                let result = self.take_limited(group, &append, group.requests());
                 group.answer_later(result, answer);
             }
             Job::Command(command, answer) => {
@@ -135,14 +139,14 @@ impl WriterThread<OwnLog> {
         *group = self.new_group();
     }
 
-    fn end_commands(&mut self, group: &mut Group) {
-        for (request, error) in self.try_commands(group, OWN_TRIAL_TIME) {
+    fn end_trial(&mut self, group: &mut Group) {
+        for (request, error) in self.try_writes(group, OWN_TRIAL_TIME) {
             group.refuse(request, error);
         }
     }
 
     fn commit(&mut self, mut group: Group) {
-        self.end_commands(&mut group);
+        self.end_trial(&mut group);
         if let Err(error) = self.stamp(&mut group) {
             return group.into_parts().replies.answer(&Err(error.into()));
         }

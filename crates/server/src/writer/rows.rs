@@ -4,7 +4,7 @@
 //! if no event of the group can change its view. Otherwise the group is written first.
 
 use std::rc::Rc;
-use std::sync::mpsc::channel;
+use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use everview_protocol::definitions;
 
 use super::group::Group;
 use super::upcasters::UpcasterProxies;
-use crate::views::{RangeScans, Views};
+use crate::views::{AdmissionRequest, RangeScans, Views};
 
 /// How long the writer waits for a row. It also renews the lease, so it cannot wait long.
 pub(super) const PATIENCE: Duration = Duration::from_millis(100);
@@ -150,20 +150,51 @@ impl WriterViews {
         more: Duration,
         task: impl FnOnce(&mut Engine, &mut RangeScans) -> T + Send + 'static,
     ) -> Result<T, NotYet> {
+        self.wait_for(more, |views, reply| {
+            views.run_detached_with_ranges(move |engine, scans| reply.run(|| task(engine, scans)));
+        })
+    }
+
+    /// Has the views give verdicts to limited writes, within the same time.
+    pub(super) fn admit(
+        &mut self,
+        more: Duration,
+        request: AdmissionRequest,
+    ) -> Result<(), NotYet> {
+        self.wait_for(more, |views, reply| {
+            views.run_admission(Box::new(move |judge| reply.run(|| judge(request))));
+        })
+    }
+
+    fn wait_for<T>(
+        &mut self,
+        more: Duration,
+        send: impl FnOnce(&Views, TaskReply<T>),
+    ) -> Result<T, NotYet> {
         if 0 < self.missed.strong_count() {
             return Err(NotYet::LateViews);
         }
-        let (answer, answered) = channel();
+        let (result, answered) = channel();
         let queued = Arc::new(());
         self.missed = Arc::downgrade(&queued);
-        self.views.run_detached_with_ranges(move |engine, scans| {
-            drop(queued);
-            // The writer may have given up.
-            let _ = answer.send(task(engine, scans));
-        });
+        send(&self.views, TaskReply { queued, result });
         let has_begun = || self.missed.strong_count() == 0;
         let later = || has_begun().then(|| answered.recv_timeout(more).ok())?;
         answered.recv_timeout(PATIENCE).ok().or_else(later).ok_or(NotYet::LateViews)
+    }
+}
+
+/// Lets the writer know when the views begin its task, and sends it the result.
+struct TaskReply<T> {
+    queued: Arc<()>,
+    result: Sender<T>,
+}
+
+impl<T> TaskReply<T> {
+    fn run(self, task: impl FnOnce() -> T) {
+        drop(self.queued);
+        // The writer may have given up.
+        let _ = self.result.send(task());
     }
 }
 

@@ -7,7 +7,7 @@ use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome,
 
 use super::command::StreamEvent;
 use super::group::Group;
-use super::trial::UntriedCommand;
+use super::trial::UntriedWrite;
 use super::{CommandJob, Dispatch, WriteError, WriterThread, memo};
 use crate::log::EventLog;
 use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesStatus, development};
@@ -61,7 +61,9 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         request: usize,
     ) -> Option<Result<Outcome, WriteError>> {
         self.advance_rules();
-        let is_on_trial = self.critical.exist(&self.bus) || !group.untried.is_empty();
+        let is_on_trial = self.critical.exist(&self.bus)
+            || job.dispatch.ticket.is_some()
+            || !group.untried.is_empty();
         // A trial folds only the commands that are noted for it.
         if is_on_trial && group.untried.is_empty() && 0 < group.len() {
             return None;
@@ -69,10 +71,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let start = group.savepoint();
         let decided = self.decide_if_ready(group, job)?;
         if is_on_trial {
-            group.untried.push(UntriedCommand {
+            group.untried.push(UntriedWrite {
                 request,
                 start,
-                dispatch: Arc::clone(&job.dispatch),
+                dispatch: Some(Arc::clone(&job.dispatch)),
+                ticket: job.dispatch.ticket.clone(),
             });
         }
         Some(decided.or_else(|error| match error {

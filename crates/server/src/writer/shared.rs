@@ -186,7 +186,11 @@ impl WriterThread<Replica> {
             }
             Job::Cluster(job, _) => return self.change_leader(job),
             Job::Source(..) => return self.write_group(&jobs[..1]),
-            Job::Append(..) | Job::Command(..) | Job::Memos(..) | Job::Aside(_) => {
+            Job::Append(..)
+            | Job::LimitedAppend(..)
+            | Job::Command(..)
+            | Job::Memos(..)
+            | Job::Aside(_) => {
                 return self.write_group(jobs);
             }
         };
@@ -206,8 +210,8 @@ impl WriterThread<Replica> {
         self.log.begin_term(Some(leader)).map(|_| Vec::new())
     }
 
-    fn end_commands(&mut self, group: &mut Group, results: &mut [Result<Done, WriteError>]) {
-        for (request, error) in self.try_commands(group, SHARED_TRIAL_TIME) {
+    fn end_trial(&mut self, group: &mut Group, results: &mut [Result<Done, WriteError>]) {
+        for (request, error) in self.try_writes(group, SHARED_TRIAL_TIME) {
             results[request] = Err(error);
         }
     }
@@ -217,12 +221,15 @@ impl WriterThread<Replica> {
         self.follow_log();
         let (mut group, mut results) = (self.new_group(), Vec::new());
         for Pending { job, trace, .. } in jobs {
-            if !matches!(job, Job::Command(..)) {
-                self.end_commands(&mut group, &mut results);
+            if !group.shares_trial_with(job) {
+                self.end_trial(&mut group, &mut results);
             }
             results.push(match job {
                 _ if group.is_full() || self.rules.is_group_over() => break,
                 Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
+                Job::LimitedAppend(append, _) => {
+                    self.take_limited(&mut group, append, results.len()).map(Done::Append)
+                }
                 Job::Command(command, _) => {
                     match self.take_command(&mut group, command, results.len()) {
                         Some(decided) => decided.map(Done::Command),
@@ -237,7 +244,7 @@ impl WriterThread<Replica> {
             });
             group.spans.begin("append", trace);
         }
-        self.end_commands(&mut group, &mut results);
+        self.end_trial(&mut group, &mut results);
         self.stamp(&mut group)?;
         let (start, events) = (Instant::now(), group.len());
         let change = self.log.group(group.content())?;
@@ -294,7 +301,7 @@ impl Job {
             Self::Append(append, _) => {
                 append.events.iter().any(|(event, _)| event.source != OWN_SOURCE)
             }
-            Self::Command(..) | Self::Source(..) => true,
+            Self::LimitedAppend(..) | Self::Command(..) | Self::Source(..) => true,
             Self::Memos(..) | Self::Aside(_) | Self::Erase(..) | Self::Cluster(..) => false,
         }
     }
@@ -302,12 +309,16 @@ impl Job {
     /// Sends the result. The client may have hung up.
     fn answer(self, result: Result<Done, WriteError>) {
         match (self, result) {
-            (Self::Append(_, to), Ok(Done::Append(done))) => drop(to.send(Ok(done))),
+            (Self::Append(_, to) | Self::LimitedAppend(_, to), Ok(Done::Append(done))) => {
+                drop(to.send(Ok(done)));
+            }
             (Self::Command(_, to), Ok(Done::Command(done))) => drop(to.send(Ok(done))),
             (Self::Memos(_, to), Ok(Done::Memos(done))) => drop(to.send(Ok(done))),
             (Self::Source(_, to), Ok(Done::Source(done))) => drop(to.send(Ok(done))),
             (Self::Erase(_, to), Ok(Done::Erase(done))) => drop(to.send(Ok(done))),
-            (Self::Append(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Append(_, to) | Self::LimitedAppend(_, to), Err(error)) => {
+                drop(to.send(Err(error)));
+            }
             (Self::Command(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Memos(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Source(_, to), Err(error)) => drop(to.send(Err(error))),

@@ -8,7 +8,7 @@ mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use everview_core::Definitions;
 use everview_core::command::CommandBus;
@@ -18,6 +18,7 @@ use super::group::{Group, Savepoint};
 use super::{Dispatch, Job, WriteError, WriterThread};
 use crate::log::EventLog;
 use crate::slices::closing::RELATIONS;
+use crate::views::AdmissionTicket;
 pub use broken::BrokenView;
 use verdict::{Tenant, TrialCase, TriedCommand, Verdict};
 
@@ -29,6 +30,8 @@ pub(super) const OWN_TRIAL_TIME: Duration = Duration::from_secs(5);
 #[derive(Default)]
 pub(super) struct CriticalViews {
     definitions: Arc<Definitions>,
+    /// The view of each reaction.
+    pub(super) of_reactions: Arc<[String]>,
     /// The views that slices and reactions read.
     of_definitions: Vec<String>,
     /// These, and those that deciders list.
@@ -37,12 +40,15 @@ pub(super) struct CriticalViews {
     unread_types: BTreeSet<String>,
 }
 
-/// A command in a group that was not tried yet.
-pub(super) struct UntriedCommand {
-    /// The number of its request in the group.
+/// A request in a group that was not tried yet.
+pub(super) struct UntriedWrite {
+    /// Its number in the group.
     pub(super) request: usize,
     pub(super) start: Savepoint,
-    pub(super) dispatch: Arc<Dispatch>,
+    /// None for an append.
+    pub(super) dispatch: Option<Arc<Dispatch>>,
+    /// None if the sender is not limited.
+    pub(super) ticket: Option<Arc<AdmissionTicket>>,
 }
 
 impl CriticalViews {
@@ -50,7 +56,8 @@ impl CriticalViews {
         let Ok(definitions) = definitions::parse(text) else { return };
         let relations = RELATIONS.into_iter().filter(|name| definitions.view(name).is_some());
         let reactions = reactions::parse(text).ok().flatten().unwrap_or_default();
-        let watched = reactions.into_iter().map(|reaction| reaction.view);
+        self.of_reactions = reactions.into_iter().map(|reaction| reaction.view).collect();
+        let watched = self.of_reactions.iter().cloned();
         self.of_definitions = relations.map(String::from).chain(watched).collect();
         self.definitions = definitions.into();
         self.unread_types.clear();
@@ -72,37 +79,57 @@ impl CriticalViews {
 }
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
-    /// Puts the commands among some new requests first, so that one group can take them all.
+    /// Puts the commands among some new requests first, and then the limited appends, so that each kind
+    /// needs one trial.
     pub(super) fn sort_for_trial<T>(&self, requests: &mut [T], job_of: impl Fn(&T) -> &Job) {
-        if 1 < requests.len() && self.critical.exist(&self.bus) {
-            requests.sort_by_key(|request| !matches!(job_of(request), Job::Command(..)));
+        let is_limited = |request: &T| match job_of(request) {
+            Job::Command(command, _) => command.dispatch.ticket.is_some(),
+            other => matches!(other, Job::LimitedAppend(..)),
+        };
+        if 1 < requests.len() && (self.critical.exist(&self.bus) || requests.iter().any(is_limited))
+        {
+            requests.sort_by_key(|request| match job_of(request) {
+                Job::Command(..) => 0,
+                Job::LimitedAppend(..) => 1,
+                _ => 2,
+            });
         }
     }
 
-    /// Tries the commands of a group, before anything else is added to it. Returns the errors of those
-    /// that were taken out of it, by the numbers of their requests.
-    pub(super) fn try_commands(
+    /// Tries the last requests of a group, before anything else is added to it. Returns the errors of those
+    /// that were taken out of it, by their numbers.
+    pub(super) fn try_writes(
         &mut self,
         group: &mut Group,
         time: Duration,
     ) -> BTreeMap<usize, WriteError> {
-        let commands = std::mem::take(&mut group.untried);
-        if commands.is_empty() {
-            return BTreeMap::new();
+        let writes = std::mem::take(&mut group.untried);
+        let start = Instant::now();
+        let mut refusals = BTreeMap::new();
+        let mut admitted = &writes[..];
+        // Admission comes first, since the critical views are tried in the engine that serves reads.
+        if let Some((index, error)) = self.first_unadmitted(group, &writes, time) {
+            group.roll_back(writes[index].start);
+            refusals.insert(index, error);
+            admitted = &writes[..index];
         }
-        let mut refusals = self.refusals(group, &commands, time);
+        if admitted.iter().any(|write| write.dispatch.is_some()) && self.critical.exist(&self.bus) {
+            let broken = self.refusals(group, admitted, time.saturating_sub(start.elapsed()));
+            // Without those commands, the views may have room for the write that was not admitted.
+            if !broken.is_empty() {
+                refusals = broken;
+            }
+        }
         let Some(&first) = refusals.keys().next() else { return BTreeMap::new() };
-        group.roll_back(commands[first].start);
+        group.roll_back(writes[first].start);
         self.rules.forget_unwritten(&self.bus);
         let mut errors = BTreeMap::new();
-        for (index, UntriedCommand { request, dispatch, .. }) in
-            commands.iter().enumerate().skip(first)
-        {
+        for (index, write) in writes.iter().enumerate().skip(first) {
             let error = refusals.remove(&index).unwrap_or(WriteError::ViewsLate);
-            if let WriteError::ForeignGroup { .. } = error {
+            if let (WriteError::ForeignGroup { .. }, Some(dispatch)) = (&error, &write.dispatch) {
                 super::rights::remember_refusal(group, &dispatch.envelope.command);
             }
-            errors.insert(*request, error);
+            errors.insert(write.request, error);
         }
         errors
     }
@@ -111,7 +138,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     fn refusals(
         &mut self,
         group: &Group,
-        commands: &[UntriedCommand],
+        commands: &[UntriedWrite],
         time: Duration,
     ) -> BTreeMap<usize, WriteError> {
         self.critical.update(&self.bus);
@@ -124,12 +151,13 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 .any(|it| !self.critical.unread_types.contains(&it.event.event_type))
         };
         let Some(first_read) = (0..commands.len()).find(is_read) else { return BTreeMap::new() };
-        let tried = commands.iter().enumerate().map(|(index, UntriedCommand { dispatch, .. })| {
-            TriedCommand {
+        let tried = commands.iter().enumerate().filter_map(|(index, write)| {
+            let dispatch = write.dispatch.as_ref()?;
+            Some(TriedCommand {
                 events: events_of(index).iter().map(|it| (it.event.clone(), it.version)).collect(),
                 tenant: self.tenant_of(dispatch),
                 dispatch: Arc::clone(dispatch),
-            }
+            })
         });
         let case = TrialCase {
             after: group.after,

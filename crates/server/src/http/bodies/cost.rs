@@ -6,7 +6,7 @@
 use axum::extract::MatchedPath;
 use axum::http::request::Parts;
 
-use crate::http::guard::Caller;
+use crate::http::guard::{Caller, Limited};
 use crate::http::intake;
 
 /// The copies of a body's bytes on their way through the writer, the log and the views.
@@ -35,7 +35,13 @@ pub(super) fn estimate(request: &Parts, body: &[u8]) -> usize {
             let caller = request.extensions.get::<Caller>().and_then(|it| it.0.as_ref());
             let added = COPIES * (stream + caller.map_or(0, String::len));
             let size = intake::size(&request.headers, body);
-            size.events.saturating_mul(EVENT_BYTES + added).saturating_add(COPIES * size.escapes)
+            let parts = size
+                .events
+                .saturating_mul(EVENT_BYTES + added)
+                .saturating_add(COPIES * size.escapes);
+            // Admission holds further copies of the events of a limited key.
+            let is_limited = request.extensions.get::<Limited>().is_some_and(|it| it.0);
+            parts.saturating_add(if is_limited { parts.midpoint(COPIES * body.len()) } else { 0 })
         }
         "/definitions" => TOKEN_BYTES.saturating_mul(count(u8::is_ascii_punctuation)),
         "/slice" | "/erasures" => ELEMENT_BYTES * count(|byte| *byte == b','),
