@@ -45,8 +45,8 @@ use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use health::NodeTrouble;
 pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
-pub(crate) use paging::{PAGE_BYTES, Pager};
 use paging::ResponseMemory;
+pub(crate) use paging::{PAGE_BYTES, Pager, ResponseReservation};
 pub(crate) use releases::{KEPT_BYTES, Publication};
 pub(crate) use setup::NodeSetup;
 pub(crate) use supervisor::EndedPart;
@@ -67,7 +67,7 @@ pub(crate) struct Node {
     /// Locked while a board is computed, so that only one takes memory.
     pub(crate) computing_tiles: tokio::sync::Mutex<()>,
     pub(crate) readers: Readers,
-    response_memory: ResponseMemory,
+    pub(crate) response_memory: ResponseMemory,
     pub(crate) metrics: Metrics,
     pub(crate) reactions: Reactions,
     pub(crate) source: SourceWatch,

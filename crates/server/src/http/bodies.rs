@@ -45,7 +45,7 @@ pub(super) struct Memory {
     long_bodies: MemoryPool,
     low_costs: MemoryPool,
     high_costs: MemoryPool,
-    max_cost: u64,
+    budget: MemoryBudget,
     views: Views,
 }
 
@@ -57,7 +57,7 @@ impl Memory {
             long_bodies: MemoryPool::new((bytes / 4).min(256 << 20)),
             low_costs: MemoryPool::new(bytes / 8),
             high_costs: MemoryPool::new(bytes / 2),
-            max_cost: budget.max_request(),
+            budget,
             views,
         }
     }
@@ -112,8 +112,9 @@ pub(super) async fn receive(
     }
     let is_dry_run = matches!(about.uri.path(), "/definitions/dry-run" | "/app/dry-run");
     let cost = cost::estimate(&about, &bytes);
-    if memory.max_cost < cost as u64 {
-        return too_costly(cost, memory.max_cost).into_response();
+    let max_cost = memory.budget.max_request(memory.views.state().pressure.bytes);
+    if max_cost < cost as u64 {
+        return too_costly(cost, max_cost).into_response();
     }
     // A dry run may take minutes, for which others must not wait. It counts its own memory.
     let place = if is_dry_run {

@@ -1,5 +1,7 @@
 //! The addresses for views and their rows.
 
+mod body;
+
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,20 +10,20 @@ use axum::extract::{Path, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, View, write_csv};
-use everview_protocol::inquiry::saved::without_formulas;
+use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, View};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 
 use super::Problem;
 use super::guard::{Limited, Within};
-use crate::node::Node;
+use crate::node::{Node, ResponseReservation};
 use crate::output::csv_header;
 use crate::output::json::quoted;
 use crate::reads::{self, RowsError, group_column};
 use crate::slices::matches;
 use crate::views::{NotInLog, PastEngine, PastError, PointInTime, notices};
+use body::{RowsBody, find_within_memory};
 
 /// The number of rows that are returned without `limit`.
 const DEFAULT_ROWS: usize = 1_000;
@@ -290,12 +292,13 @@ pub(super) async fn read(
     if let Some(position) = selection.cursor_position() {
         reach(&node, position).await?;
     }
-    let found = reads::find(&node.views, selection, at, slice, past_engine).await;
+    let find = |selection| reads::find(&node.views, selection, at, slice.clone(), past_engine);
+    let found = find_within_memory(&node, &selection, find).await;
     // These would pass for the latest rows.
     if let Some(failure) = node.views.state().failure.filter(|_| at.is_none()) {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
     }
-    let (found, at_time) = found?;
+    let ((found, at_time), reservation) = found?;
     // Looking at the columns takes longer than most reads, so only an empty result is explained.
     let advice = match advised.filter(|_| found.rows.is_empty()) {
         Some(read) => {
@@ -303,7 +306,7 @@ pub(super) async fn read(
         }
         None => Vec::new(),
     };
-    Ok(write(found, at_time.filter(|at| at.left_out > 0), &advice, form))
+    Ok(write(found, at_time.filter(|at| at.left_out > 0), &advice, form, reservation))
 }
 
 /// Returns a caller's read with the parameters `offset` and `count`.
@@ -372,46 +375,41 @@ async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
 }
 
 /// Returns the response with the rows. `lacking` tells of events that the views at a time leave out.
-fn write(found: Found, lacking: Option<AtTime>, advice: &[&str], form: RowFormat) -> Response {
+fn write(
+    found: Found,
+    lacking: Option<AtTime>,
+    advice: &[&str],
+    form: RowFormat,
+    reservation: Option<ResponseReservation>,
+) -> Response {
     let (position, digest) = (found.as_of.position, found.as_of.digest);
-    let mut out = String::new();
+    let mut prefix = String::new();
+    let mut suffix = String::new();
     let kind = match form {
         RowFormat::Json => {
-            out = format!("{{\"position\":{},\"digest\":\"{digest}\",\"rows\":[", position.get());
-            for (index, row) in found.rows.iter().enumerate() {
-                out.push_str(if index == 0 { "\n" } else { ",\n" });
-                found.columns.write_object(row, &mut out);
-            }
-            out.push(']');
+            prefix =
+                format!("{{\"position\":{},\"digest\":\"{digest}\",\"rows\":[", position.get());
+            suffix.push(']');
             if let Some(next) = &found.next {
-                out.push_str(",\"next\":");
-                out.push_str(&quoted(next));
+                suffix.push_str(",\"next\":");
+                suffix.push_str(&quoted(next));
             }
-            write_summary(found.matching, found.left_out.as_ref(), &mut out);
-            write_stale(found.stale, &mut out);
+            write_summary(found.matching, found.left_out.as_ref(), &mut suffix);
+            write_stale(found.stale, &mut suffix);
             if let Some(at) = lacking {
                 let notice = quoted(&at.to_string());
-                let _ = write!(out, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
+                let _ = write!(suffix, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
             }
             if !advice.is_empty() {
                 let warnings = advice.iter().map(|it| format!("unlike in PostgreSQL, {it}"));
-                let _ = write!(out, ",\"warnings\":{}", warnings.collect::<Value>());
+                let _ = write!(suffix, ",\"warnings\":{}", warnings.collect::<Value>());
             }
-            out.push_str("}\n");
+            suffix.push_str("}\n");
             "application/json"
         }
-        RowFormat::Ndjson => {
-            for row in &found.rows {
-                found.columns.write_object(row, &mut out);
-                out.push('\n');
-            }
-            "application/x-ndjson"
-        }
+        RowFormat::Ndjson => "application/x-ndjson",
         RowFormat::Csv => {
-            out = csv_header(&found.columns);
-            for row in &found.rows {
-                write_csv(&without_formulas(row), &mut out);
-            }
+            prefix = csv_header(&found.columns);
             "text/csv; charset=utf-8"
         }
     };
@@ -425,7 +423,9 @@ fn write(found: Found, lacking: Option<AtTime>, advice: &[&str], form: RowFormat
     let left_out = lacking.map(|at| [("everview-left-out", at.left_out.to_string())]);
     let errors = found.left_out.map(|it| [("everview-errors", it.rows.to_string())]);
     let stale = (found.stale > 0).then(|| [("everview-stale", found.stale.to_string())]);
-    (headers, next, count, left_out, errors, stale, out).into_response()
+    let rows = found.rows.into_iter().enumerate();
+    let body = RowsBody { format: form, columns: found.columns, rows, prefix, suffix, reservation };
+    (headers, next, count, left_out, errors, stale, body.into_body()).into_response()
 }
 
 /// Appends the number of stale rows as a field of JSON, unless it is 0.

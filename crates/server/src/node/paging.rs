@@ -27,14 +27,18 @@ const RESERVATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The pool that the responses of a node share. Its reservations expire.
 #[derive(Debug, Clone)]
-pub(super) struct ResponseMemory(MemoryPool);
+pub(crate) struct ResponseMemory(MemoryPool);
 
 /// Some of that memory, which is free again when this is dropped.
-type ResponseReservation = oneshot::Sender<()>;
+pub(crate) type ResponseReservation = oneshot::Sender<()>;
 
 impl ResponseMemory {
     pub(super) fn new(budget: MemoryBudget) -> Self {
         Self(MemoryPool::new(budget.requests() / 4 * 3))
+    }
+
+    pub(crate) async fn reserve(&self, bytes: u64) -> ResponseReservation {
+        with_timeout(self.0.reserve(bytes.try_into().unwrap_or(usize::MAX)).await)
     }
 
     fn try_reserve(&self, bytes: usize) -> Option<ResponseReservation> {

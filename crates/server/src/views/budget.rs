@@ -10,6 +10,9 @@ const WINDOW_BYTES: u64 = 16 << 20;
 /// The bytes that are left for the log, the feed and requests, within an eighth and a half of all.
 const OWN_BYTES: u64 = 128 << 20;
 
+/// The bytes of a node without views and requests: its code, its window and the caches of its log.
+const IDLE_BYTES: u64 = 96 << 20;
+
 /// The least memory within which a node handles each request that it accepts.
 const MIN_BOUNDED_BYTES: u64 = 384 << 20;
 
@@ -44,10 +47,16 @@ impl MemoryBudget {
         OWN_BYTES.clamp(self.bytes / 8, self.bytes / 2)
     }
 
-    /// Returns the most bytes that one request may need. A small node takes as much as a larger one,
-    /// since each must accept the largest event.
-    pub(crate) fn max_request(self) -> u64 {
-        self.bytes.max(MIN_BOUNDED_BYTES)
+    /// Returns the most bytes that one request may need beside views of so many bytes. A small node takes
+    /// as much as a larger one, since each must accept the largest event.
+    pub(crate) fn max_request(self, views: u64) -> u64 {
+        self.bytes.max(MIN_BOUNDED_BYTES) - views.min(self.views())
+    }
+
+    /// Returns the same for the rows of a response. Unlike the cost of a request, theirs has no margin
+    /// for the rest of the node.
+    pub(crate) fn max_response(self, views: u64) -> u64 {
+        self.max_request(views) - IDLE_BYTES
     }
 
     /// Returns the bytes of all engines together.

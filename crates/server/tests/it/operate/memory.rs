@@ -1,7 +1,10 @@
 //! The peak of a node's resident memory under the largest requests, as Linux counts it.
 
+use std::io::{BufRead as _, BufReader};
 use std::sync::Barrier;
 use std::{fs, io, thread};
+
+use serde_json::{Value, json};
 
 use super::{Machine, Node, VIEWS};
 
@@ -91,6 +94,42 @@ fn many_readers_of_the_largest_events_get_them_all_within_the_memory() {
     });
 
     assert!(lengths.iter().all(|length| length >> 20 == 30), "{lengths:?}");
+    node.assert_peak_fits();
+}
+
+#[test]
+fn many_readers_of_large_rows_get_them_all_within_the_memory() {
+    let machine = Machine::new();
+    let views = "[views.texts]\nkey = 'id'\non.Noted.set.text = 'data.text'\n\
+        [views.copies]\nsql = 'SELECT c.subject, t.text FROM cards c CROSS JOIN texts t'\n";
+    machine.write("views.toml", &[VIEWS, views].concat());
+    let node = machine.serve(&format!("serve --views views.toml --memory {MEMORY_MIB}"));
+    let text = "x".repeat(50_000);
+    let noted = json!({ "id": "text", "source": "/s", "type": "Noted", "subject": "s",
+        "data": { "text": text } });
+    let paid = |n| {
+        json!({ "id": format!("{n}"), "source": "/s", "type": "Paid",
+            "subject": format!("c{n:04}"), "data": { "n": 1 } })
+    };
+    assert_eq!(node.post("/events", &(0..9_000).map(paid).chain([noted]).collect()), 201);
+    let line = |n| format!("{{\"subject\":\"c{n:04}\",\"text\":\"{text}\"}}");
+    let read = || {
+        let url = format!("http://{}/views/copies?limit=400&format=ndjson", node.address);
+        let response = node.agent.get(url).header("accept-encoding", "identity").call().unwrap();
+        let lines = BufReader::new(response.into_body().into_reader()).lines();
+        assert!(lines.map(Result::unwrap).eq((0..400).map(line)));
+    };
+
+    thread::scope(|scope| (0..READERS).for_each(|_| drop(scope.spawn(read))));
+
+    let page: Value =
+        serde_json::from_str(&node.get("/views/copies?limit=50&count=true").1).unwrap();
+    assert_eq!([&page["rows"][49]["subject"], &page["count"]], [&json!("c0049"), &json!(9_000)]);
+    // The latest rows are scanned in steps, and those at a position are not.
+    for query in ["limit=9000", "limit=9000&at=9001"] {
+        let (status, problem) = node.get(&format!("/views/copies?{query}"));
+        assert!(status == 400 && problem.contains("rows-too-large"), "{problem}");
+    }
     node.assert_peak_fits();
 }
 
