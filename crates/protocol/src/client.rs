@@ -7,6 +7,7 @@
 mod address;
 mod agreement;
 mod decision;
+mod digests;
 mod exchange;
 mod following;
 mod keeping;
@@ -20,6 +21,7 @@ mod predictions;
 mod queue;
 mod renewal;
 mod slice;
+mod slice_check;
 mod snapshot;
 
 use alloc::collections::VecDeque;
@@ -45,6 +47,7 @@ pub use predictions::{Ahead, CommandStage, Predictions};
 use queue::Queue;
 use renewal::Renewal;
 pub use slice::Identity;
+use slice_check::SliceCheck;
 use snapshot::SnapshotState;
 
 /// The longest time between two steps, in milliseconds.
@@ -102,6 +105,7 @@ pub struct Client {
     renewal: Renewal,
     mirror: Option<Mirror>,
     agreement: Agreement,
+    slice_check: SliceCheck,
     queue: Queue,
     keeping: KeepState,
     snapshot: SnapshotState,
@@ -134,6 +138,7 @@ impl Client {
             renewal: Renewal::default(),
             mirror: None,
             agreement: Agreement::default(),
+            slice_check: SliceCheck::default(),
             queue: Queue::default(),
             keeping: KeepState::default(),
             snapshot: SnapshotState::default(),
@@ -149,6 +154,11 @@ impl Client {
     /// Keeps trying to reach the server however long that takes, unless it refuses.
     pub const fn be_patient(&mut self) {
         self.opening.is_patient = true;
+    }
+
+    /// Lets commands wait while the token is refused, for a driver that stores them for the next login.
+    pub const fn outlast_login(&mut self) {
+        self.queue.outlasts_login = true;
     }
 
     /// Handles an input at the time `now`.

@@ -9,6 +9,8 @@
 mod application;
 mod cluster;
 mod decode;
+#[doc(hidden)]
+pub mod digests;
 mod link;
 mod merge;
 mod mirror;
@@ -127,10 +129,10 @@ pub struct PulseNotes {
 impl PulseNotes {
     /// Appends a heartbeat with these notes to `out` in the format of server-sent events.
     pub fn write(&self, pulse: &Pulse, out: &mut String) {
-        out.push_str("event: heartbeat\ndata: ");
-        pulse.write(out);
-        // The notes are further members of the same object.
-        out.pop();
+        digests::write_heartbeat(pulse, self, None, out);
+    }
+
+    fn write_members(&self, out: &mut String) {
         if let Some(definitions) = self.definitions {
             // Writing to a String cannot fail, here and below.
             let _ = write!(out, ",\"definitions\":\"{definitions}\"");
@@ -150,7 +152,6 @@ impl PulseNotes {
         if self.is_closed {
             out.push_str(",\"closed\":true");
         }
-        out.push_str("}\n\n");
     }
 }
 

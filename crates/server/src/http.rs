@@ -60,6 +60,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(events::follow, events::append))
         .routes(routes!(events::follow_stream, events::append_to))
         .routes(routes!(slice::follow, slice::compare))
+        .routes(routes!(slice::check::check_slice))
         .routes(routes!(slice::snapshot::slice_snapshot))
         .routes(routes!(erasure::erase))
         .routes(routes!(erasure::erase_all))

@@ -22,6 +22,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use everview_cluster::{Lineage, Role};
 use everview_core::{Digest, Position};
+use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
 use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
 use tokio::sync::watch;
 
@@ -105,6 +106,7 @@ struct LastHeartbeat {
     /// The position and digest of the views, as they were last read.
     views: (Position, Digest),
     lineage: Lineage,
+    has_projectors: bool,
     text: Bytes,
 }
 
@@ -223,33 +225,52 @@ impl Node {
         if last.lineage == self.feed.history().lineage() {
             last.text
         } else {
-            self.keep_heartbeat(self.pulse(), None)
+            self.keep_heartbeat(
+                self.pulse(),
+                None,
+                last.has_projectors.then(ViewDigests::default).as_ref(),
+            )
         }
+    }
+
+    /// Returns true if the node had views in Rust at its last heartbeat.
+    pub(crate) fn has_projectors(&self) -> bool {
+        self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).has_projectors
     }
 
     /// Reads the digest of the views and prepares the next heartbeat.
     pub(crate) async fn refresh_heartbeat(&self) {
         let lineage = self.feed.history().lineage();
-        let latest = self.views.run_on_latest(|engine| (engine.position(), engine.digest()));
-        let latest = latest.await.ok();
+        let latest = self.views.run_on_latest(|engine| {
+            ((engine.position(), engine.digest()), ViewDigests::of(engine))
+        });
+        let (latest, digests) = latest.await.ok().unzip();
         let mut pulse = self.pulse();
         if let Some(views) = latest {
             (pulse.position, pulse.digest) = views;
         }
-        self.keep_heartbeat(pulse, latest.map(|_| lineage));
+        self.keep_heartbeat(pulse, latest.map(|_| lineage), digests.flatten().as_ref());
     }
 
     /// Keeps a heartbeat and returns it. `digested` is the lineage in which its digest was read.
-    fn keep_heartbeat(&self, mut pulse: Pulse, digested: Option<Lineage>) -> Bytes {
+    fn keep_heartbeat(
+        &self,
+        mut pulse: Pulse,
+        digested: Option<Lineage>,
+        mut digests: Option<&ViewDigests>,
+    ) -> Bytes {
         let views = (pulse.position, pulse.digest);
+        let has_projectors = digests.is_some();
         // The rows from before an erasure are not a follower's, which would load the log anew.
         if digested != Some(pulse.lineage) {
             pulse.digest = Digest::default();
+            digests = None;
         }
         let mut text = String::new();
-        self.pulse_notes(false).write(&pulse, &mut text);
+        write_heartbeat(&pulse, &self.pulse_notes(false), digests, &mut text);
         let text = Bytes::from(text);
-        let last = LastHeartbeat { views, lineage: pulse.lineage, text: text.clone() };
+        let last =
+            LastHeartbeat { views, lineage: pulse.lineage, has_projectors, text: text.clone() };
         *self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner) = last;
         text
     }

@@ -10,6 +10,7 @@ mod index;
 mod lists;
 mod preview;
 mod relations;
+mod replay;
 mod sampling;
 mod snapshot;
 
@@ -31,6 +32,7 @@ pub(crate) use index::{
 use preview::Logins;
 pub(crate) use preview::preview;
 pub(crate) use relations::Relations;
+use replay::ReplayBudget;
 use sampling::Samples;
 pub(crate) use sampling::sample_slices;
 pub(crate) use snapshot::NoSnapshot;
@@ -76,6 +78,7 @@ pub(crate) struct Slices {
     /// True once somebody has asked for a slice.
     is_wanted: AtomicBool,
     snapshot_turns: SnapshotTurns,
+    replay_budget: ReplayBudget,
 }
 
 #[derive(Debug, Default)]

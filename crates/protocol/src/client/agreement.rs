@@ -2,8 +2,8 @@
 //!
 //! Heartbeats have a digest of each. If the rows differ, the likely cause is new definitions, so
 //! these are read. Only if they are the same, and the difference lasts, is the log loaded anew.
+//! The view of a projector is reported as outdated instead, since the same code would fold it again.
 
-use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::String;
@@ -12,13 +12,15 @@ use alloc::vec::Vec;
 use everview_core::json::Json;
 use everview_core::{Definitions, Digest, Engine, Position, ReadError};
 
+use super::digests::DigestHistory;
 use super::exchange::Purpose;
 use super::{Client, ClientOutput, Phase, STALE_MS, Status, outdated};
 use crate::definitions;
 use crate::wire::{Link, Proof};
 
-/// The most positions whose digests are remembered.
-const REMEMBERED: usize = 500;
+/// The time for which the rows of a projector differ before it is outdated, in milliseconds. A node
+/// sends the same digests for half a second, also if its upcasters change meanwhile.
+const OUTDATED_MS: i64 = 750;
 
 /// The least time between two reloads, in milliseconds. A difference may have a lasting cause.
 const RELOAD_MS: i64 = 600_000;
@@ -46,9 +48,11 @@ pub(super) struct Agreement {
     pub(super) is_of_other_page: bool,
     /// The engine's definitions at the last comparison with them, and the views that were outdated.
     outdated: Option<(Definitions, Vec<String>)>,
-    /// The latest positions of the views here with their digests. The server reports its own when
-    /// more events have arrived already.
-    digests: VecDeque<(Position, Digest)>,
+    /// The views that are outdated because a projector is, and both kinds together.
+    by_projectors: Vec<String>,
+    all_outdated: Vec<String>,
+    projectors_differ_since: Option<i64>,
+    digests: DigestHistory,
     /// The last comparison: its position, the digest here, and the server's.
     check: Option<(Position, Digest, Digest)>,
     /// The times of the first and the last comparison that differed, since one was equal.
@@ -66,6 +70,26 @@ impl Agreement {
         self.text = text.into();
         self.theirs = definitions::parse(text).ok().map(Rc::new);
         self.outdated = None;
+        self.merge_outdated();
+    }
+
+    pub(super) fn set_outdated(&mut self, by_projectors: Vec<String>) {
+        self.by_projectors = by_projectors;
+        self.merge_outdated();
+    }
+
+    fn merge_outdated(&mut self) {
+        let mut all = self.outdated.as_ref().map(|(_, views)| views.clone()).unwrap_or_default();
+        all.retain(|view| !self.by_projectors.contains(view));
+        all.extend_from_slice(&self.by_projectors);
+        all.retain(|view| !definitions::slices::is_about_rights(view));
+        self.all_outdated = all;
+    }
+
+    /// Returns true if the projectors of an engine get the events as those of the server do.
+    pub(super) fn has_upcasters_of(&self, engine: &Engine) -> bool {
+        let own = &engine.definitions().upcasters;
+        !self.is_outdated && self.theirs.as_ref().is_some_and(|theirs| theirs.upcasters == *own)
     }
 
     fn find_outdated(&mut self, engine: &Engine) {
@@ -75,6 +99,7 @@ impl Agreement {
             let views =
                 outdated::views(engine, theirs, self.text.ends_with(definitions::OF_MODULE));
             self.outdated = Some((engine.definitions().clone(), views));
+            self.merge_outdated();
         }
     }
 
@@ -84,7 +109,8 @@ impl Agreement {
     }
 
     pub(super) fn forget_digests(&mut self) {
-        self.digests.clear();
+        self.digests = DigestHistory::default();
+        self.projectors_differ_since = None;
         (self.check, self.doubt, self.is_apart) = (None, None, false);
     }
 
@@ -107,8 +133,8 @@ impl Client {
     pub fn compare(&mut self, engine: &Engine) {
         self.check_own_views(engine);
         self.note_upcasters(engine);
-        let (is_live, agreement) = (self.status() == Status::Live, &mut self.agreement);
-        let Some(link) = self.mirror.as_ref().map(crate::wire::Mirror::link) else { return };
+        let Some(is_slice) = self.link().map(|link| link.proof().is_some()) else { return };
+        let agreement = &mut self.agreement;
         let are_own =
             |known: &Option<Rc<Definitions>>| known.as_deref() == Some(engine.definitions());
         let is_same = are_own(&agreement.theirs);
@@ -132,34 +158,45 @@ impl Client {
         if is_same {
             agreement.shared.clone_from(&agreement.theirs);
         }
-        let mut views = engine.views();
-        let is_whole = views
-            .by_ref()
-            .take(engine.definitions().views.len())
-            .all(|view| view.failure().is_none())
-            && views.next().is_none()
-            && engine.absent_views().is_empty();
-        if !is_same || !is_whole || self.filter.is_some() || link.proof().is_some() {
+        if is_slice {
+            agreement.forget_digests();
+            self.check_slice(engine);
+        } else {
+            self.compare_rows(engine, is_same);
+        }
+    }
+
+    /// Compares the views that both sides have. Declared ones count only with the same definitions.
+    fn compare_rows(&mut self, engine: &Engine, has_same_definitions: bool) {
+        let is_live = self.status() == Status::Live;
+        let agreement = &mut self.agreement;
+        let Some(link) = self.mirror.as_ref().map(crate::wire::Mirror::link) else { return };
+        let theirs = link.decoder.digests.as_ref();
+        let has_upcasters = agreement.has_upcasters_of(engine);
+        // Between two requests, it is unknown whether the node has projectors.
+        let may_have_projectors = theirs.is_some() || is_live && !link.decoder.has_heartbeat;
+        let is_comparable = has_same_definitions || has_upcasters && may_have_projectors;
+        let has_failed = engine.views().any(|view| view.failure().is_some());
+        if !is_comparable || has_failed || self.filter.is_some() {
             return agreement.forget_digests();
         }
-        let (here, digests) = (link.position(), &mut agreement.digests);
-        let is_current = engine.position() == here && engine.head() == here;
-        if is_current && digests.back().is_none_or(|(last, _)| *last != here) {
-            if digests.len() == REMEMBERED {
-                digests.pop_front();
-            }
-            digests.push_back((here, engine.digest()));
-        }
+        agreement.digests.record(engine, link.position(), has_same_definitions);
         // A node tells zeros while it does not know its digest, as after its start or an erasure.
-        let pulse = link.pulse().filter(|pulse| is_live && pulse.digest != Digest::default());
-        let Some(pulse) = pulse else { return };
-        let Some(&(position, own)) = digests.iter().rfind(|(at, _)| *at == pulse.position) else {
-            return;
-        };
-        agreement.check = Some((position, own, pulse.digest));
+        let pulse = link.pulse().filter(|pulse| pulse.digest != Digest::default());
+        let Some(pulse) = pulse.filter(|_| is_live && link.decoder.has_heartbeat) else { return };
+        let Some(found) = agreement.digests.compare(engine, pulse, theirs) else { return };
+        if let Some(views) = found.outdated.filter(|_| has_upcasters) {
+            let since = agreement.projectors_differ_since.unwrap_or(self.heard);
+            agreement.projectors_differ_since = (!views.is_empty()).then_some(since);
+            if views.is_empty() || OUTDATED_MS <= self.heard - since {
+                agreement.set_outdated(views);
+            }
+        }
+        agreement.check = found.sums.map(|(own, other)| (pulse.position, own, other));
+        let differs = found.sums.is_some_and(|(own, other)| own != other);
         let first = agreement.doubt.map_or(self.heard, |(first, _)| first);
-        agreement.doubt = (own != pulse.digest).then_some((first, self.heard));
-        agreement.is_apart &= own != pulse.digest;
+        agreement.doubt = differs.then_some((first, self.heard));
+        agreement.is_apart &= differs;
     }
 
     /// Returns true from the news that the server has other definitions until the engine is given them.
@@ -172,11 +209,10 @@ impl Client {
         (is_outdated || is_new) && !self.target.has_views
     }
 
-    /// Returns the views of [an application](super::Target::app) whose rows differ from the node's, since that has
-    /// another version of it.
+    /// Returns the views whose rows differ from the node's, since that has another version of
+    /// [the application](super::Target::app) or of a projector.
     pub fn outdated_views(&self) -> &[String] {
-        let known = self.agreement.outdated.as_ref().filter(|_| !self.agreement.is_of_other_page);
-        known.map_or(&[], |(_, views)| views)
+        if self.agreement.is_of_other_page { &[] } else { &self.agreement.all_outdated }
     }
 
     /// Returns the last comparison of rows: its position, the digest here, and the server's.
@@ -250,6 +286,7 @@ impl Client {
 
     /// Handles an answer to `GET /definitions` or `GET /views`.
     pub(super) fn hear_views(&mut self, purpose: Purpose, text: &str, json: Json<'_>) {
+        let lists_digests = self.link().is_some_and(|link| link.decoder.digests.is_some());
         let agreement = &mut self.agreement;
         if purpose == Purpose::Definitions {
             agreement.is_outdated = false;
@@ -267,7 +304,8 @@ impl Client {
         let is_unset = |value: Option<Json<'_>>| value.is_none_or(Json::is_null);
         let is_comparable = is_unset(json.get("building"))
             && views().all(|view| is_unset(view.get("failure")))
-            && agreement.theirs.as_ref().is_some_and(|it| it.views.len() == views().count());
+            && (lists_digests
+                || agreement.theirs.as_ref().is_some_and(|it| it.views.len() == views().count()));
         if !is_comparable || !agreement.is_difference_lasting() {
             return;
         }

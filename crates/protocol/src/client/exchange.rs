@@ -35,6 +35,7 @@ pub(super) enum Purpose {
     Views,
     Commands,
     Snapshot,
+    SliceCheck,
     /// The events, with the number that the link gave this request.
     Events(u64),
     /// The command with this ticket.
@@ -281,7 +282,7 @@ impl Client {
     pub(super) fn silence(&self) -> Option<String> {
         let silent = self.exchanges.iter().find(|exchange| match exchange.purpose {
             Purpose::Source if exchange.is_stream => false,
-            Purpose::Command(_) | Purpose::Batch if exchange.is_sent => false,
+            Purpose::Command(_) | Purpose::Batch | Purpose::SliceCheck if exchange.is_sent => false,
             Purpose::Events(_) if exchange.is_stream => self.now - self.heard > STALE_MS,
             _ => self.now - exchange.alive > STALE_MS,
         })?;
@@ -319,6 +320,7 @@ impl Client {
             Purpose::Batch => self.hear_batch(node, json, setback),
             Purpose::Source => self.lose_opening(setback),
             Purpose::Snapshot => self.hear_snapshot(Err(setback.error.message)),
+            Purpose::SliceCheck => self.slice_check.receive(json),
             Purpose::Cluster if self.mirror.is_some() && is_read => self.hear_nodes(node, json),
             _ if self.mirror.is_some() && is_read => self.hear_views(purpose, &text, json),
             // They are asked for again as long as there is a reason to.

@@ -51,6 +51,7 @@ impl Client {
     /// [`ClientInput::Written`](super::ClientInput::Written), and outlasts an expired token.
     pub const fn keep(&mut self) {
         self.keeping.is_on = true;
+        self.outlast_login();
     }
 
     /// Lets a new client go on from [`Kept::head`] and the texts of [`Client::kept_events`]. It becomes

@@ -214,7 +214,8 @@ pub struct ClientError {
 }
 
 impl ClientError {
-    pub(super) fn new(code: &str, message: String) -> Self {
+    #[doc(hidden)]
+    pub fn new(code: &str, message: String) -> Self {
         Self { code: code.into(), message, field: None, breakage: None }
     }
 }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Clause, Definitions, Engine, TableDefinition, Upcaster, View, ViewDefinition};
 
-use crate::definitions::slices::{expressions, is_about_rights};
+use crate::definitions::slices::expressions;
 
 /// Returns the views of an engine whose rows would differ with a node's definitions. Further views and indexes make no
 /// difference, nor do further columns that cannot quarantine an event.
@@ -20,10 +20,16 @@ pub(super) fn views(engine: &Engine, theirs: &Definitions, are_of_module: bool) 
         (Some(_), None) => are_of_module && is_replaced(engine, theirs, *view),
         (None, _) => false,
     };
-    let differing: Vec<&str> = engine.views().filter(differs).map(View::name).collect();
-    let is_affected = |name: &&str| engine.basis(&[name]).names().any(|it| differing.contains(&it));
-    let names = engine.views().map(View::name).filter(|name| !is_about_rights(name));
-    names.filter(is_affected).map(Into::into).collect()
+    let differing: Vec<String> =
+        engine.views().filter(differs).map(|it| it.name().into()).collect();
+    with_readers(engine, &differing)
+}
+
+/// Returns some views together with all that read them.
+pub(super) fn with_readers(engine: &Engine, views: &[String]) -> Vec<String> {
+    let is_affected =
+        |name: &&str| views.iter().any(|view| engine.basis(&[name]).names().any(|it| it == view));
+    engine.views().map(View::name).filter(is_affected).map(Into::into).collect()
 }
 
 fn is_same_table(one: &TableDefinition, other: &TableDefinition, columns: &[String]) -> bool {

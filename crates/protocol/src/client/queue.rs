@@ -50,6 +50,8 @@ pub(super) struct Queue {
     batch_bytes: usize,
     /// True from the refusal of a batch until the queue is empty.
     sends_singly: bool,
+    /// True if a command is sent again after its token was refused.
+    pub(super) outlasts_login: bool,
 }
 
 #[derive(Debug)]
@@ -266,7 +268,7 @@ impl Client {
         };
         let is_final = if has_command { is_refusal(json, &setback) } else { setback.is_final() };
         // A kept command waits for the next login.
-        let is_expired = self.keeping.is_on && setback.status == Some(401);
+        let is_expired = self.queue.outlasts_login && setback.status == Some(401);
         if outcome.is_none() && (!is_final || is_expired) {
             if let Some(status) = setback.status.filter(|_| !is_problem(json)) {
                 let name = self.name_of(node);

@@ -4,6 +4,7 @@ mod commands;
 mod keeping;
 mod phases;
 mod pieces;
+mod projectors;
 mod snapshots;
 mod transactions;
 mod waiting;

@@ -7,6 +7,7 @@ use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::json::Json;
 use everview_core::{Digest, Epoch, Position};
 
+use super::digests::ViewDigests;
 use super::piece::Piece;
 use super::{Frame, Pulse, PulseNotes, SliceSum};
 
@@ -77,6 +78,9 @@ pub struct Decoder {
     piece: Option<Piece>,
     /// The notes of the latest heartbeat.
     pub(crate) notes: PulseNotes,
+    /// Its digests of single views, which only a node with views in Rust sends.
+    pub(crate) digests: Option<ViewDigests>,
+    pub(crate) has_heartbeat: bool,
     /// The reason that the node gave for ending the connection.
     pub(crate) problem: Option<String>,
     /// True once a message was ignored that no node sends.
@@ -215,6 +219,8 @@ impl Decoder {
         let data = Json::parse(&self.data).map_err(|_| self.wrong("JSON"))?;
         if self.event == "heartbeat" {
             let definitions = data.get("definitions").and_then(|text| bits(&text.as_str()?));
+            self.digests = data.get("digests").map(ViewDigests::from_json);
+            self.has_heartbeat = true;
             self.notes = PulseNotes {
                 definitions: definitions.map(Digest::from_u128),
                 followers: number(data, "followers"),

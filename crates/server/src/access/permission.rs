@@ -116,7 +116,7 @@ impl Need {
                 | "/status",
             )
             // Each command of a batch is checked again.
-            | ("POST", "/slice" | "/commands") => (Read, Target::Slice),
+            | ("POST", "/slice" | "/slice/check" | "/commands") => (Read, Target::Slice),
             (
                 "GET",
                 "/events"

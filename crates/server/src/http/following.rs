@@ -10,6 +10,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use everview_cluster::History;
 use everview_core::{Digest, Position};
+use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
 use everview_protocol::wire::{Frame, PulseNotes, transaction};
 use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
@@ -260,7 +261,9 @@ pub(super) fn heartbeat(
     }
     notes.is_closed = own.is_closed;
     (notes.sent, notes.sum) = (own.sent, own.sum);
-    notes.write(&pulse, &mut text);
+    // An empty list lets the follower of a slice know that `/slice/check` has something to compare.
+    let digests = node.has_projectors().then(ViewDigests::default);
+    write_heartbeat(&pulse, &notes, digests.as_ref(), &mut text);
     text.into()
 }
 

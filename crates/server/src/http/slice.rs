@@ -1,5 +1,6 @@
 //! The address at which a key or token follows its slice. `everview_protocol::wire` has the messages.
 
+pub(super) mod check;
 mod sending;
 pub(super) mod snapshot;
 

@@ -20,7 +20,7 @@ const MAX_USERS: usize = 16;
 
 /// The events, and the bytes of their JSON, of the largest slice that is compared.
 pub(super) const MAX_EVENTS: u64 = 20_000;
-const MAX_BYTES: usize = 8 << 20;
+pub(super) const MAX_BYTES: usize = 8 << 20;
 
 /// The pause before each round.
 const PAUSE: Duration = Duration::from_secs(1);

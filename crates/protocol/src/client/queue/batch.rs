@@ -82,7 +82,7 @@ impl Client {
             self.queue.sends_singly |=
                 setback.status == Some(200) || setback.is_final() && setback.status != Some(401);
             // Each command needs its own response to a token that is refused.
-            self.queue.sends_singly |= setback.status == Some(401) && !self.keeping.is_on;
+            self.queue.sends_singly |= setback.status == Some(401) && !self.queue.outlasts_login;
             self.try_again(node, setback);
         }
     }

@@ -44,7 +44,7 @@ pub(super) fn estimate(request: &Parts, body: &[u8]) -> usize {
             parts.saturating_add(if is_limited { parts.midpoint(COPIES * body.len()) } else { 0 })
         }
         "/definitions" => TOKEN_BYTES.saturating_mul(count(u8::is_ascii_punctuation)),
-        "/slice" | "/erasures" => ELEMENT_BYTES * count(|byte| *byte == b','),
+        "/slice" | "/slice/check" | "/erasures" => ELEMENT_BYTES * count(|byte| *byte == b','),
         "/commands" | "/commands/{type}" => {
             VALUE_BYTES * count(|byte| *byte == b',')
                 + ELEMENT_BYTES * count(|byte| matches!(byte, b'{' | b'['))

@@ -86,7 +86,7 @@ fn every_address_needs_a_key_with_the_right_role() {
             path.replace("{stream}", "o-1").replace("{view}", "none").replace("{type}", "None");
         let address = address.replace("{version}", "1");
         // With a valid cursor, the answer would not end.
-        let address = address.replace("/slice", "/slice?after=none");
+        let address = if path == "/slice" { "/slice?after=none".into() } else { address };
         for method in ["GET", "POST", "PUT", "DELETE"] {
             if item.get(method.to_lowercase()).is_none() {
                 continue;
@@ -109,6 +109,7 @@ fn every_address_needs_a_key_with_the_right_role() {
                 || matches!(
                     &**path,
                     "/slice"
+                        | "/slice/check"
                         | "/commands"
                         | "/boards/answer"
                         | "/boards/tiles"
