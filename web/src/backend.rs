@@ -1,12 +1,13 @@
 //! The page's end of the connection to the worker.
 //!
 //! Messages cross as bytes: both ends are of one build, and reading objects takes far more code. Questions
-//! about tiles cross as the objects that a node takes too.
+//! about tiles cross as the objects that a node takes too. A boolean says whether the page runs.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 
+use everview_driver::{PageChange, PageWatch};
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Reply, Request, Told, Update};
 use gloo::events::EventListener;
@@ -32,6 +33,7 @@ pub(crate) struct Backend {
     /// The messages that wait until the worker listens; `None` once it does.
     unsent: RefCell<Option<Vec<JsValue>>>,
     listeners: RefCell<Vec<EventListener>>,
+    _page: PageWatch,
 }
 
 impl Backend {
@@ -44,7 +46,7 @@ impl Backend {
         let options = WorkerOptions::new();
         options.set_type(WorkerType::Module);
         let worker = Worker::new_with_options(&worker_script(), &options)?;
-        let backend = Rc::new(Self {
+        let backend = Rc::new_cyclic(|backend| Self {
             worker,
             asked: Cell::new(0),
             keeps_order: Cell::new(false),
@@ -52,6 +54,7 @@ impl Backend {
             waiting_tiles: RefCell::default(),
             unsent: RefCell::new(Some(Vec::new())),
             listeners: RefCell::default(),
+            _page: watch_page(Weak::clone(backend)),
         });
         listen(&backend, Rc::new(react));
         Ok(backend)
@@ -105,6 +108,18 @@ impl Backend {
             Told::Update(update) => react(update),
         }
     }
+}
+
+/// Passes the page's changes on to the worker, which has the connections.
+fn watch_page(backend: Weak<Backend>) -> PageWatch {
+    PageWatch::new(move |change| {
+        let Some(backend) = backend.upgrade() else { return };
+        match change {
+            PageChange::Leave => backend.post(JsValue::FALSE),
+            PageChange::Return => backend.post(JsValue::TRUE),
+            _ => backend.ask(Request::Wake, None, drop),
+        }
+    })
 }
 
 fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {

@@ -234,9 +234,6 @@ impl Store {
         store.keep_zoom();
         store.keep_moments();
         store.keep_in_sight();
-        for event in ["online", "visibilitychange"] {
-            crate::dom::on_window(event, move |_| store.send(Request::Wake));
-        }
         store
     }
 

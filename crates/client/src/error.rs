@@ -44,6 +44,15 @@ pub enum Error {
     /// A node has refused a follower or its command. The error has the code of its response.
     #[error(transparent)]
     Node(#[from] ClientError),
+    /// A function has panicked with this message, and the follower is closed.
+    #[error("the follower has stopped after a panic: {0}")]
+    Panicked(String),
+    /// The command was withdrawn. If it had reached a node already, it may still be carried out.
+    #[error("the command was withdrawn")]
+    Withdrawn,
+    /// The storage of a follower's commands has failed, for this reason.
+    #[error("the storage of unsent commands has failed: {0}")]
+    Storage(String),
     /// The idempotency key of a command does not fit into a header.
     #[error("expected an idempotency key of visible ASCII characters, found `{0}`")]
     Key(String),

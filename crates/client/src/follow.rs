@@ -1,8 +1,17 @@
 //! A program that follows a node: on tokio, or in a browser.
+//!
+//! [`Follow`] has the settings, and starts a [`Follower`]. Rows, the [`Connection`] and the pending
+//! commands are [`Live`] values, which change together after each step of the connection. A command
+//! is stored, predicted, and sent until a node decides it.
 
 mod list;
 mod live;
+mod owner;
+mod panic;
+mod queue;
 mod session;
+mod storage;
+mod store;
 
 use std::fmt::Display;
 
@@ -18,8 +27,10 @@ use crate::state::SharedState;
 pub use crate::{Error, NamedView, Result};
 use list::TypedList;
 pub use list::{LiveRow, LiveRows};
-pub use live::{Connection, Live};
+pub use live::{Connection, Live, Outdated};
+pub use queue::{PendingCommand, RejectedCommand};
 pub(crate) use session::Session;
+use storage::RecordStorage;
 
 /// The settings of a [`Follower`] that has not started yet, from `Everview::follow`.
 #[derive(Debug)]
@@ -27,11 +38,21 @@ pub struct Follow {
     urls: Vec<String>,
     token: Token,
     domain: Domain,
+    keeps_commands: bool,
+    #[cfg(not(target_family = "wasm"))]
+    folder: Option<std::path::PathBuf>,
 }
 
 impl Follow {
     pub(crate) fn new(url: String) -> Self {
-        Self { urls: vec![url], token: Token::None, domain: Domain::new() }
+        Self {
+            urls: vec![url],
+            token: Token::None,
+            domain: Domain::new(),
+            keeps_commands: true,
+            #[cfg(not(target_family = "wasm"))]
+            folder: None,
+        }
     }
 
     /// Adds another node, in case the first is down at the start. A node names the others of its cluster.
@@ -62,11 +83,38 @@ impl Follow {
         Self { domain, ..self }
     }
 
+    /// Sets whether unsent commands outlive the program. By default a page stores them in
+    /// `localStorage`, unencrypted. A native program also has to name a folder.
+    pub fn keep_commands(self, keeps_commands: bool) -> Self {
+        Self { keeps_commands, ..self }
+    }
+
+    /// Stores unsent commands in a folder, unencrypted. Several programs may share it.
+    #[cfg(not(target_family = "wasm"))]
+    pub fn keep_commands_in(self, folder: impl Into<std::path::PathBuf>) -> Self {
+        Self { folder: Some(folder.into()), ..self }
+    }
+
+    #[allow(clippy::unnecessary_wraps, reason = "only a folder can fail")]
+    fn open_storage(&self) -> Result<Option<RecordStorage>> {
+        if !self.keeps_commands {
+            return Ok(None);
+        }
+        core::cfg_select! {
+            target_family = "wasm" => { Ok(RecordStorage::open()) }
+            _ => {
+                let Some(folder) = &self.folder else { return Ok(None) };
+                let failed = |error| Error::Storage(format!("{}: {error}", folder.display()));
+                RecordStorage::open(folder).map(Some).map_err(failed)
+            }
+        }
+    }
+
     /// Begins to follow, and returns at once. The follower keeps trying until a node answers or refuses.
     ///
     /// # Errors
     ///
-    /// When the domain has a view or a type of command twice.
+    /// When the domain has a view or a type of command twice, or the folder cannot be created.
     pub fn start(self) -> Result<Follower> {
         let everview = Everview::in_memory();
         let connection = everview.handle.run(|state| Session::start(state, self))?;
@@ -115,13 +163,44 @@ impl Follower {
     ///
     /// # Errors
     ///
-    /// [`Error::Rejected`] when the node's rules do not allow it, [`Error::Node`] when it is refused.
+    /// [`Error::Rejected`] when the node's rules do not allow it, [`Error::Node`] when it is refused,
+    /// [`Error::Withdrawn`] when it is withdrawn. If the connection closes or its user changes, the future
+    /// fails, and a stored command stays for that user's next connection.
     pub fn dispatch(
         &self,
         command: Command,
     ) -> impl Future<Output = Result<Vec<Position>>> + Send + use<> {
-        let outcome = self.everview.handle.run(|state| Session::dispatch(state, command));
+        let outcome = self.update(|session, _| session.dispatch(command));
         async { outcome?.await.map_err(|_| Error::stopped())? }
+    }
+
+    /// Returns the user's commands that no node has decided, in their order. Those of earlier visits
+    /// and other tabs are among them.
+    pub fn pending(&self) -> Live<Vec<PendingCommand>> {
+        self.subscribe(|session| &session.pending)
+    }
+
+    /// Ends the pending command with an idempotency key in all tabs, and takes its prediction back.
+    /// Returns false if there is none. One that has reached a node may still be carried out.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Storage`] when the storage cannot be changed. The command may still be sent then.
+    pub fn withdraw(&self, key: &str) -> Result<bool> {
+        let key = key.to_owned();
+        self.update(move |session, _| session.withdraw(&key))
+    }
+
+    /// Returns the user's stored commands that have failed with no caller to be told. They stay for
+    /// 30 days, or until they are [dismissed](Self::dismiss).
+    pub fn rejected(&self) -> Live<Vec<RejectedCommand>> {
+        self.subscribe(|session| &session.rejected)
+    }
+
+    /// Removes the rejected command with an idempotency key.
+    pub fn dismiss(&self, key: &str) -> Result<()> {
+        let key = key.to_owned();
+        self.update(move |session, _| session.queue.dismiss(&key))
     }
 
     /// Returns the rows of a selection, each as a `T`, and keeps them current until the result is dropped.
@@ -190,6 +269,25 @@ impl Follower {
         &self,
         change: impl FnOnce(&mut Session, &mut Engine) + Send + 'static,
     ) -> Result<()> {
-        self.everview.handle.run(|state: &SharedState| Session::change(state, change))
+        self.update(|session, engine| {
+            session.panic().map_or(Ok(()), Err)?;
+            change(session, engine);
+            Ok(())
+        })
+    }
+
+    fn subscribe<T: Send + Sync + 'static>(
+        &self,
+        list: fn(&Session) -> &watch::Sender<Vec<T>>,
+    ) -> Live<Vec<T>> {
+        let receiver = self.update(move |session, _| Ok(list(session).subscribe()));
+        Live(receiver.unwrap_or_else(|_| watch::channel(Vec::new()).1))
+    }
+
+    fn update<T: Send + 'static>(
+        &self,
+        update: impl FnOnce(&mut Session, &mut Engine) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.everview.handle.run(|state: &SharedState| Session::update(state, update))
     }
 }

@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use leptos::task::spawn_local_scoped_with_cancellation;
 use serde::de::DeserializeOwned;
 
-use crate::follow::{Connection, Error, Follower, Live, LiveRows};
+use crate::follow::{Connection, Error, Follower, Live, LiveRows, PendingCommand, RejectedCommand};
 
 type FollowerContext = StoredValue<Follower, LocalStorage>;
 
@@ -36,10 +36,17 @@ where
 
 /// Returns the state of the connection.
 pub fn use_connection() -> ReadSignal<Connection> {
-    let live = use_follower().connection();
-    let (connection, set_connection) = signal(live.get());
-    forward(live, set_connection);
-    connection
+    signal_of(use_follower().connection())
+}
+
+/// Returns the [commands that no node has decided](Follower::pending).
+pub fn use_pending() -> ReadSignal<Vec<PendingCommand>> {
+    signal_of(use_follower().pending())
+}
+
+/// Returns the [stored commands that have failed](Follower::rejected).
+pub fn use_rejected() -> ReadSignal<Vec<RejectedCommand>> {
+    signal_of(use_follower().rejected())
 }
 
 /// Returns an action that [dispatches](Follower::dispatch) commands. Its value is the outcome of the last one, or the
@@ -57,6 +64,12 @@ pub fn use_dispatch() -> Action<Command, Result<Vec<Position>, Error>> {
             failure.borrow().clone().map_or(Ok(positions), Err)
         }
     })
+}
+
+fn signal_of<T: Clone + Send + Sync + 'static>(live: Live<T>) -> ReadSignal<T> {
+    let (value, set_value) = signal(live.get());
+    forward(live, set_value);
+    value
 }
 
 /// Writes a live value into a signal, until the present component or effect is cleaned up.

@@ -1,5 +1,7 @@
 //! Requests, tasks and clocks in a page or a worker.
 
+mod tabs;
+
 use everview_core::Timestamp;
 use js_sys::{Date, Promise, Reflect, Uint8Array};
 use wasm_bindgen::prelude::*;
@@ -9,6 +11,9 @@ use web_sys::{
     AbortController, Headers, ReadableStreamDefaultReader, RequestCache, RequestInit,
     RequestRedirect,
 };
+
+pub use tabs::PageWatch;
+pub(crate) use tabs::StreamLimit;
 
 // Pages and workers both have these, but web-sys has no type for that.
 #[wasm_bindgen]

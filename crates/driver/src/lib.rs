@@ -4,26 +4,30 @@
 mod browser;
 #[cfg(not(target_family = "wasm"))]
 mod native;
+mod page;
 mod request;
 
-use std::cell::{RefCell, RefMut};
+use std::cell::{Cell, RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
-use everview_protocol::client::{Client, ClientInput, ClientOutput, Phase};
+use everview_protocol::client::{Client, ClientInput, ClientOutput, FeedPace, Phase};
 use futures_util::future::{AbortHandle, LocalBoxFuture, abortable};
 
 #[cfg(target_family = "wasm")]
 use browser::{
     self as platform, BrowserError as NetworkError, BrowserNetwork as Network,
-    BrowserResponse as Response,
+    BrowserResponse as Response, StreamLimit,
 };
 #[cfg(not(target_family = "wasm"))]
 use native::{
     self as platform, NativeError as NetworkError, NativeNetwork as Network,
-    NativeResponse as Response,
+    NativeResponse as Response, NoStreamLimit as StreamLimit,
 };
+pub use page::PageChange;
+#[cfg(target_family = "wasm")]
+pub use platform::PageWatch;
 pub use platform::{date, now};
 
 /// The program for which a [`Driver`] works. It has the engine.
@@ -63,7 +67,11 @@ pub struct Driver {
     token: Token,
     /// The last token for which a node has named its user, and the headers of that response.
     known_user: RefCell<Option<(String, String)>>,
+    /// The last token that the function has returned.
+    last_token: RefCell<Option<String>>,
     network: Network,
+    stream_limit: StreamLimit,
+    pace: Cell<FeedPace>,
     requests: RefCell<BTreeMap<u64, AbortHandle>>,
     /// The time of the next tick, and its task.
     timer: RefCell<Option<(i64, AbortHandle)>>,
@@ -77,7 +85,10 @@ impl Driver {
             listener: Box::new(listener),
             token,
             known_user: RefCell::default(),
+            last_token: RefCell::default(),
             network: Network::new(),
+            stream_limit: StreamLimit::new(),
+            pace: Cell::default(),
             requests: RefCell::default(),
             timer: RefCell::default(),
         })
@@ -86,6 +97,17 @@ impl Driver {
     /// Returns the client. The listener must not call this: it is given the client.
     pub fn client(&self) -> RefMut<'_, Client> {
         self.client.borrow_mut()
+    }
+
+    /// Returns the token of the user whom a node has named last, or else the latest one. It is empty
+    /// if requests have none, and `None` until the function has returned one.
+    #[doc(hidden)]
+    pub fn user_token(&self) -> Option<String> {
+        match (&self.token, &*self.known_user.borrow()) {
+            (Token::None, _) => Some(String::new()),
+            (Token::Fixed(token), _) | (_, Some((token, _))) => Some(token.clone()),
+            (Token::Renewed(_), None) => self.last_token.borrow().clone(),
+        }
     }
 
     /// Passes an input to the client, and carries out its decisions.
@@ -106,7 +128,9 @@ impl Driver {
             }
         }
         self.listener.end_step(client, input);
-        if client.phase() != Phase::Closed {
+        if client.phase() == Phase::Closed {
+            self.stream_limit.leave();
+        } else {
             self.tick_by(client.until().millis());
         }
     }

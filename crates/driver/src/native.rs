@@ -33,6 +33,24 @@ pub(crate) async fn sleep(milliseconds: u32) {
     tokio::time::sleep(Duration::from_millis(milliseconds.into())).await;
 }
 
+/// Only browsers limit the connections to a host.
+pub(crate) struct NoStreamLimit;
+
+#[expect(clippy::unused_self, reason = "that of a browser has a state")]
+impl NoStreamLimit {
+    pub(crate) const fn new() -> Self {
+        Self
+    }
+
+    pub(crate) const fn note_use(&self) {}
+
+    pub(crate) const fn must_poll(&self, _: &str) -> bool {
+        false
+    }
+
+    pub(crate) const fn leave(&self) {}
+}
+
 /// The HTTP clients, or the reason why there are none, with which each request then fails.
 pub(crate) struct NativeNetwork(Result<HttpClients, NativeError>);
 

@@ -50,19 +50,23 @@ impl Driver {
             Token::Fixed(token) => Some(token.clone()),
             Token::Renewed(renew) => Some(renew().await.map_err(RequestError::Token)?),
         };
+        self.last_token.replace(token.clone());
+        let url = fetch.address.clone();
         self.step(ClientInput::Sent { request });
         let mut response = self.send(fetch, token.as_deref()).await?;
-        let headers = header_lines(&response);
-        if let Some(token) = token.filter(|_| response.header(USER_HEADER).is_some()) {
-            self.known_user.replace(Some((token, headers.clone())));
-        }
+        let headers = self.read_headers(&response, token.as_deref());
         // A function that has given a good token may do so again. So the client gets a status that is not final.
         let may_recover =
             matches!(self.token, Token::Renewed(_)) && self.known_user.borrow().is_some();
         let status = if response.status() == 401 && may_recover { 503 } else { response.status() };
         self.step(ClientInput::Head { request, head: AnswerHead { status, headers: &headers } });
+        let is_stream =
+            response.header("content-type").is_some_and(|it| it.starts_with("text/event-stream"));
         let mut turn = now();
         while let Some(bytes) = response.next().await? {
+            if is_stream && self.requests.borrow().contains_key(&request) {
+                self.share_connections(&url);
+            }
             self.step(ClientInput::Bytes { request, bytes: &bytes });
             if TURN_MS <= now().millis_since(turn) {
                 platform::sleep(0).await;
@@ -70,6 +74,15 @@ impl Driver {
             }
         }
         Ok(())
+    }
+
+    /// Returns the headers that the client reads, and remembers them if they name the user of a token.
+    fn read_headers(&self, response: &Response, token: Option<&str>) -> String {
+        let headers = header_lines(response);
+        if let Some(token) = token.filter(|_| response.header(USER_HEADER).is_some()) {
+            self.known_user.replace(Some((token.into(), headers.clone())));
+        }
+        headers
     }
 
     /// Returns the response. Before a command, it finds out whose the token or cookie is now.
@@ -91,7 +104,7 @@ impl Driver {
                 if response.status() == 401 {
                     return Ok(response);
                 }
-                (response.status(), header_lines(&response))
+                (response.status(), self.read_headers(&response, token))
             };
             self.step(ClientInput::Checked {
                 request,

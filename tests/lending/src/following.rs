@@ -1,5 +1,9 @@
 //! Followers on tokio, with the rules of the example `seats`.
 
+mod keeping;
+mod outdated;
+
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -12,6 +16,8 @@ use serde_json::json;
 use tempfile::TempDir;
 
 const SECRET: &str = "a secret of these tests, with enough bytes";
+
+const SLICES: &str = "[views]\n[slices]\nstreams = 'SELECT subject, guest FROM seats'\nmembers = 'SELECT guest AS u, guest FROM seats'";
 
 fn server(folder: &TempDir) -> Server {
     let server = Server::new(folder.path().join("log")).listen(([127, 0, 0, 1], 0).into());
@@ -102,8 +108,22 @@ fn without_the_projector_it_names_the_views_that_it_lacks_and_builds_the_others(
     wait(connection.wait_for(|it| it.status == Status::Closed)).unwrap();
 }
 
+fn access_file(folder: &TempDir) -> PathBuf {
+    let access = folder.path().join("access.toml");
+    std::fs::write(folder.path().join("secret"), SECRET).unwrap();
+    let tokens =
+        "[tokens]\nissuer = 'tests'\naudience = 'seats'\nalgorithm = 'HS256'\nkeys = 'secret'";
+    std::fs::write(&access, tokens).unwrap();
+    access
+}
+
 fn token(user: &str) -> String {
-    let claims = json!({ "sub": user, "role": "user", "iss": "tests", "aud": "seats", "exp": 4_000_000_000_u64 });
+    token_until(user, 4_000_000_000)
+}
+
+fn token_until(user: &str, expiry: u64) -> String {
+    let claims =
+        json!({ "sub": user, "role": "user", "iss": "tests", "aud": "seats", "exp": expiry });
     jsonwebtoken::encode(
         &Header::default(),
         &claims,
@@ -115,13 +135,8 @@ fn token(user: &str) -> String {
 #[test]
 fn a_user_gets_their_slice_and_no_command_leaves_under_the_next_users_name() {
     let folder = TempDir::new().unwrap();
-    let access = folder.path().join("access.toml");
-    std::fs::write(folder.path().join("secret"), SECRET).unwrap();
-    let tokens =
-        "[tokens]\nissuer = 'tests'\naudience = 'seats'\nalgorithm = 'HS256'\nkeys = 'secret'";
-    std::fs::write(&access, tokens).unwrap();
-    let slices = "[views]\n[slices]\nstreams = 'SELECT subject, guest FROM seats'\nmembers = 'SELECT guest AS u, guest FROM seats'";
-    let node = server(&folder).access(access).first_definitions(slices).start().unwrap();
+    let node =
+        server(&folder).access(access_file(&folder)).first_definitions(SLICES).start().unwrap();
     node.everview().dispatch(book("A1", "bob")).unwrap();
     let user = Arc::new(Mutex::new("ann"));
     let current = Arc::clone(&user);

@@ -89,9 +89,11 @@ pub(crate) fn start() {
     });
     let hearer = Rc::clone(&shell);
     let reader = Rc::clone(&shell);
+    let connected = Rc::clone(&shell);
     port.listen(
         move |asked, more| hear(&hearer, asked, more),
         move |question| reader.session.borrow_mut().tiles(&question, &mut end_of_slice()),
+        move |change| server::note_page(&connected, change),
     );
     let clock = Rc::clone(&shell);
     Interval::new(TICK_MS, move || tick(&clock)).forget();

@@ -97,9 +97,10 @@ impl<T> Clone for LiveRows<T> {
 
 /// A list, whatever the type of its rows.
 pub(crate) trait AnyList {
-    /// Tells its reader what has changed in the engine, or why that cannot be read. Returns false if the reader
-    /// is gone.
-    fn refresh(&mut self, engine: Result<&mut Engine>) -> bool;
+    /// Tells its reader what has changed in the engine, or why that cannot be read.
+    fn refresh(&mut self, engine: Result<&mut Engine>);
+
+    fn has_reader(&self) -> bool;
 }
 
 pub(super) struct TypedList<T> {
@@ -135,7 +136,7 @@ impl<T: DeserializeOwned> TypedList<T> {
 }
 
 impl<T: DeserializeOwned> AnyList for TypedList<T> {
-    fn refresh(&mut self, engine: Result<&mut Engine>) -> bool {
+    fn refresh(&mut self, engine: Result<&mut Engine>) {
         match engine.and_then(|engine| self.poll(engine)) {
             Ok(None) => {}
             Ok(Some(rows)) => drop(self.reader.send_replace(rows)),
@@ -151,6 +152,9 @@ impl<T: DeserializeOwned> AnyList for TypedList<T> {
                 });
             }
         }
+    }
+
+    fn has_reader(&self) -> bool {
         !self.reader.is_closed()
     }
 }

@@ -55,7 +55,10 @@ pub struct Connection {
     pub problem: Option<String>,
     /// The error that has closed it for good.
     pub error: Option<Error>,
-    /// Sentences about views that are missing here, have quarantined events, or whose rows differ from the node's.
+    /// Present if the node has another version of the domain. The rows of these views are wrong.
+    pub outdated: Option<Outdated>,
+    /// Sentences about views that are missing here, have quarantined events, or whose rows differ from the node's,
+    /// and about failures of the storage.
     pub notices: Vec<String>,
     /// The number of commands that no node has decided yet.
     pub pending: usize,
@@ -65,6 +68,34 @@ pub struct Connection {
     pub head: Position,
     /// True if it is not ready, and has had a problem for long.
     pub(super) is_overdue: bool,
+}
+
+/// The parts of a follower's domain that the node has in another version.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Outdated {
+    /// The views whose projectors differ from the node's, and the views that read them.
+    pub views: Vec<String>,
+    /// The types of commands that a decider here has read, and that the node does not take in this form.
+    pub commands: Vec<String>,
+}
+
+impl Outdated {
+    /// Returns a sentence, unless nothing is outdated.
+    pub(super) fn problem(&self) -> Option<String> {
+        let names = [&*self.views, &*self.commands].concat().join(", ");
+        let advice =
+            if cfg!(target_family = "wasm") { "reload the page" } else { "update the program" };
+        (!names.is_empty()).then(|| format!("the server has another version of {names}: {advice}"))
+    }
+}
+
+impl Connection {
+    /// Closes it for good. An earlier error stays.
+    pub(super) fn close(&mut self, error: Error) {
+        self.status = Status::Closed;
+        self.problem = Some(self.error.get_or_insert(error).to_string());
+    }
 }
 
 impl Default for Connection {
@@ -77,6 +108,7 @@ impl Default for Connection {
             progress: None,
             problem: None,
             error: None,
+            outdated: None,
             notices: Vec::new(),
             pending: 0,
             position: Position::START,

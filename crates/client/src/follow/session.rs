@@ -1,27 +1,27 @@
 //! Connects a driver with the engine: events, definitions, predictions, and the readers of live values.
 
+mod commands;
+
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
 use everview_core::command::Outbox;
-use everview_core::{Command, Engine, Position, Timestamp};
-use everview_driver::{Driver, Listener, date, now};
+use everview_core::{Engine, Timestamp};
+use everview_driver::{Driver, Listener, now};
 use everview_protocol::client::{
-    Ahead, Client, ClientInput, ClientOutput, CommandStage, Phase, Predictions, Target,
+    Ahead, Client, ClientInput, ClientOutput, Phase, Predictions, Target,
 };
 use everview_protocol::definitions;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 
 use super::list::AnyList;
-use super::{Connection, Follow, Live};
+use super::panic::{catch_panic, last_panic};
+use super::queue::{CommandQueue, CommandResult, QueuedCommand};
+use super::store::CommandStore;
+use super::{Connection, Follow, Live, Outdated, PendingCommand, RejectedCommand};
 use crate::everview::positions;
 use crate::state::{SharedState, State};
 use crate::{Error, Result};
-
-/// The most bytes of a command's stream and type. A node refuses a longer URL before it reads it, and the
-/// command would wait for ever.
-const MAX_STREAM_BYTES: usize = 10_000;
 
 /// The time for which `ready` waits while there is a problem, in milliseconds.
 const READY_MS: i64 = 15_000;
@@ -31,52 +31,67 @@ pub(crate) struct Session {
     driver: Rc<Driver>,
     outbox: Outbox,
     predictions: Predictions,
-    /// The commands that wait for a node, by ticket.
-    queued: BTreeMap<u64, QueuedCommand>,
-    /// The commands whose senders hear the outcome after this step, when the live rows show it.
-    decided: Vec<(QueuedCommand, Result<Vec<Position>>)>,
-    last_ticket: u64,
+    pub(super) queue: CommandQueue,
+    /// The tickets that the client has to drop in this step.
+    cancelled: Vec<u64>,
+    /// The commands whose callers get the result after this step, when the live rows show it.
+    finished: Vec<(QueuedCommand, CommandResult)>,
+    /// What is outdated, apart from the views that the client finds.
+    outdated: Outdated,
     has_loaded: bool,
     /// The last time at which it was ready or had no problem.
     last_well: Timestamp,
     error: Option<Error>,
     pub(super) is_in_past: bool,
     pub(super) lists: Vec<Box<dyn AnyList>>,
-    connection: watch::Sender<Connection>,
+    connection: Rc<watch::Sender<Connection>>,
+    pub(super) pending: watch::Sender<Vec<PendingCommand>>,
+    pub(super) rejected: watch::Sender<Vec<RejectedCommand>>,
     #[cfg(target_family = "wasm")]
-    _waking: Vec<gloo::events::EventListener>,
-}
-
-struct QueuedCommand {
-    key: String,
-    outcome: oneshot::Sender<Result<Vec<Position>>>,
+    _page: everview_driver::PageWatch,
 }
 
 impl Session {
     pub(super) fn start(shared: &SharedState, settings: Follow) -> Result<Live<Connection>> {
-        let Follow { urls, token, mut domain } = settings;
+        let storage = settings.open_storage()?;
+        let Follow { urls, token, mut domain, .. } = settings;
+        let queue = CommandQueue::new(storage.map(|storage| CommandStore::new(storage, &urls)));
         let mut client = Client::new(Target::nodes(urls), random()?, now());
         client.be_patient();
+        if queue.has_store() {
+            client.outlast_login();
+        }
         let mut state = shared.borrow_mut();
         state.bus = domain.take_bus()?();
         domain.add_views(&mut state.engine).map_err(Box::new)?;
-        let driver = Driver::new(client, token, SessionListener(Rc::downgrade(shared)));
         let (connection, receiver) = watch::channel(Connection::default());
+        let connection = Rc::new(connection);
+        let listener = SessionListener {
+            state: Rc::downgrade(shared),
+            connection: Rc::downgrade(&connection),
+        };
+        let driver = Driver::new(client, token, listener);
         state.session = Some(Self {
             driver: Rc::clone(&driver),
             outbox: Outbox::new(&state.engine),
             predictions: Predictions::default(),
-            queued: BTreeMap::new(),
-            decided: Vec::new(),
-            last_ticket: 0,
+            queue,
+            cancelled: Vec::new(),
+            finished: Vec::new(),
+            outdated: Outdated::default(),
             has_loaded: false,
             last_well: now(),
             error: None,
             is_in_past: false,
             lists: Vec::new(),
             connection,
+            pending: watch::Sender::default(),
+            rejected: watch::Sender::default(),
             #[cfg(target_family = "wasm")]
-            _waking: wake_with_page(&driver),
+            _page: {
+                let driver = Rc::clone(&driver);
+                everview_driver::PageWatch::new(move |change| driver.note_page(change))
+            },
         });
         drop(state);
         driver.step(ClientInput::Tick);
@@ -84,16 +99,14 @@ impl Session {
     }
 
     /// Makes a change, and tells the readers what follows from it.
-    pub(super) fn change(
+    pub(super) fn update<T>(
         shared: &SharedState,
-        change: impl FnOnce(&mut Self, &mut Engine),
-    ) -> Result<()> {
-        let driver = with_session(shared, |session, state| {
-            change(session, &mut state.engine);
-            Rc::clone(&session.driver)
-        })?;
+        update: impl FnOnce(&mut Self, &mut Engine) -> Result<T>,
+    ) -> Result<T> {
+        let driver = with_session(shared, |session, _| Rc::clone(&session.driver))?;
+        let result = with_session(shared, |session, state| update(session, &mut state.engine));
         driver.step(ClientInput::Tick);
-        Ok(())
+        result?
     }
 
     pub(super) fn renew_token(shared: &SharedState) -> Result<()> {
@@ -101,32 +114,9 @@ impl Session {
         Ok(())
     }
 
-    pub(super) fn dispatch(
-        shared: &SharedState,
-        mut command: Command,
-    ) -> Result<oneshot::Receiver<Result<Vec<Position>>>> {
-        let key = match command.idempotency_key.take() {
-            Some(key) if !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()) => key,
-            Some(key) => return Err(Error::Key(key)),
-            None => format!("{:016x}{:016x}", random()?, random()?),
-        };
-        let found = command.stream.len() + command.command_type.len();
-        if MAX_STREAM_BYTES < found {
-            return Err(Error::LongStream { limit: MAX_STREAM_BYTES, found });
-        }
-        let command = command.key(&key);
-        let (outcome, receiver) = oneshot::channel();
-        let (driver, ticket) = with_session(shared, |session, state| {
-            // The node gets the command also if the rules here reject it: it may know more.
-            session.predict(state, |all, ahead| {
-                all.show(ahead, (command.clone(), None), CommandStage::Queued, date());
-            });
-            session.last_ticket += 1;
-            session.queued.insert(session.last_ticket, QueuedCommand { key, outcome });
-            (Rc::clone(&session.driver), session.last_ticket)
-        })?;
-        driver.step(ClientInput::Send { ticket, command: Some(&command) });
-        Ok(receiver)
+    /// Returns the panic that has ended it. Its engine must not be used then.
+    pub(super) fn panic(&self) -> Option<Error> {
+        self.error.clone().filter(|error| matches!(error, Error::Panicked(_)))
     }
 
     fn predict(
@@ -144,6 +134,7 @@ impl Session {
 
     /// Brings the engine up to date.
     fn receive(&mut self, state: &mut State, client: &mut Client) -> Result<()> {
+        self.panic().map_or(Ok(()), Err)?;
         self.predict(state, |all, ahead| all.set_identity(ahead, client.identity()));
         while client.has_news() && self.error.is_none() {
             let (applied, _) = self.outbox.confirmed(&mut state.engine, &mut state.bus, |engine| {
@@ -157,29 +148,83 @@ impl Session {
             self.predict(state, Predictions::settle);
         }
         client.compare(&state.engine);
-        Ok(())
+        self.submit_commands(state, client)
     }
 
-    fn carry_out(&mut self, state: &mut State, output: ClientOutput) -> Result<()> {
+    fn carry_out(
+        &mut self,
+        state: &mut State,
+        client: &mut Client,
+        output: ClientOutput,
+    ) -> Result<()> {
         match output {
-            ClientOutput::Opened { definitions, .. } => define(&mut state.engine, &definitions)?,
-            // If they cannot be built, the client notices that the views differ.
-            ClientOutput::Redefined(definitions) => drop(define(&mut state.engine, &definitions)),
-            ClientOutput::Ready { .. } => self.has_loaded = true,
-            ClientOutput::Failed(error) => return Err(error.into()),
             ClientOutput::Decided { ticket, outcome } => {
-                let Some(queued) = self.queued.remove(&ticket) else { return Ok(()) };
-                self.predictions.set_stage(&queued.key, CommandStage::Done);
-                self.decided.push((queued, outcome.map_err(Error::Node).and_then(positions)));
+                self.decide(ticket, outcome.map_err(Error::Node).and_then(positions));
             }
+            _ if self.panic().is_some() => {}
+            ClientOutput::Opened { definitions, .. } => {
+                self.define(&mut state.engine, &definitions)?;
+            }
+            // If they cannot be built, the client notices that the views differ.
+            ClientOutput::Redefined(definitions) => {
+                drop(self.define(&mut state.engine, &definitions));
+            }
+            ClientOutput::Ready { .. } => {
+                self.has_loaded = true;
+                self.submit_commands(state, client)?;
+            }
+            ClientOutput::Failed(error) => return Err(error.into()),
             _ => {}
         }
         Ok(())
     }
 
+    fn define(&mut self, engine: &mut Engine, text: &str) -> Result<()> {
+        let definitions = definitions::parse(text)?;
+        engine.expect_server_views(&definitions);
+        self.outdated.views.clear();
+        let Err(error) = engine.define(&definitions) else { return Ok(()) };
+        // If they are valid without the projectors here, their SQL needs a column that those lack.
+        let mut plain = Engine::default();
+        plain.expect_server_views(&definitions);
+        if plain.define(&definitions).is_ok() {
+            let views = plain.absent_views().iter().filter(|view| engine.view(view).is_some());
+            self.outdated.views = views.cloned().collect();
+        }
+        Err(Box::new(error).into())
+    }
+
     /// Tells all readers the present state.
     fn publish(&mut self, state: &mut State, client: &Client) {
-        if !self.decided.is_empty() {
+        self.release_callers(client);
+        self.lists.retain(|list| list.has_reader());
+        let connection = match self.panic() {
+            Some(panic) => self.publish_panic(state, panic),
+            None => self.publish_rows(state, client),
+        };
+        send_changed(&self.pending, || self.queue.pending());
+        send_changed(&self.rejected, || self.queue.rejected());
+        send_changed(&self.connection, || connection);
+        for (command, result) in self.finished.drain(..) {
+            // The caller need not wait for it.
+            let _ = command.caller.map(|caller| caller.send(result));
+        }
+    }
+
+    fn publish_panic(&mut self, state: &mut State, panic: Error) -> Connection {
+        state.unready = Some(panic.clone());
+        for list in &mut self.lists {
+            list.refresh(Err(panic.clone()));
+        }
+        let mut connection = self.connection.borrow().clone();
+        connection.is_ready = false;
+        connection.pending = self.queue.waiting.len();
+        connection.close(panic);
+        connection
+    }
+
+    fn publish_rows(&mut self, state: &mut State, client: &Client) -> Connection {
+        if !self.finished.is_empty() {
             self.predict(state, Predictions::settle);
         }
         let State { engine, unready, .. } = state;
@@ -192,32 +237,39 @@ impl Session {
             phase => self.has_loaded && phase != Phase::Reloading,
         };
         *unready = (!is_ready).then(|| self.error.clone().unwrap_or(Error::Loading));
-        self.lists.retain_mut(|list| list.refresh(unready.clone().map_or(Ok(&mut *engine), Err)));
+        for list in &mut self.lists {
+            list.refresh(unready.clone().map_or(Ok(&mut *engine), Err));
+        }
         let problem = client.problem();
         if is_ready || problem.is_none() {
             self.last_well = now();
         }
-        let connection = Connection {
+        let mut outdated = self.outdated.clone();
+        outdated.views.retain(|view| !client.outdated_views().contains(view));
+        outdated.views.extend_from_slice(client.outdated_views());
+        let notices = client.notices(engine).into_iter().chain(quarantine_notices(engine));
+        Connection {
             is_overdue: READY_MS < now().millis_since(self.last_well),
             status: client.status(),
             is_ready,
             node: client.node().map(str::to_owned),
             user: client.identity().name.clone(),
             progress: client.progress(),
-            problem,
+            problem: problem.or_else(|| outdated.problem()),
+            outdated: Some(outdated).filter(|it| *it != Outdated::default()),
             error: self.error.clone(),
-            notices: client.notices(engine).into_iter().chain(quarantine_notices(engine)).collect(),
-            pending: self.queued.len(),
+            notices: notices.chain(self.queue.notices()).collect(),
+            pending: self.queue.waiting.len(),
             position: engine.position(),
             head: engine.head(),
-        };
-        if *self.connection.borrow() != connection {
-            self.connection.send_replace(connection);
         }
-        for (command, outcome) in self.decided.drain(..) {
-            // The sender need not wait for it.
-            let _ = command.outcome.send(outcome);
-        }
+    }
+}
+
+/// Computes a value if it has readers, and wakes them if it has changed.
+fn send_changed<T: PartialEq>(sender: &watch::Sender<T>, value: impl FnOnce() -> T) {
+    if let Some(value) = (!sender.is_closed()).then(value).filter(|it| *it != *sender.borrow()) {
+        sender.send_replace(value);
     }
 }
 
@@ -228,56 +280,41 @@ fn quarantine_notices(engine: &Engine) -> impl Iterator<Item = String> {
     })
 }
 
-fn define(engine: &mut Engine, text: &str) -> Result<()> {
-    let definitions = definitions::parse(text)?;
-    engine.expect_server_views(&definitions);
-    Ok(engine.define(&definitions).map_err(Box::new)?)
-}
-
 fn random() -> Result<u64> {
     getrandom::u64()
         .map_err(|error| Error::Views(format!("the system has no random numbers: {error}")))
 }
 
-/// Runs a function with the session and the rest of the state. If it panics, the session is dropped, which ends
-/// every wait for it.
+/// Runs a function with the session and the rest of the state. A panic in it ends the session.
 fn with_session<T>(
     shared: &SharedState,
     run: impl FnOnce(&mut Session, &mut State) -> T,
 ) -> Result<T> {
-    let mut state = shared.borrow_mut();
+    // Where panics abort, one in the function of `ask` leaves the state borrowed.
+    let mut state = shared.try_borrow_mut().map_err(|_| last_panic())?;
     let mut session = state.session.take().ok_or_else(Error::stopped)?;
-    let result = run(&mut session, &mut state);
+    let result = catch_panic(|| run(&mut session, &mut state));
+    if let Err(panic) = &result {
+        // Pending commands are predicted again after new events, so any of them may be the cause.
+        session.queue.stop_predicting();
+        session.error = Some(panic.clone());
+    }
     state.session = Some(session);
-    Ok(result)
+    result
 }
 
 /// Says that the rows follow no longer.
 impl Drop for Session {
     fn drop(&mut self) {
-        self.connection.send_modify(|connection| {
-            connection.status = super::Status::Closed;
-            connection.problem =
-                Some(connection.error.get_or_insert_with(Error::stopped).to_string());
-        });
+        self.connection.send_modify(|connection| connection.close(Error::stopped()));
     }
 }
 
-/// Lets the client try again at once when the device is online again, or the page is shown.
-#[cfg(target_family = "wasm")]
-fn wake_with_page(driver: &Rc<Driver>) -> Vec<gloo::events::EventListener> {
-    use js_sys::wasm_bindgen::JsCast as _;
-
-    let listen = |event| {
-        let driver = Rc::clone(driver);
-        let wake = move |_: &_| driver.step(ClientInput::Wake);
-        Some(gloo::events::EventListener::new(js_sys::global().dyn_ref()?, event, wake))
-    };
-    ["online", "visibilitychange"].into_iter().filter_map(listen).collect()
-}
-
 /// The state does not belong to its driver, so that it ends with the last follower.
-struct SessionListener(Weak<RefCell<State>>);
+struct SessionListener {
+    state: Weak<RefCell<State>>,
+    connection: Weak<watch::Sender<Connection>>,
+}
 
 impl SessionListener {
     /// Runs a function, and closes the client if that fails or the follower is gone.
@@ -286,13 +323,19 @@ impl SessionListener {
         client: &mut Client,
         run: impl FnOnce(&mut Session, &mut State, &mut Client) -> Result<()>,
     ) {
-        let result = self.0.upgrade().ok_or_else(Error::stopped).and_then(|shared| {
+        let result = self.state.upgrade().ok_or_else(Error::stopped).and_then(|shared| {
             with_session(&shared, |session, state| {
                 run(session, state, client).inspect_err(|error| session.error = Some(error.clone()))
             })?
         });
         if let Err(error) = result {
             client.step(now(), ClientInput::Close { problem: Some(&error.to_string()) });
+            // Nothing else can be published while the state stays borrowed.
+            let is_stuck =
+                self.state.upgrade().is_some_and(|state| state.try_borrow_mut().is_err());
+            if let Some(connection) = self.connection.upgrade().filter(|_| is_stuck) {
+                connection.send_modify(|connection| connection.close(error));
+            }
         }
     }
 }
@@ -303,13 +346,13 @@ impl Listener for SessionListener {
     }
 
     fn carry_out(&self, client: &mut Client, output: ClientOutput) {
-        self.run(client, |session, state, _| session.carry_out(state, output));
+        self.run(client, |session, state, client| session.carry_out(state, client, output));
     }
 
     fn end_step(&self, client: &Client, _: ClientInput<'_>) {
-        if let Some(shared) = self.0.upgrade() {
-            // Without a session there are no readers.
-            let _ = with_session(&shared, |session, state| session.publish(state, client));
-        }
+        let Some(shared) = self.state.upgrade() else { return };
+        let publish = || with_session(&shared, |session, state| session.publish(state, client));
+        // If that panics, the second attempt publishes the panic.
+        let _ = publish().or_else(|_| publish());
     }
 }

@@ -1,5 +1,6 @@
 //! The worker's end of the connection to the page.
 
+use everview_driver::PageChange;
 use everview_protocol::board::{TileAnswer, TileQuestion};
 use everview_protocol::session::{Asked, Told};
 use gloo::events::EventListener;
@@ -25,15 +26,20 @@ impl Port {
         Self { scope: js_sys::global().unchecked_into() }
     }
 
-    /// Calls `hear` with each request of the page and `answer` with each question about tiles, until the worker ends.
+    /// Calls `hear` with each request of the page, `answer` with each question about tiles, and
+    /// `on_page` when the page is left or runs again, until the worker ends.
     pub(super) fn listen(
         &self,
         hear: impl Fn(Asked, Attached) + 'static,
         answer: impl Fn(TileQuestion) -> TileAnswer + 'static,
+        on_page: impl Fn(PageChange) + 'static,
     ) {
         let scope = self.scope.clone();
         EventListener::new(&self.scope, "message", move |event| {
             let data = event.unchecked_ref::<MessageEvent>().data();
+            if let Some(is_running) = data.as_bool() {
+                return on_page(if is_running { PageChange::Return } else { PageChange::Leave });
+            }
             let Some(parts) = data.dyn_ref::<Array>() else {
                 let question = serde_wasm_bindgen::from_value(data);
                 let found = question.map_or_else(|it| TileAnswer::Problem(it.to_string()), &answer);

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use everview_core::Command;
-use everview_driver::{Driver, Listener, Token, date, now};
+use everview_driver::{Driver, Listener, PageChange, Token, date, now};
 use everview_protocol::client::{Client, ClientInput, ClientOutput, Phase, Target};
 use everview_protocol::inquiry::question::{Finding, Question};
 use everview_protocol::session::{OpeningState, Told, Update, Waiting};
@@ -155,26 +155,31 @@ pub(in crate::worker) fn restore(shell: &Rc<Shell>, opening: u32) {
 
 /// Lets time pass for all clients.
 pub(super) fn tick(shell: &Rc<Shell>) {
-    step_all(shell, ClientInput::Tick);
+    for_each_driver(shell, |driver| driver.step(ClientInput::Tick));
 }
 
 /// Lets all clients try again at once.
 pub(in crate::worker) fn wake(shell: &Rc<Shell>) {
-    step_all(shell, ClientInput::Wake);
+    note_page(shell, PageChange::Wake);
+}
+
+pub(super) fn note_page(shell: &Shell, change: PageChange) {
+    for_each_driver(shell, |driver| driver.note_page(change));
 }
 
 /// Queues a command for the server that is followed. Its outcome is the reply.
 pub(in crate::worker) fn dispatch(shell: &Rc<Shell>, id: u32, command: &Command) {
     let all = shell.connections.borrow().clone();
     if let Some(followed) = all.iter().rfind(|it| it.is_open.get()) {
+        followed.driver.note_use();
         followed.driver.step(ClientInput::Send { ticket: id.into(), command: Some(command) });
     }
 }
 
-fn step_all(shell: &Rc<Shell>, input: ClientInput<'_>) {
+fn for_each_driver(shell: &Shell, run: impl Fn(&Rc<Driver>)) {
     let all = shell.connections.borrow().clone();
     for connection in &all {
-        connection.driver.step(input);
+        run(&connection.driver);
     }
 }
 
