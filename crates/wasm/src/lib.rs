@@ -44,8 +44,12 @@ pub use reader::Reader;
 use wasm_bindgen::prelude::wasm_bindgen;
 pub use zones::{lacks_zones, zones_address};
 
-/// Runs once when the module is loaded, and makes panics readable on the console.
+/// Runs once when the module is loaded, and makes panics readable on the console and in connections.
 #[wasm_bindgen(start)]
 pub fn start() {
-    console_error_panic_hook::set_once();
+    std::panic::set_hook(Box::new(|panic| {
+        console_error_panic_hook::hook(panic);
+        // It only stores the message.
+        let _ = live::note_panic(&panic.to_string());
+    }));
 }

@@ -7,6 +7,13 @@ const OFFLINE_MS = 300;
 /** The events of a node on this machine. Compressing them takes longer than sending them. Browsers always ask for it. */
 const NEAR = /^https?:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?\/(events|slice)\?after=/;
 
+/** The message of the module's last panic. The exception that follows says only `unreachable`. */
+let lastPanic;
+
+export function notePanic(message) {
+  lastPanic = message.replace("\n", " ");
+}
+
 /** Returns an error with a code, as all errors of this package have. */
 function coded(code, message, cause) {
   return Object.assign(new Error(message, { cause }), { code });
@@ -51,7 +58,7 @@ export function target(url, options, hooks) {
 export async function follow(engine, follower, options) {
   const connection = new Connection(engine, follower, options);
   const { free, notices } = engine;
-  const end = () => (connection.close(), free.call(engine));
+  const end = () => (connection.close(), connection.panic ? undefined : free.call(engine));
   Object.defineProperties(engine, {
     state: { get: () => connection.state },
     watch: { value: (listener) => connection.watch(listener) },
@@ -77,6 +84,8 @@ export async function follow(engine, follower, options) {
 /** The connection between an engine and a server. */
 class Connection {
   state;
+  /** The problem, if a panic has ended it. Its engine can be neither used nor freed then. */
+  panic;
   #engine;
   #follower;
   #options;
@@ -127,6 +136,12 @@ class Connection {
 
   renew() {
     this.#step("renew");
+  }
+
+  /** Returns `panic`, after finding out whether another call has panicked in the engine. */
+  findPanic() {
+    if (lastPanic !== undefined) this.#step("tick");
+    return this.panic;
   }
 
   /** Takes no events until `release`. */
@@ -242,7 +257,7 @@ class Connection {
 
   /** Passes an input with a ticket to the follower, and waits for the output with that ticket. */
   #wait(ticket, signal, kind, ...values) {
-    if (!this.#follower) throw coded("closed", "the connection is closed");
+    if (!this.#follower) throw coded("closed", this.panic ?? "the connection is closed");
     if (signal !== undefined && typeof signal?.aborted !== "boolean") throw invalid("AbortSignal", "signal", typeof signal);
     let abort;
     return new Promise((resolve, reject) => {
@@ -268,6 +283,10 @@ class Connection {
     let report;
     try {
       report = follower.step(engine, performance.now(), input);
+    } catch (error) {
+      // After a panic in any call, the engine stays borrowed. All other errors have a code.
+      if (lastPanic === undefined || error?.code) throw error;
+      report = this.#reportPanic(input);
     } finally {
       engine.isWorking = false;
     }
@@ -276,7 +295,8 @@ class Connection {
     if (parts[0] === "closed") {
       this.#unwatchPage?.();
       this.#options.crowd?.leave();
-      this.#follower = void follower.free();
+      this.#follower = undefined;
+      if (!this.panic) follower.free();
     } else {
       this.#timer = setTimeout(() => this.#step("tick"), pause);
     }
@@ -296,6 +316,19 @@ class Connection {
     this.#update(parts, loaded, total);
     if (!this.#follower) this.#waits.get(0)?.reject(coded("closed", "the server is not followed any more"));
     else if (isFirst !== undefined) this.#pass(input[3], isFirst);
+  }
+
+  /** Returns the report of a follower that is closed, in place of the one that a panic has prevented. */
+  #reportPanic([kind, ticket]) {
+    this.panic = `the module has ${lastPanic}`;
+    const parts = Object.assign([...this.#parts], { 0: "closed", 1: performance.now(), 5: this.panic });
+    // A kept command outlasts `closed`. One whose prediction panics must not end the next visit too.
+    const codeOf = (number) => (kind === "send" && number === ticket ? "dispatch-failed" : "closed");
+    return [
+      [0, undefined, undefined, ...parts],
+      ...Array.from(this.#requests.keys(), (number) => ["abort", number]),
+      ...Array.from(this.#waits.keys(), (number) => ["failed", number, codeOf(number), this.panic]),
+    ];
   }
 
   /** Passes on the bytes of another server's messages, and tells the follower how they say to resume. */

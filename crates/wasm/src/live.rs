@@ -129,6 +129,9 @@ extern "C" {
     // Without `catch` the module would import this file itself, which `load.ts` has no way to give it.
     #[wasm_bindgen(catch)]
     fn follow(engine: JsValue, follower: JsValue, target: JsValue) -> Result<Promise, JsValue>;
+
+    #[wasm_bindgen(catch, js_name = notePanic)]
+    pub(crate) fn note_panic(message: &str) -> Result<(), JsValue>;
 }
 
 /// Returns an engine that follows a server. `TYPES` has its documentation. `hooks` has the

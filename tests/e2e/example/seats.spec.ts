@@ -18,15 +18,16 @@ const PAGE = "http://127.0.0.1:8090";
 
 const { EVERVIEW = "", PACKAGE = "", SITE = "" } = process.env;
 const html = readFileSync(join(import.meta.dirname, "../../../examples/seats/page/index.html"), "utf8");
-const loader =
-  '<script type="module">import init from "./seats-page.js"; init({ module_or_path: "seats-page_bg.wasm" });</script>';
+const loader = (name: string) =>
+  `<script type="module">import init from "./${name}.js"; init({ module_or_path: "${name}_bg.wasm" });</script>`;
+const PAGES: Record<string, string> = { "/": html + loader("seats-page"), "/faulty": html + loader("faulty-page") };
 
 const site = createServer((request, response) => {
   const { pathname } = new URL(request.url ?? "", PAGE);
   const file = pathname.startsWith("/npm/") ? join(PACKAGE, pathname.slice(5)) : join(SITE, pathname);
   const type = file.endsWith(".js") ? "text/javascript" : file.endsWith(".wasm") ? "application/wasm" : "text/html";
   response.writeHead(200, { "content-type": type });
-  response.end(pathname === "/" ? html + loader : existsSync(file) ? readFileSync(file) : "");
+  response.end(PAGES[pathname] ?? (existsSync(file) ? readFileSync(file) : ""));
 });
 let folder: string;
 let server: ChildProcess;
@@ -57,7 +58,7 @@ async function book(stream: string, guest: string): Promise<void> {
   expect((await fetch(`${NODE}/commands/Book?stream=${stream}`, request)).status).toBe(200);
 }
 
-async function visit(browser: Browser, name: string): Promise<Page> {
+async function visit(browser: Pick<Browser, "newPage">, name: string): Promise<Page> {
   const page = await browser.newPage();
   await page.goto(PAGE);
   await page.getByLabel("Your name").fill(name);
@@ -99,6 +100,105 @@ test("two users book one seat while the node is dead, and end with its digest", 
   await expect(ann.getByRole("listitem")).toHaveText(["ann: 1"]);
 });
 
+const unsaved = (page: Page) => page.locator(".unsaved span");
+
+async function bookedSeats(): Promise<string[]> {
+  const { rows } = await (await fetch(`${NODE}/views/bookings`)).json();
+  return rows.map((row: { subject: string; times: number }) => `${row.subject} ${row.times}`);
+}
+
+test("unsent commands survive a reload in their order, and any tab withdraws them", async ({ context }) => {
+  const first = await visit(context, "ann");
+  const second = await visit(context, "bob");
+  await kill();
+  for (const name of ["B1", "A1", "A1", "A1"]) await seat(first, name).click();
+  await expect(unsaved(second)).toHaveCount(4);
+  await seat(second, "A1").click();
+  await second.reload();
+  await expect(unsaved(second)).toHaveText([/Book B1/, /Book A1/, /Release A1/, /Book A1/, /Book A1/]);
+  await second.getByRole("button", { name: "Withdraw" }).first().click();
+  await expect(seat(first, "B1")).toHaveText("B1");
+  await first.reload();
+
+  await start();
+  for (const page of [first, second]) {
+    await expect(unsaved(page)).toHaveText(["Book A1 has failed: A1 is taken by ann."]);
+    await expect(page.getByRole("status")).toHaveText("Live");
+  }
+  expect(await bookedSeats()).toEqual(["A1 2"]);
+  await first.getByRole("button", { name: "Dismiss" }).click();
+  await expect(unsaved(second)).toHaveCount(0);
+});
+
+test("eight tabs send and follow over six connections", async ({ context }) => {
+  const names = ["A1", "A2", "A3", "A4", "B1", "B2", "B3", "B4"];
+  const tabs: Page[] = [];
+  while (tabs.length < names.length) tabs.push(await visit(context, "ann"));
+  for (const [index, tab] of tabs.entries()) await seat(tab, names[index]).click();
+  await book("C1", "ann");
+  for (const tab of tabs) {
+    await expect(tab.getByRole("listitem")).toHaveText(["ann: 9"]);
+    await expect(tab.getByRole("status")).toHaveText("Live");
+  }
+});
+
+test("a page in the back/forward cache has no stream, and follows again when it returns", async ({
+  playwright,
+  launchOptions,
+}) => {
+  const browser = await playwright.chromium.launch({
+    ...launchOptions,
+    // The headless shell has no such cache.
+    executablePath: launchOptions.executablePath?.replace(/-headless-shell$/, ""),
+    ignoreDefaultArgs: ["--disable-back-forward-cache"],
+  });
+  try {
+    const page = await visit(browser, "ann");
+    await page.evaluate("globalThis.isCached = true");
+    await page.goto(`${PAGE}/empty`);
+    await expect.poll(async () => (await fetch(`${NODE}/metrics`)).text()).toMatch(/^everview_followers 0/m);
+    await book("A1", "bob");
+    await page.evaluate("history.back()");
+    // Locators do not work in a page from the cache.
+    await expect
+      .poll(() => page.evaluate("isCached && document.body.innerText").catch(String))
+      .toMatch(/Live.*bob: 1/s);
+  } finally {
+    await browser.close();
+  }
+});
+
+test("signals show an outdated projector and each kind of panic, and the next visit works", async ({ page }) => {
+  const connection = page.locator("#connection");
+  await page.goto(`${PAGE}/faulty`);
+  await expect(connection).toHaveText(/status: Live/);
+  await kill();
+  await page.getByRole("button", { name: "ann" }).click();
+  await page.getByRole("button", { name: "panic" }).click();
+  await expect(connection).toHaveText(/status: Closed.*a bug in the projector/);
+  await expect(page.locator("#result")).toHaveText(/a bug in the projector/);
+
+  // Without events, this one is stored before it is predicted.
+  await page.reload();
+  await page.getByRole("button", { name: "panic" }).click();
+  await page.reload();
+  await start();
+  await expect(connection).toHaveText(/status: Closed.*a bug in the projector/);
+  await page.reload();
+  await expect(connection).toHaveText(/status: Live.*outdated: None.*pending: 0/);
+  await expect(page.locator("#rejected")).toHaveText(/(dispatch-failed.*a bug in the projector.*){2}/);
+  expect(await bookedSeats()).toEqual(["ann 1"]);
+
+  await page.getByRole("button", { name: "ask" }).click();
+  await expect(connection).toHaveText(/status: Closed.*a bug in a question/);
+  await page.reload();
+  await book("A1", "unknown");
+  await expect(connection).toContainText('views: ["seats", "guests"]');
+  await book("A2", "panic");
+  await expect(connection).toHaveText(/status: Closed.*a bug in the projector/);
+  await expect(page.locator("#rows")).toHaveText(/a bug in the projector/);
+});
+
 /** Opens `theatre` in a JavaScript page, with the live query `guests`. */
 async function openInScript(page: Page, module?: string): Promise<void> {
   await page.goto(`${PAGE}/empty`);
@@ -130,6 +230,29 @@ test("a JavaScript page predicts with the crate's rules in its worker, also afte
   await expect.poll(() => page.evaluate("theatre.pending.length")).toBe(0);
   expect(await page.evaluate('theatre.query({ view: "bookings" })')).toHaveLength(2);
   await expect(openInScript(page, "/seats-page_bg.wasm")).rejects.toThrow(/must be built for this version/);
+});
+
+test("a JavaScript page is told that its module is outdated, or has panicked", async ({ page }) => {
+  test.skip(Boolean(process.env.EVERVIEW_FULL), "the module fits only the package of the quick build");
+  const module = "/faulty/everview_bg.wasm";
+  const connection = expect.poll(() => page.evaluate("theatre.connection"));
+  const closed = { status: "closed", problem: expect.stringContaining("a bug in the projector") };
+  await openInScript(page, module);
+  const send =
+    'theatre.send("Book", "A1", { guest: "panic" }, { expect: { type: "Booked", data: { guest: "panic" } } })';
+  await expect(page.evaluate(send)).rejects.toThrow(/a bug in the projector/);
+  await connection.toMatchObject(closed);
+
+  await openInScript(page, module);
+  await book("A1", "unknown");
+  await connection.toMatchObject({ status: "live", outdated: { views: ["seats", "guests"] } });
+  await book("A2", "panic");
+  await connection.toMatchObject(closed);
+  expect(await page.evaluate("guests.isCurrent")).toBe(false);
+  await expect(page.evaluate('theatre.query({ view: "seats" })')).rejects.toThrow(/a bug in the projector/);
+  await page.evaluate("theatre.close()");
+  await openInScript(page, module).catch(String);
+  await connection.toMatchObject(closed);
 });
 
 test("without that module, it builds the other views, and names those that it lacks", async ({ page }) => {

@@ -11,6 +11,7 @@ export interface Following extends HostedEngine, Pick<Live, "close" | "serverPos
     hasOldSource: boolean | undefined;
     lacksSnapshot: boolean | undefined;
     outdatedViews: string[];
+    findPanic(): string | undefined;
     hold(): void;
     release(isPatient: boolean): void;
     notePage(change: PageChange): void;

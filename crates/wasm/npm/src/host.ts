@@ -44,7 +44,7 @@ export interface Connection {
   readonly progress?: LoadProgress;
   /** Present while the rows come from a snapshot, and the events before it are loaded. Predictions and the past wait for them. */
   readonly past?: LoadProgress;
-  /** Present if the node runs another version of something that this page uses of its `app`. */
+  /** Present if the node runs another version of something that this page uses of its `app`, or of a projector. */
   readonly outdated?: Outdated;
 }
 
@@ -110,6 +110,9 @@ export class Host {
   #untoldTokens: number[] = [];
   #lastToken = 0;
   #isClosed = false;
+  /** The problem, once a panic has made the engine unusable, and the positions that were told before. */
+  #panic: string | undefined;
+  #positions: Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "reloads"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0 };
   #keeper: Keeper;
   #zones: ZoneWait;
   /** The time before which progress alone is no news, and the timer that tells it then. */
@@ -134,7 +137,19 @@ export class Host {
   /** Runs a call of the page, after those that wait for the data of time zones. */
   inTurn(name: string, run: () => unknown): unknown {
     if (this.#headStart?.delays(name)) return this.#headStart.ended.then(() => this.inTurn(name, run));
-    return name === "giveZones" ? run() : this.#zones.inTurn(run);
+    const explained = () => {
+      try {
+        return run();
+      } catch (error) {
+        const panic = this.#findPanic();
+        throw panic ? coded("closed", panic) : error;
+      }
+    };
+    return name === "giveZones" ? run() : this.#zones.inTurn(explained);
+  }
+
+  #findPanic(): string | undefined {
+    return (this.#panic ??= (this.#early ?? this.#node)?.__connection.findPanic());
   }
 
   giveZones(answer: ZoneAnswer): void {
@@ -142,6 +157,16 @@ export class Host {
   }
 
   news(): News {
+    try {
+      return this.#readNews();
+    } catch (error) {
+      const problem = this.#findPanic();
+      if (!problem) throw error;
+      return { ...this.#positions, connection: { status: "closed", problem }, queries: [], tokens: [], keeping: this.#keeper.news("[]") };
+    }
+  }
+
+  #readNews(): News {
     const ofNode = this.#early ?? this.#node;
     const engine = ofNode ?? this.#engine;
     const { position, head, confirmed } = engine;
@@ -158,7 +183,8 @@ export class Host {
     const tokens = this.#untoldTokens.splice(0);
     const reloads = this.#following?.state?.reloads ?? 0;
     const { hasOldViews, hasOldSource, outdatedViews } = ofNode?.__connection ?? {};
-    return { position, head, confirmed, serverPosition, reloads, hasOldViews, hasOldSource, outdatedViews, connection: this.#connection(), queries, tokens, keeping, wantsZones: this.#zones.news() };
+    this.#positions = { position, head, confirmed, serverPosition, reloads };
+    return { ...this.#positions, hasOldViews, hasOldSource, outdatedViews, connection: this.#connection(), queries, tokens, keeping, wantsZones: this.#zones.news() };
   }
 
   #connection(): Connection | undefined {

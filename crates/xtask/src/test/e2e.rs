@@ -60,12 +60,19 @@ pub(super) fn seats(gate: &mut Gate) -> Result<()> {
     gate.dashboard()?;
     wasm::compile()?;
     let site = project::empty_target("seats")?;
-    Bindgen::new().input_path(Build::Quick.module("seats-page")).web(true)?.generate(&site)?;
+    for page in ["seats-page", "examples/faulty-page"] {
+        Bindgen::new().input_path(Build::Quick.module(page)).web(true)?.generate(&site)?;
+    }
     if gate.is_full {
         // It is built alone, since the features of the page would add imports that the package lacks.
         Build::Published.compile("--package seats-npm")?;
         let module = Build::Published.module("seats_npm");
         Bindgen::new().input_path(module).out_name("everview").bundler(true)?.generate(&site)?;
+    } else {
+        // Its imports fit only the package of the same build.
+        let module = Build::Quick.module("examples/faulty_module");
+        let folder = site.join("faulty");
+        Bindgen::new().input_path(module).out_name("everview").bundler(true)?.generate(folder)?;
     }
     let package = gate.package()?;
     gate.run(

@@ -21,7 +21,7 @@ pub(super) fn selection() -> String {
 
 /// Compiles the dashboard, the modules of the package and the tests.
 pub(super) fn compile() -> Result<()> {
-    Build::Quick.compile(&format!("{PACKAGES} --lib --bins --test=*"))
+    Build::Quick.compile(&format!("{PACKAGES} --lib --bins --test=* --example=faulty-*"))
 }
 
 pub(super) fn node(gate: &mut Gate) -> Result<()> {

@@ -1,7 +1,10 @@
 //! The theatre's page. A booking shows at once, and the node has the last word.
 
 use everview::follow::{Error, LiveRow, Status};
-use everview::leptos::{provide_follower, use_connection, use_dispatch, use_follower, use_rows};
+use everview::leptos::{
+    provide_follower, use_connection, use_dispatch, use_follower, use_pending, use_rejected,
+    use_rows,
+};
 use everview::{Command, Everview, Position, Selection};
 use leptos::prelude::*;
 use seats::{Seat, SeatCommand};
@@ -17,7 +20,7 @@ fn main() -> Result<(), Error> {
     let theatre = Everview::follow("http://127.0.0.1:4350").domain(seats::domain()).start()?;
     mount_to_body(|| {
         provide_follower(theatre);
-        view! { <h1>"Seats"</h1> <StatusLine /> <Hall /> <Past /> <Guests /> }
+        view! { <h1>"Seats"</h1> <StatusLine /> <Hall /> <Past /> <Guests /> <Unsaved /> }
     });
     Ok(())
 }
@@ -27,6 +30,7 @@ fn StatusLine() -> impl IntoView {
     let connection = use_connection();
     let words = move || match (connection.read().status, connection.read().pending) {
         (Status::Closed, _) => "Disconnected".into(),
+        _ if connection.read().outdated.is_some() => "Outdated".into(),
         _ if connection.read().position < connection.read().head => "In the past".into(),
         (Status::Live, 0) => "Live".into(),
         (Status::Live, _) => "Saving…".into(),
@@ -102,5 +106,28 @@ fn Guests() -> impl IntoView {
             </For>
         </ul>
         <small>"Digest of all views: " <code>{digest}</code></small>
+    }
+}
+
+/// Lists the commands that wait for the node, and those of earlier visits that it has rejected.
+#[component]
+fn Unsaved() -> impl IntoView {
+    let theatre = StoredValue::new_local(use_follower());
+    let pending = use_pending();
+    let rejected = use_rejected();
+    let name = |command: &Command| format!("{} {}", command.command_type, command.stream);
+    view! {
+        <For each=move || pending.get() key=|it| it.key.clone() let:it>
+            <p class="unsaved">
+                <span>{name(&it.command)} " is not saved yet."</span>
+                <button on:click=move |_| drop(theatre.get_value().withdraw(&it.key))>"Withdraw"</button>
+            </p>
+        </For>
+        <For each=move || rejected.get() key=|it| it.key.clone() let:it>
+            <p class="unsaved">
+                <span>{name(&it.command)} " has failed: " {it.reason}</span>
+                <button on:click=move |_| drop(theatre.get_value().dismiss(&it.key))>"Dismiss"</button>
+            </p>
+        </For>
     }
 }
