@@ -66,7 +66,7 @@ impl PageWatch {
             let on_change = on_change.clone();
             let target: EventTarget = js_sys::global().dyn_into().ok()?;
             Some(EventListener::new_with_options(&target, event, options, move |_| {
-                on_change(change)
+                on_change(change);
             }))
         });
         Self { _listeners: listeners.collect() }

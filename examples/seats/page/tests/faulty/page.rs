@@ -34,7 +34,7 @@ fn Signals() -> impl IntoView {
     let send = use_dispatch();
     let button = move |guest: &'static str| {
         let book = move |_| {
-            drop(send.dispatch(Command::new(guest, &SeatCommand::Book { guest: guest.into() })))
+            drop(send.dispatch(Command::new(guest, &SeatCommand::Book { guest: guest.into() })));
         };
         view! { <button on:click=book>{guest}</button> }
     };
