@@ -245,7 +245,7 @@ fn bytes_at(chunks: &[String], TextSpan { chunk, start, len }: TextSpan) -> &[u8
 }
 
 #[inline]
-fn is_same(a: &[u8], b: &[u8]) -> bool {
+pub(crate) fn is_same(a: &[u8], b: &[u8]) -> bool {
     a.len() == b.len() && starts_with(a, b)
 }
 

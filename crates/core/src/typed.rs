@@ -18,6 +18,7 @@
 mod cells;
 mod codec;
 mod event;
+mod field_buffer;
 mod handler;
 mod key;
 mod layout;

@@ -9,7 +9,6 @@ use core::cell::Cell;
 use super::kinds::EventKind;
 use super::{Fold, Timeline, ViewState, Views, retaining};
 use crate::cell::Dictionary;
-use crate::log::EventText;
 use crate::order;
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, KindOf, PendingEvent,
@@ -41,11 +40,10 @@ impl Views {
             match self.all[index].fold {
                 _ if self.is_resting.get(index) == Some(&true) => {}
                 Fold::Query { .. } | Fold::Copied(_) => {}
-                Fold::Batched(_) if self.all[index].failure.is_some() => {}
+                _ if self.all[index].failure.is_some() => {}
                 Fold::Batched(_) => self.fold_together(index, log, timeline, &mut refused),
-                Fold::Declared(_) | Fold::Projector(_) => {
-                    self.fold_view(index, log, timeline, &mut refused);
-                }
+                Fold::Projector(_) => self.fold_each(index, log, timeline, &mut refused),
+                Fold::Declared(_) => self.fold_view(index, log, timeline, &mut refused),
             }
         }
         self.retaining.pass(&self.batch.columns().events);
@@ -101,7 +99,7 @@ impl Views {
     }
 
     fn fold_view(&mut self, index: usize, log: &Log, timeline: &Timeline, refused: &mut Refusals) {
-        let (mut clock, mut text) = (self.retaining.clock(), EventText::default());
+        let mut clock = self.retaining.clock();
         let mut next = 0;
         while self.all[index].failure.is_none()
             && next < self.batch.columns().events.len()
@@ -110,9 +108,9 @@ impl Views {
                 .map_or(Some(next), |it| (it.fold_flat)(self, index, next, timeline))
         {
             let before = self.dictionary.computed();
-            self.fold_event((index, number), (log, timeline), (&mut clock, &mut text), refused);
+            self.fold_event((index, number), (log, timeline), &mut clock, refused);
             let computed = self.dictionary.computed() - before;
-            if computed > 0 && matches!(self.all[index].fold, Fold::Declared(_)) {
+            if computed > 0 {
                 let (bytes, most) = (self.all[index].bytes + computed, self.budget.bytes());
                 let over = OverBudget::Memory { bytes: most };
                 self.account(index, if bytes > most { Err(over) } else { Ok(bytes) });
@@ -147,16 +145,16 @@ impl Views {
         None
     }
 
-    /// Folds an event of the batch into a view.
+    /// Folds an event of the batch into a declared view.
     #[inline(never)]
     fn fold_event(
         &mut self,
         (index, number): (usize, usize),
         (log, timeline): (&Log, &Timeline),
-        (clock, text): (&mut Clock, &mut EventText),
+        clock: &mut Clock,
         refused: &mut Refusals,
     ) {
-        let Self { all, kinds, upcasters, paths, dictionary, batch, scratch, changes, .. } = self;
+        let Self { all, kinds, paths, dictionary, batch, scratch, changes, .. } = self;
         let (ViewState { fold, table, .. }, columns) = (&mut all[index], batch.columns());
         let event = &columns.events[number];
         let (clauses, event_number) =
@@ -173,11 +171,6 @@ impl Views {
                 let mut scope = EventScope { event, number, columns, paths, log, dictionary };
                 (interpreter.fold)(declared, clauses, &mut scope, scratch, &mut recorder)
             }
-            (Fold::Projector(projector), Some(type_index)) => {
-                let upcasters = Some(&*upcasters).filter(|all| !all.is_empty());
-                let input = ProjectorInput { log, event, upcasters, buffer: Cell::from_mut(text) };
-                projector.fold_or_block(type_index, &input, dictionary, &mut recorder)
-            }
             _ => Ok(()),
         };
         match result {
@@ -186,6 +179,31 @@ impl Views {
         }
         if table.retention.is_some() {
             retaining::remove_due(table, event_number, changes);
+        }
+    }
+
+    /// Folds the events of the batch into a view in Rust, one at a time.
+    #[inline(never)]
+    fn fold_each(&mut self, index: usize, log: &Log, timeline: &Timeline, refused: &mut Refusals) {
+        let Self { all, kinds, upcasters, dictionary, batch, changes, .. } = self;
+        let ViewState { fold: Fold::Projector(projector), table, .. } = &mut all[index] else {
+            return;
+        };
+        let upcasters = Some(&*upcasters).filter(|all| !all.is_empty());
+        let buffer = &Cell::default();
+        for event in &batch.columns().events {
+            let Some(type_index) = kinds.clauses(event.kind, index) else { continue };
+            changes.clear();
+            let input = ProjectorInput { log, event, upcasters, buffer };
+            match projector.fold_or_block(
+                type_index,
+                &input,
+                dictionary,
+                &mut Recorder { table, changes },
+            ) {
+                Ok(()) => table.history.push(timeline.event(event.position), changes),
+                Err(error) => refused.push((event.position, index, error)),
+            }
         }
     }
 

@@ -358,6 +358,21 @@ impl<'a> Holes<'a> {
         Some(Timestamp::from_millis(self.base.wrapping_add(since)))
     }
 
+    /// Reads the next hole like [`Holes::next_of`], and more quickly if its value is short.
+    #[cfg(feature = "serde")]
+    #[expect(clippy::inline_always, reason = "a caller that skips the value then computes none")]
+    #[inline(always)]
+    pub(super) fn next_usual(&mut self, kind: HoleKind) -> HoleValue<'a> {
+        match kind {
+            HoleKind::Text if let Some(text) = self.short_text() => HoleValue::Text(text, false),
+            HoleKind::Scalar if let Some(number) = self.short_integer() => {
+                HoleValue::Integer(number)
+            }
+            HoleKind::Time if let Some(time) = self.short_moment() => HoleValue::Moment(time),
+            _ => self.next_of(kind),
+        }
+    }
+
     /// Skips the first `count` holes.
     pub(super) fn pass(&mut self, shape: &Shape, count: usize) {
         for hole in 0..count {

@@ -207,11 +207,11 @@ impl Shape {
             match (&path[..], field) {
                 ([], Field::Constant(json)) if json.starts_with('{') => {}
                 ([name], Field::Hole(hole)) => {
-                    for passed in next..*hole {
-                        holes.next(self, passed);
+                    for passed in &self.holes[next..*hole] {
+                        holes.next_usual(passed.kind);
                     }
                     next = hole + 1;
-                    read(name, holes.next(self, *hole))?;
+                    read(name, holes.next_usual(self.holes[*hole].kind))?;
                 }
                 _ => return None,
             }

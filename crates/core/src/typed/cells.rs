@@ -8,10 +8,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::codec::{self, CellEncoding, Datum, FieldSink, NamedDatum, Purpose, SerdeError};
+use super::field_buffer::FieldBuffer;
 use super::layout::{RowColumn, RowLayout};
 use super::row_reader::read_row;
 use crate::cell::{Cell, Dictionary};
 use crate::json::{Json, quote};
+use crate::text::is_same;
 use crate::{Decimal, ProjectError, Value, order};
 
 impl RowLayout {
@@ -23,50 +25,62 @@ impl RowLayout {
         dictionary: &Dictionary,
     ) -> Result<R, ProjectError> {
         let mut texts = Vec::new();
-        let fields = self.fields(cells, dictionary, &mut texts);
+        let mut buffer = FieldBuffer::default();
+        let mut fields: &mut [NamedDatum<'_>] = buffer.take(cells.len());
+        let mut is_complete = true;
+        for ((field, column), cell) in fields.iter_mut().zip(&self.columns).zip(cells) {
+            field.0 = &*column.name;
+            match *cell {
+                _ if let Some(number) = cell.small_integer() => field.1 = Datum::Int(number),
+                _ if let Some(code) = cell.text_code() => {
+                    field.1 = Datum::Cell(dictionary.text_at(code), column.encoding);
+                }
+                Cell::TRUE | Cell::FALSE => field.1 = Datum::Bool(*cell == Cell::TRUE),
+                Cell::NULL if !column.refuses_null => {}
+                _ => is_complete = false,
+            }
+        }
+        if !is_complete {
+            let count = self.complete(fields, cells, dictionary, &mut texts);
+            fields = &mut fields[..count];
+        }
         if !self.has_rest
-            && let Ok(row) = codec::decode(Datum::Fields(&fields).into())
+            && let Ok(row) = codec::decode(Datum::Fields(fields).into())
         {
             return Ok(row);
         }
-        codec::decoding(codec::decode, |attempt| read_row(fields, attempt))
+        codec::decoding(codec::decode, |attempt| read_row(fields.into(), attempt))
             .map_err(|error| row_error("read back", &error))
     }
 
-    /// Returns the cells as datums. `texts` keeps the texts of decimals, moments and long lists for them.
-    fn fields<'a>(
-        &'a self,
+    /// Fills in decimals, moments and long lists, whose texts go into `texts`, and removes the fields that
+    /// serde has left out. Returns the number of fields.
+    fn complete<'a>(
+        &self,
+        fields: &mut [NamedDatum<'a>],
         cells: &[Cell],
-        dictionary: &'a Dictionary,
+        dictionary: &Dictionary,
         texts: &'a mut Vec<String>,
-    ) -> Vec<NamedDatum<'a>> {
-        let mut fields = Vec::with_capacity(cells.len());
-        let mut assembled = Vec::new();
-        for (column, cell) in self.columns.iter().zip(cells) {
-            let datum = match *cell {
-                _ if let Some(number) = cell.small_integer() => Datum::Int(number),
-                _ if let Some(code) = cell.text_code() => {
-                    Datum::Cell(dictionary.text_at(code), column.encoding)
-                }
+    ) -> usize {
+        for ((column, cell), (_, datum)) in self.columns.iter().zip(cells).zip(&*fields) {
+            texts.push(match datum.is_null().then(|| dictionary.value(*cell)) {
+                Some(Value::Decimal(number)) => column.encoding.digits(number),
+                Some(Value::Null) | None => String::new(),
+                Some(other) => other.to_string(),
+            });
+        }
+        let mut count = 0;
+        for (index, (column, text)) in self.columns.iter().zip(&*texts).enumerate() {
+            let datum = match cells[index] {
                 Cell::NULL if column.refuses_null => continue,
-                Cell::NULL => Datum::Null,
-                Cell::TRUE => Datum::Bool(true),
-                Cell::FALSE => Datum::Bool(false),
-                _ => {
-                    texts.push(match dictionary.value(*cell) {
-                        Value::Decimal(number) => column.encoding.digits(number),
-                        other => other.to_string(),
-                    });
-                    assembled.push((fields.len(), cell.is_text().then_some(column.encoding)));
-                    Datum::Null
-                }
+                _ if text.is_empty() => fields[index].1,
+                cell if cell.is_text() => Datum::Cell(text, column.encoding),
+                _ => Datum::Number(text),
             };
-            fields.push((&*column.name, datum));
+            fields[count] = (fields[index].0, datum);
+            count += 1;
         }
-        for ((index, encoding), text) in assembled.into_iter().zip(&*texts) {
-            fields[index].1 = encoding.map_or(Datum::Number(text), |it| Datum::Cell(text, it));
-        }
-        fields
+        count
     }
 
     /// Writes a struct into `cells`, which are NULL. `before` has the row's earlier cells, or none.
@@ -78,8 +92,16 @@ impl RowLayout {
         cells: &mut [Cell],
         dictionary: &mut Dictionary,
     ) -> Result<(), ProjectError> {
-        let mut sink =
-            CellSink { layout: self, dictionary, before, cells, next: 0, rest: Vec::new() };
+        let columns = &self.columns[..self.columns.len() - usize::from(self.has_rest)];
+        let mut sink = CellSink {
+            layout: self,
+            columns,
+            dictionary,
+            before,
+            cells,
+            next: 0,
+            rest: Vec::new(),
+        };
         codec::write_fields(row, self.purpose, &mut sink)
             .map_err(|error| row_error("stored", &error))?;
         if !sink.rest.is_empty() {
@@ -96,6 +118,8 @@ fn row_error(verb: &str, error: &SerdeError) -> ProjectError {
 
 struct CellSink<'a> {
     layout: &'a RowLayout,
+    /// All columns but that of the rest.
+    columns: &'a [RowColumn],
     dictionary: &'a mut Dictionary,
     before: &'a [Cell],
     cells: &'a mut [Cell],
@@ -106,35 +130,57 @@ struct CellSink<'a> {
 }
 
 impl FieldSink for CellSink<'_> {
+    #[inline(never)]
     fn field(&mut self, name: &str, value: Datum<'_>) -> Result<(), SerdeError> {
-        let columns = &self.layout.columns[..self.cells.len() - usize::from(self.layout.has_rest)];
-        let index = match columns.get(self.next) {
-            Some(column) if column.name == name => self.next,
-            _ if let Some(index) = columns.iter().position(|column| column.name == name) => index,
-            _ => return self.add_to_rest(name, value),
+        let search = || self.columns.iter().position(|column| column.name == name);
+        let Some(index) = self.is_next(name).then_some(self.next).or_else(search) else {
+            return self.add_to_rest(name, value);
         };
         if !self.cells[index].is_null() {
             return Err(SerdeError::other(&"another field has this name too"));
         }
         self.next = index + 1;
-        self.cells[index] = match value {
-            Datum::Int(number) => self.dictionary.integer(number),
-            Datum::Text(text) if columns[index].encoding.json(text).is_none() => {
-                // Most texts stay as they were, and need no lookup.
-                let before =
-                    self.before.get(index).filter(|it| self.dictionary.has_text(**it, text));
-                before.copied().unwrap_or_else(|| self.dictionary.text(text))
-            }
-            other => self.rare_cell(index, other)?,
+        self.cells[index] = self.cell(index, value)?;
+        Ok(())
+    }
+
+    fn integer(&mut self, name: &str, number: i64) -> Result<(), SerdeError> {
+        match Cell::of_small_integer(number) {
+            Some(cell) if self.is_next(name) => self.push(cell),
+            _ => self.field(name, Datum::Int(number))?,
+        }
+        Ok(())
+    }
+
+    /// Most texts stay as they were, and need no lookup.
+    fn text(&mut self, name: &str, text: &str) -> Result<(), SerdeError> {
+        if !self.is_next(name) || self.columns[self.next].encoding != CellEncoding::Plain {
+            return self.field(name, Datum::Text(text));
+        }
+        let cell = match self.before.get(self.next) {
+            Some(before) if self.dictionary.has_text(*before, text) => *before,
+            _ => self.dictionary.text(text),
         };
+        self.push(cell);
         Ok(())
     }
 }
 
 impl CellSink<'_> {
-    #[inline(never)]
-    fn rare_cell(&mut self, index: usize, value: Datum<'_>) -> Result<Cell, SerdeError> {
-        let RowColumn { name, default, .. } = &self.layout.columns[index];
+    #[inline]
+    fn is_next(&self, name: &str) -> bool {
+        self.columns.get(self.next).is_some_and(|it| is_same(it.name.as_bytes(), name.as_bytes()))
+            && self.cells[self.next].is_null()
+    }
+
+    #[inline]
+    fn push(&mut self, cell: Cell) {
+        self.cells[self.next] = cell;
+        self.next += 1;
+    }
+
+    fn cell(&mut self, index: usize, value: Datum<'_>) -> Result<Cell, SerdeError> {
+        let RowColumn { name, default, encoding, .. } = &self.layout.columns[index];
         Ok(match value {
             // Beside a rest column, NULL would be read as a missing field, which gets its default.
             Datum::Null if self.layout.has_rest && default.as_deref() != Some("null") => {
@@ -142,6 +188,8 @@ impl CellSink<'_> {
             }
             Datum::Null => Cell::NULL,
             Datum::Bool(truth) => truth.into(),
+            Datum::Int(number) => self.dictionary.integer(number),
+            Datum::Text(text) if encoding.json(text).is_none() => self.dictionary.text(text),
             Datum::Number(text) => self.number(index, text)?,
             // The history has every version of a list, and versions share their equal parts.
             Datum::Json(json) => self.dictionary.version(json.text()),

@@ -1,12 +1,12 @@
 //! Gives the functions of a view their events.
 
 use alloc::string::String;
-use alloc::vec::Vec;
 use core::fmt;
 
 use serde::de::DeserializeOwned;
 
 use super::codec::{self, Datum, DatumReader};
+use super::field_buffer::FieldBuffer;
 use super::message;
 use crate::command::{Message, MessageError};
 use crate::json::Json;
@@ -79,7 +79,9 @@ impl EventData<'_> {
         if upcasters.is_some_and(|all| all.concern(log.type_name(shape.event_type))) {
             return None;
         }
-        let mut fields = Vec::with_capacity(shape.field_count());
+        let mut buffer = FieldBuffer::default();
+        let fields = buffer.take(shape.field_count());
+        let mut count = 0;
         shape.read_flat_data(holes, |name, value| {
             let datum = match value {
                 HoleValue::Integer(number) => Datum::Int(number),
@@ -89,10 +91,11 @@ impl EventData<'_> {
                     return None;
                 }
             };
-            fields.push((name, datum));
+            fields[count] = (name, datum);
+            count += 1;
             Some(())
         })?;
-        decode(Datum::Fields(&fields).into())
+        decode(Datum::Fields(&fields[..count]).into())
     }
 
     #[cold]

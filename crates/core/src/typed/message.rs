@@ -117,13 +117,17 @@ pub(super) fn read<T: DeserializeOwned>(data: Json<'_>) -> Result<T, MessageErro
         .map_err(|error| message_error(&error, &[], data))
 }
 
-/// Reads the command of a reaction, whose data is a row. Returns none if it is none of this type.
+/// Reads the command of a reaction, whose data is a row or has one. Returns none if it is none of this type.
 pub(crate) fn read_row<T>(
     data: Json<'_>,
     decode: impl Fn(DatumReader<'_>) -> Result<T, SerdeError>,
 ) -> Option<T> {
     let read = |fields: Vec<NamedDatum<'_>>| {
-        codec::decoding(decode, |attempt| row_reader::read_row(fields, attempt)).ok()
+        codec::decoding(decode, |attempt| {
+            row_reader::read_row(fields, attempt)
+                .or_else(|_| codec::read_without_nulls(data, attempt))
+        })
+        .ok()
     };
     data.text().starts_with('{').then(|| with_members(data, read))?
 }

@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 use super::Projected;
 use super::codec::Purpose;
 use super::event::EventData;
+use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
 use super::routes::EventRoutes;
 use crate::cell::{Cell, Dictionary};
@@ -90,16 +91,15 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
         self
     }
 
-    /// Returns the cells of a row after an event. Both rows begin with the key, which stays NULL here.
+    /// Returns the struct of a row after an event. `before` has the cells after its key.
     #[inline]
     fn next_row(
         &self,
         type_index: usize,
         data: EventData<'_>,
         before: Option<&[Cell]>,
-        dictionary: &mut Dictionary,
-    ) -> Result<Vec<Cell>, ProjectError> {
-        let before = before.and_then(|cells| cells.get(1..));
+        dictionary: &Dictionary,
+    ) -> Result<R, ProjectError> {
         let mut row = match before {
             Some(cells) => self.layout.read(cells, dictionary)?,
             None => R::default(),
@@ -107,9 +107,7 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
         for (handler, index) in self.routes.handlers(type_index) {
             handler(&mut row, index, data)?;
         }
-        let mut cells = vec![Cell::NULL; 1 + self.layout.columns.len()];
-        self.layout.write(&row, before.unwrap_or_default(), &mut cells[1..], dictionary)?;
-        Ok(cells)
+        Ok(row)
     }
 }
 
@@ -145,11 +143,14 @@ impl<R: Default + Serialize + DeserializeOwned> BatchProjector for Projection<R>
                 return Ok(Vec::new());
             };
             let key = [Value::text(event.subject)];
-            let stored = || Some(row(&key)?.iter().map(|value| dictionary.cell(value)).collect());
+            let stored =
+                || Some(row(&key)?.iter().skip(1).map(|value| dictionary.cell(value)).collect());
             let before = changed.remove(event.subject).or_else(stored);
             let data = EventData::Assembled(event);
-            let cells = self.next_row(type_index, data, before.as_deref(), &mut dictionary)?;
-            let values = Some(dictionary.values(&cells[1..]));
+            let after = self.next_row(type_index, data, before.as_deref(), &dictionary)?;
+            let mut cells = vec![Cell::NULL; self.layout.columns.len()];
+            self.layout.write(&after, &[], &mut cells, &mut dictionary)?;
+            let values = Some(dictionary.values(&cells));
             changed.insert(event.subject, cells);
             Ok([RowChange { key: key.into(), values }].into())
         });
@@ -210,11 +211,19 @@ impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector
         let Rows { dictionary, mut recorder } = rows;
         let subject = input.event.names.subject;
         let slot = recorder.table.slot(&[subject]);
-        let before = recorder.table.row(slot);
-        let mut cells =
+        let before = recorder.table.row(slot).map(|cells| &cells[1..]);
+        let row =
             self.projection.next_row(type_index, EventData::InLog(input), before, dictionary)?;
+        let mut buffer = FieldBuffer::default();
+        let cells = buffer.take(self.nesting.len());
         cells[0] = subject;
-        recorder.put(slot, Some(&cells));
+        self.projection.layout.write(
+            &row,
+            before.unwrap_or_default(),
+            &mut cells[1..],
+            dictionary,
+        )?;
+        recorder.put(slot, Some(cells));
         Ok(())
     }
 }

@@ -1,10 +1,10 @@
 //! Table views with any key, whose rows are structs.
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
-use alloc::{format, vec};
 use core::fmt;
 use core::marker::PhantomData;
 
@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::codec::Purpose;
 use super::event::EventData;
+use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
 use super::message::unsupported_types;
 use super::routes::EventRoutes;
@@ -202,13 +203,9 @@ impl<R: ViewRow + Default + Serialize> TableRows<'_, R> {
 
     fn write(&mut self, slot: Slot, row: &R) -> Projected {
         let Rows { dictionary, recorder } = &mut self.rows;
-        let mut cells = vec![Cell::NULL; self.layout.columns.len()];
-        self.layout.write(
-            row,
-            recorder.table.row(slot).unwrap_or_default(),
-            &mut cells,
-            dictionary,
-        )?;
+        let mut buffer = FieldBuffer::default();
+        let cells = buffer.take(self.layout.columns.len());
+        self.layout.write(row, recorder.table.row(slot).unwrap_or_default(), cells, dictionary)?;
         for ((cell, key), name) in cells.iter_mut().zip(recorder.table.key(slot)).zip(R::KEY) {
             *cell = dictionary.canonical(*cell);
             if cell != key {
@@ -220,7 +217,7 @@ impl<R: ViewRow + Default + Serialize> TableRows<'_, R> {
                 .into());
             }
         }
-        recorder.put(slot, Some(&cells));
+        recorder.put(slot, Some(cells));
         Ok(())
     }
 }

@@ -8,7 +8,9 @@ use serde::de::value::MapDeserializer;
 use serde::de::{Deserializer, Error as _, Expected, Unexpected, Visitor};
 
 use super::access::{ElementAccess, FieldAccess, MemberAccess, VariantReader};
-use super::{Datum, ErrorKind, Fallback, RAW_JSON, Requested, SerdeError, float_json};
+use super::{
+    CellEncoding, Datum, ErrorKind, Fallback, RAW_JSON, Requested, SerdeError, float_json,
+};
 use crate::Decimal;
 use crate::json::Json;
 
@@ -39,6 +41,19 @@ impl<'a> DatumReader<'a> {
     /// Returns the datum for a type that asks for something other than a text.
     #[inline]
     fn parsed(self) -> Datum<'a> {
+        match self.datum {
+            Datum::Cell(text, CellEncoding::Plain)
+                if !matches!(text.as_bytes(), [b'[' | b'{', ..]) =>
+            {
+                Datum::Text(text)
+            }
+            Datum::Cell(..) | Datum::Key(_) => self.parsed_text(),
+            other => other,
+        }
+    }
+
+    #[inline(never)]
+    fn parsed_text(self) -> Datum<'a> {
         match self.datum {
             Datum::Cell(text, _) if text.starts_with(['[', '{']) => parse_or_text(text),
             Datum::Cell(text, encoding) => {
@@ -85,6 +100,14 @@ impl<'a> DatumReader<'a> {
 
     #[inline]
     fn integer<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+        match self.datum {
+            Datum::Int(number @ 0..) => visitor.visit_u64(number.cast_unsigned()),
+            _ => self.rare_integer(requested, visitor),
+        }
+    }
+
+    #[cold]
+    fn rare_integer<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
         let number = match self.parsed() {
             Datum::Int(number) => number,
             Datum::Number(text) if let Ok(number) = text.parse() => number,
@@ -96,6 +119,16 @@ impl<'a> DatumReader<'a> {
         match u64::try_from(number) {
             Ok(number) => visitor.visit_u64(number),
             Err(_) => visitor.visit_i64(number),
+        }
+    }
+
+    #[cold]
+    fn escaped_text<V: Visitor<'a>>(self, visitor: V) -> Visited<'a, V> {
+        match self.datum {
+            Datum::Json(json) if let Some(text) = json.as_str() => {
+                visitor.visit_string(text.into_owned())
+            }
+            _ => Err(self.mismatch(Requested::Text, &visitor)),
         }
     }
 
@@ -129,10 +162,17 @@ impl<'a> DatumReader<'a> {
 
     #[inline]
     fn object<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
-        match self.parsed() {
+        match self.datum {
             Datum::Fields(fields) => visitor.visit_map(FieldAccess::new(self, fields)),
+            _ => self.json_object(requested, visitor),
+        }
+    }
+
+    #[inline(never)]
+    fn json_object<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+        match self.parsed() {
             Datum::Json(json) if json.text().starts_with('{') => {
-                visitor.visit_map(MemberAccess::new(self, json))
+                visitor.visit_map(MemberAccess::new(self, json, requested))
             }
             _ => self.list(requested, visitor),
         }
@@ -249,10 +289,7 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
             Datum::Text(text) | Datum::Key(text) | Datum::Cell(text, _) => {
                 visitor.visit_borrowed_str(text)
             }
-            Datum::Json(json) if let Some(text) = json.as_str() => {
-                visitor.visit_string(text.into_owned())
-            }
-            _ => Err(self.mismatch(Requested::Text, &visitor)),
+            _ => self.escaped_text(visitor),
         }
     }
 

@@ -1,5 +1,7 @@
 //! Takes a value from serde, as JSON text or as the fields of a row.
 
+#![expect(clippy::inline_always, reason = "in the derived code of a row, the target is a constant")]
+
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::any::type_name;
@@ -19,6 +21,15 @@ type Serialized = Result<(), SerdeError>;
 /// Takes the fields of a row.
 pub(in crate::typed) trait FieldSink {
     fn field(&mut self, name: &str, value: Datum<'_>) -> Serialized;
+
+    /// Takes an integer. It and [`FieldSink::text`] are the common cases, which a sink may handle more quickly.
+    fn integer(&mut self, name: &str, number: i64) -> Serialized {
+        self.field(name, Datum::Int(number))
+    }
+
+    fn text(&mut self, name: &str, text: &str) -> Serialized {
+        self.field(name, Datum::Text(text))
+    }
 
     /// Notes a field that `skip_serializing_if` has left out.
     fn skipped(&mut self, _name: &str) {}
@@ -92,7 +103,6 @@ fn is_hashed<T>() -> bool {
 }
 
 impl<'a> DatumWriter<'a> {
-    #[inline]
     fn scalar(self, value: Datum<'_>) -> Serialized {
         match (self.target, value) {
             (WriteTarget::Field(sink, name), _) => return sink.field(name, value),
@@ -103,12 +113,20 @@ impl<'a> DatumWriter<'a> {
         Ok(())
     }
 
+    #[inline(always)]
+    fn integer(self, number: i64) -> Serialized {
+        match self.target {
+            WriteTarget::Field(sink, name) => sink.integer(name, number),
+            _ => self.scalar(Datum::Int(number)),
+        }
+    }
+
     fn float(self, json: &str) -> Serialized {
         match (json, self.purpose) {
-            ("null", Purpose::NestedRow) => {
+            ("null", Purpose::NestedRow | Purpose::Message) => {
                 Err(SerdeError::other(&"expected a finite number, found NaN or an infinity"))
             }
-            ("null", _) => self.scalar(Datum::Null),
+            ("null", Purpose::TextRow) => self.scalar(Datum::Null),
             _ => self.scalar(Datum::Number(json)),
         }
     }
@@ -157,13 +175,18 @@ impl CompoundWriter<'_> {
         Self { unsorted: is_sorted.then(Vec::new), ..self }
     }
 
-    #[inline]
+    #[inline(always)]
     fn entry<T: Serialize + ?Sized>(&mut self, name: Option<&str>, value: &T) -> Serialized {
         if let (WriteTarget::Row(sink), Some(name)) = (&mut self.outer.target, name) {
             let target = WriteTarget::Field(&mut **sink, name);
             let writer = DatumWriter { json: self.outer.json, target, ..self.outer };
             return value.serialize(writer).map_err(|error| error.in_field(name));
         }
+        self.json_entry(name, value)
+    }
+
+    #[inline(never)]
+    fn json_entry<T: Serialize + ?Sized>(&mut self, name: Option<&str>, value: &T) -> Serialized {
         value.serialize(self.begin_entry(name)?)?;
         if let Some(entries) = &mut self.unsorted {
             entries.push(self.outer.json.split_off(self.start));
@@ -219,7 +242,7 @@ macro_rules! integers {
         #[inline]
         fn $method(self, number: $integer) -> Serialized {
             match i64::try_from(number).ok() {
-                Some(number) => self.scalar(Datum::Int(number)),
+                Some(number) => self.integer(number),
                 None => self.scalar(Datum::Number(&number.to_string())),
             }
         }
@@ -259,9 +282,12 @@ impl<'a> Serializer for DatumWriter<'a> {
         self.serialize_str(letter.encode_utf8(&mut [0; 4]))
     }
 
-    #[inline]
+    #[inline(always)]
     fn serialize_str(self, text: &str) -> Serialized {
-        self.scalar(Datum::Text(text))
+        match self.target {
+            WriteTarget::Field(sink, name) => sink.text(name, text),
+            _ => self.scalar(Datum::Text(text)),
+        }
     }
 
     fn serialize_bytes(self, bytes: &[u8]) -> Serialized {
@@ -402,7 +428,7 @@ macro_rules! structs {
             type Ok = ();
             type Error = SerdeError;
 
-            #[inline]
+            #[inline(always)]
             fn serialize_field<T: Serialize + ?Sized>(
                 &mut self,
                 name: &'static str,
