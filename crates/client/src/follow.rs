@@ -15,16 +15,16 @@ mod store;
 
 use std::fmt::Display;
 
-use everview_core::typed::RowPage;
-use everview_core::{AtTime, Command, Domain, Engine, Position, Selection, Timestamp};
+use everview_core::typed::{AsKey, Rejection, RowPage, ViewRow};
+use everview_core::{AtTime, Command, Domain, Engine, Outcome, Position, Selection, Timestamp};
 use everview_driver::Token;
 pub use everview_protocol::client::{ClientError, Progress, Status};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-use crate::Everview;
 use crate::state::SharedState;
 pub use crate::{Error, NamedView, Result};
+use crate::{Everview, positions, typed_outcome};
 use list::TypedList;
 pub use list::{LiveRow, LiveRows};
 pub use live::{Connection, Live, Outdated};
@@ -170,6 +170,27 @@ impl Follower {
         &self,
         command: Command,
     ) -> impl Future<Output = Result<Vec<Position>>> + Send + use<> {
+        let outcome = self.send(command);
+        async { positions(outcome.await?) }
+    }
+
+    /// Queues a command like [`Follower::dispatch`]. The future gives a rejection of the type `E` as that type.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Follower::dispatch`], with [`Error::Rejected`] for any other rejection.
+    pub fn try_dispatch<E: Rejection>(
+        &self,
+        command: Command,
+    ) -> impl Future<Output = Result<Result<Vec<Position>, E>>> + Send + use<E> {
+        let outcome = self.send(command);
+        async { typed_outcome(outcome.await?) }
+    }
+
+    pub(crate) fn send(
+        &self,
+        command: Command,
+    ) -> impl Future<Output = Result<Outcome>> + Send + use<> {
         let outcome = self.update(|session, _| session.dispatch(command));
         async { outcome?.await.map_err(|_| Error::stopped())? }
     }
@@ -214,6 +235,16 @@ impl Follower {
             sender.send_replace(LiveRows::failed(error));
         }
         Live(receiver)
+    }
+
+    /// Returns the row with a key, if its view has one.
+    pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Result<Option<R>> {
+        self.everview.find(key)
+    }
+
+    /// Returns all rows of a view, in order.
+    pub fn rows<R: ViewRow>(&self) -> Result<Vec<R>> {
+        self.everview.rows()
     }
 
     /// Returns a view.

@@ -3,12 +3,17 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use everview_core::{Command, Position, Selection};
+use everview_core::typed::Rejection;
+use everview_core::{Command, Outcome, Position, Selection};
+// For the prelude of `everview`.
+#[doc(hidden)]
+pub use leptos::prelude::Read as SignalRead;
 use leptos::prelude::*;
 use leptos::task::spawn_local_scoped_with_cancellation;
 use serde::de::DeserializeOwned;
 
 use crate::follow::{Connection, Error, Follower, Live, LiveRows, PendingCommand, RejectedCommand};
+use crate::{positions, typed_outcome};
 
 type FollowerContext = StoredValue<Follower, LocalStorage>;
 
@@ -52,16 +57,30 @@ pub fn use_rejected() -> ReadSignal<Vec<RejectedCommand>> {
 /// Returns an action that [dispatches](Follower::dispatch) commands. Its value is the outcome of the last one, or the
 /// error of one that was pending with it, which would otherwise go unseen.
 pub fn use_dispatch() -> Action<Command, Result<Vec<Position>, Error>> {
+    command_action(positions)
+}
+
+/// Returns an action like [`use_dispatch`], whose value has a rejection of the type `E` as that type.
+pub fn use_try_dispatch<E: Rejection + Send + Sync + 'static>()
+-> Action<Command, Result<Result<Vec<Position>, E>, Error>> {
+    command_action(typed_outcome)
+}
+
+fn command_action<T: Send + Sync + 'static>(
+    convert: fn(Outcome) -> Result<T, Error>,
+) -> Action<Command, Result<T, Error>> {
     let follower = use_follower();
     let failure = Rc::new(RefCell::new(None));
     Action::new_local(move |command: &Command| {
         failure.take();
         let failure = Rc::clone(&failure);
-        let outcome = follower.dispatch(command.clone());
+        let outcome = follower.send(command.clone());
         async move {
-            let positions =
-                outcome.await.inspect_err(|it| *failure.borrow_mut() = Some(it.clone()))?;
-            failure.borrow().clone().map_or(Ok(positions), Err)
+            let outcome = outcome.await;
+            if !matches!(outcome, Ok(Outcome::Accepted { .. })) {
+                failure.replace(Some(outcome.clone()));
+            }
+            failure.borrow().clone().unwrap_or(outcome).and_then(convert)
         }
     })
 }

@@ -166,6 +166,7 @@ impl Scenario {
     /// Returns the row with a key, if there is one.
     #[track_caller]
     pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Option<R> {
+        or_fail(self.engine.check_key::<R>());
         Some(or_fail(or_fail(self.engine.named_row(R::VIEW, &key.to_key().to_values()))?.to()))
     }
 

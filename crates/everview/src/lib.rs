@@ -25,6 +25,9 @@ pub mod testkit {
 
 /// The names that most programs need.
 pub mod prelude {
+    // Our `Read` hides the trait of that name in the prelude of Leptos, which `signal.read()` needs.
+    #[cfg(feature = "leptos")]
+    pub use everview_client::leptos::SignalRead as _;
     pub use everview_core::command::{
         Aggregate, Command, Context, Decided, Decider, Draft, Message, RowRange,
     };

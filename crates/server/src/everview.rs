@@ -235,7 +235,9 @@ impl Everview {
     /// When there is no such view, or the row is no `R`.
     pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Result<Option<R>> {
         let key = key.to_key().to_values();
-        let row = self.read(move |engine| engine.named_row(R::VIEW, &key))??;
+        let row = self.read(move |engine| {
+            engine.check_key::<R>().map(|()| engine.named_row(R::VIEW, &key))
+        })???;
         Ok(row.map(|row| row.to()).transpose()?)
     }
 

@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
+use everview_core::typed::{TableView, ViewRow};
 use everview_core::{Domain, Engine};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -39,7 +40,7 @@ use app_file::AppFile;
 #[cfg(not(feature = "demo"))]
 pub(crate) use check::Checked;
 pub(crate) use engine::new_engine;
-use engine::{RegisterViews, checking_reactions};
+use engine::{RegisterViews, add_views, checking_reactions};
 pub use error::ServeError;
 pub use running::Running;
 use running::{Entrance, ServiceScope};
@@ -67,6 +68,7 @@ pub struct Server {
     first_definitions: Option<String>,
     register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
     register_views: RegisterViews,
+    tables: Domain,
     allowed: Allowed,
     example: Option<f64>,
     example_days: Option<u16>,
@@ -125,6 +127,7 @@ impl Server {
             region: None,
             reactions: ReactionSettings::default(),
             functions: ReactionFunctions::default(),
+            tables: Domain::new(),
         }
     }
 
@@ -348,11 +351,14 @@ impl Server {
         // The engine is made first, so it reports the errors of both.
         self.register_views = Box::new(|engine| {
             taken?;
-            let refused =
-                |error| ServeError::Define { file: "the domain".into(), error: Box::new(error) };
-            domain.add_views(engine).map_err(refused)
+            add_views(domain, engine)
         });
         self
+    }
+
+    /// Adds a view with typed rows and keys to those of [`Server::domain`] or [`Server::views`].
+    pub fn table<R: ViewRow + Default + Serialize>(self, view: TableView<R>) -> Self {
+        Self { tables: self.tables.table(view), ..self }
     }
 
     /// Starts the node and returns it once it answers requests. While a node of a cluster copies the
@@ -362,7 +368,17 @@ impl Server {
     ///
     /// When the log, the definitions or the address cannot be used.
     pub fn start(self) -> Result<Running, ServeError> {
-        outside_runtime(|| self.with_budget_applied().start_on_this_thread())
+        outside_runtime(|| self.with_budget_applied().with_tables_applied().start_on_this_thread())
+    }
+
+    fn with_tables_applied(mut self) -> Self {
+        let tables = std::mem::take(&mut self.tables);
+        let register_others = self.register_views;
+        self.register_views = Box::new(|engine| {
+            register_others(engine)?;
+            add_views(tables, engine)
+        });
+        self
     }
 
     /// Starts the node like [`Server::start`], without blocking. It needs a Tokio runtime.

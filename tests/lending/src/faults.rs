@@ -187,8 +187,9 @@ fn a_decider_that_panics_leaves_its_command_undecided_and_its_key_unused() {
 
 #[test]
 fn an_event_that_could_not_be_read_back_is_not_written() {
-    let scenario =
-        Scenario::of::<Share>().when(Shared { among: -1 }).then_error("read back: field `root`");
+    let scenario = Scenario::of::<Share>()
+        .when(Shared { among: -1 })
+        .then_error("read back: expected a finite number");
     scenario.when(Shared { among: 4 }).then([Measured { root: 5.0 }]);
 }
 
@@ -215,4 +216,28 @@ fn a_middleware_that_panics_does_not_hide_what_was_appended() {
         bus.dispatch(&mut engine, Epoch::new(1), Timestamp::default(), &command).is_ok()
     });
     assert_eq!((accepted, engine.head().get()), ([false, true], 1));
+}
+
+#[test]
+fn a_scenario_fails_for_each_wrong_expectation() {
+    fn shared(among: i64) -> everview::testkit::Dispatched {
+        Scenario::of::<Share>().when(Shared { among })
+    }
+    type Test = fn() -> Scenario;
+    let wrong: [(Test, &str); 7] = [
+        (
+            || shared(4).then([Measured { root: 6.0 }]),
+            r#"found the events [Measured {"root":5.0}]"#,
+        ),
+        (|| shared(4).then_nothing(), "expected no events"),
+        (|| shared(4).then_rejected("no"), "expected the rejection `no`"),
+        (|| shared(4).then_quarantined("table"), "to quarantine"),
+        (|| shared(-1).then_nothing(), "found the error"),
+        (|| shared(-1).then_error("another"), "expected an error with `another`"),
+        (|| Scenario::new(domain()).given([Shared { among: 0 }]), "has quarantined event"),
+    ];
+    for (test, expected) in wrong {
+        let message = std::panic::catch_unwind(test).unwrap_err().downcast::<String>().unwrap();
+        assert!(message.contains(expected), "{message}");
+    }
 }

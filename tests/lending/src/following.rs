@@ -2,6 +2,7 @@
 
 mod keeping;
 mod outdated;
+mod typed;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};

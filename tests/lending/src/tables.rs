@@ -171,3 +171,49 @@ fn a_row_that_does_not_fit_its_struct_leaves_a_command_undecided() {
         .when_command(Command::named("s", "Check", &()))
         .then_error("a row of `one` cannot be read: column `value`");
 }
+
+#[test]
+fn a_struct_whose_key_is_not_that_of_its_view_finds_an_error() {
+    #[derive(Debug, Deserialize, ViewRow)]
+    #[view(name = "routes")]
+    struct Route {
+        #[key]
+        origin: String,
+        #[key]
+        target: String,
+    }
+    let find = |view: &str| {
+        let mut db = Everview::in_memory();
+        let trips = "views.trips = { key = 'id', on.Cleared.set = { origin = 'source', target = 'subject' } }";
+        db.define_toml(&format!("{trips}\nviews.routes = {view}")).unwrap();
+        db.append([NewEvent::new("a", "1", "42", &Stock::Cleared { shelf: 1 })]).unwrap();
+        db.find::<Route>(("a", "42")).map(|row| row.is_some()).map_err(|it| it.to_string())
+    };
+    let grouped = |by| format!("{{ sql = 'SELECT origin, target FROM trips GROUP BY {by}' }}");
+
+    assert_eq!(find(&grouped("origin, target")), Ok(true));
+    for view in [&grouped("target, origin"), "{ key = 'id', on.Cleared = {} }"] {
+        assert!(find(view).unwrap_err().contains("found it on origin, target"), "{view}");
+    }
+}
+
+#[test]
+fn the_row_in_the_response_of_a_reaction_gets_the_defaults_of_skipped_fields() {
+    #[derive(Deserialize)]
+    struct Tagged {
+        #[serde(default)]
+        tags: Vec<String>,
+    }
+    #[derive(Deserialize)]
+    struct Reply {
+        row: Tagged,
+    }
+    let rule = everview::typed::handler("Reply", |_, it: Reply| Err(format!("{:?}", it.row.tags)));
+    let reply = Command::named("s", "Reply", &serde_json::json!({ "row": { "tags": null } }));
+    Scenario::new(Domain::new().register(rule))
+        .when_command(reply.clone())
+        .then_error("invalid type: null")
+        .metadata("reaction", "ship")
+        .when_command(reply)
+        .then_rejected("[]");
+}

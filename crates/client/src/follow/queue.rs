@@ -7,7 +7,9 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use everview_core::{Command, Position, Timestamp};
+use everview_core::command::RejectionReason;
+use everview_core::typed::Rejection;
+use everview_core::{Command, Outcome, Timestamp};
 use everview_driver::date;
 use everview_protocol::client::{Client, ClientError, Status};
 use tokio::sync::oneshot;
@@ -47,9 +49,18 @@ pub struct RejectedCommand {
     pub code: String,
     /// The reason in words.
     pub reason: String,
+    /// The reason as the rules gave it, with its typed value.
+    whole_reason: String,
 }
 
-pub(super) type CommandResult = Result<Vec<Position>>;
+impl RejectedCommand {
+    /// Returns the rejection if the rules gave one of this type.
+    pub fn rejection<E: Rejection>(&self) -> Option<E> {
+        E::from_reason(&self.whole_reason)
+    }
+}
+
+pub(super) type CommandResult = Result<Outcome>;
 
 pub(super) struct QueuedCommand {
     pub(super) record: CommandRecord,
@@ -145,19 +156,19 @@ impl CommandQueue {
     /// Records the final result of a command in the store.
     pub(super) fn settle(&mut self, id: CommandId, result: &CommandResult) {
         let (Some(store), Some(queued)) = (&mut self.store, self.waiting.get(&id)) else { return };
-        let code = match result {
+        let failure = |code: &str, reason| CommandFailure { code: code.into(), reason };
+        let written = match result {
             // A page that has panicked is reloaded, and its user may not have seen the error.
-            Err(Error::Panicked(_)) => Some("dispatch-failed"),
-            _ if queued.caller.is_some() => None,
-            Ok(_) => None,
-            Err(Error::Node(error)) => Some(&*error.code),
-            Err(_) => Some("command-rejected"),
-        };
-        let written = match code.zip(result.as_ref().err()) {
-            Some((code, error)) => {
-                store.fail(id, CommandFailure { code: code.into(), reason: error.to_string() })
+            Err(error @ Error::Panicked(_)) => {
+                store.fail(id, failure("dispatch-failed", error.to_string()))
             }
-            None => store.remove(id),
+            _ if queued.caller.is_some() => store.remove(id),
+            Ok(Outcome::Accepted { .. }) => store.remove(id),
+            Ok(Outcome::Rejected(reason)) => {
+                store.fail(id, failure("command-rejected", reason.clone()))
+            }
+            Err(Error::Node(error)) => store.fail(id, failure(&error.code, error.to_string())),
+            Err(error) => store.fail(id, failure("dispatch-failed", error.to_string())),
         };
         self.storage_error = written.err();
     }
@@ -217,7 +228,8 @@ impl CommandQueue {
             command: record.command.clone(),
             time: record.time,
             code: failure.code.clone(),
-            reason: failure.reason.clone(),
+            reason: RejectionReason::split(&failure.reason).message.into(),
+            whole_reason: failure.reason.clone(),
         });
         rejected.collect()
     }

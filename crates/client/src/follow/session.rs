@@ -19,7 +19,6 @@ use super::panic::{catch_panic, last_panic};
 use super::queue::{CommandQueue, CommandResult, QueuedCommand};
 use super::store::CommandStore;
 use super::{Connection, Follow, Live, Outdated, PendingCommand, RejectedCommand};
-use crate::everview::positions;
 use crate::state::{SharedState, State};
 use crate::{Error, Result};
 
@@ -159,7 +158,7 @@ impl Session {
     ) -> Result<()> {
         match output {
             ClientOutput::Decided { ticket, outcome } => {
-                self.decide(ticket, outcome.map_err(Error::Node).and_then(positions));
+                self.decide(ticket, outcome.map_err(Error::Node));
             }
             _ if self.panic().is_some() => {}
             ClientOutput::Opened { definitions, .. } => {

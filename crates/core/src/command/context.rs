@@ -182,6 +182,12 @@ impl<'a> Context<'a> {
         log
     }
 
+    /// Returns the engine with the views, if the log has it on this thread.
+    #[cfg(feature = "serde")]
+    pub(crate) fn engine(&self) -> Option<&'a Engine> {
+        self.log()?.views()
+    }
+
     /// Makes the command undecided, whatever its decider returns.
     #[cfg(feature = "serde")]
     pub(crate) fn leave_undecided(&self, problem: String) {

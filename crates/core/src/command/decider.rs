@@ -168,7 +168,7 @@ impl StreamDraft {
 /// [`Decider`] is one.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a decider",
-    note = "if it is an `Aggregate`, register `{Self}::decider()`; otherwise implement `Decider` for it"
+    note = "for an `Aggregate` such as `Account`, write `Account::decider()`; otherwise implement `Decider`"
 )]
 pub trait AnyDecider {
     /// Returns the types of the commands that it decides.

@@ -143,3 +143,20 @@ impl<'a> View<'a> {
         queries.flat_map(Query::errors)
     }
 }
+
+#[cfg(feature = "serde")]
+impl View<'_> {
+    /// Returns false if rows are not found by the values of these columns.
+    pub(crate) fn is_keyed_by(self, key: &[&str]) -> bool {
+        let columns = self.columns();
+        if !self.is_derived() && self.key_columns() == self.key_width() {
+            return columns[..self.key_columns()] == *key;
+        }
+        // The keys of other views have no names, so one row is tried.
+        let Some(cells) = self.state.table.rows().find_map(|(.., row)| row) else { return true };
+        let row: Row = self.dictionary.values(cells);
+        let value = |name: &&str| row.get(columns.iter().position(|it| it == name)?).cloned();
+        let values: Option<Row> = key.iter().map(value).collect();
+        values.and_then(|values| self.get(&values)).is_some_and(|found| row.starts_with(&found))
+    }
+}

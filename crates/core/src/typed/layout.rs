@@ -19,6 +19,7 @@ use super::probe;
 use super::row_reader::REST_COLUMN;
 use crate::json::Json;
 use crate::sql::Nesting;
+use crate::unwind::catch_panic;
 
 #[derive(Debug)]
 pub(super) struct RowLayout {
@@ -79,7 +80,10 @@ impl RowLayout {
             codec::write_fields(row, Purpose::TextRow, &mut columns).map(|()| columns)
         }
         Self::new(columns_of(&R::default()), purpose, |reader| {
-            Ok(columns_of(&R::deserialize(reader)?)?.len())
+            // A `Deserialize` of the program may not expect the values that are tried here.
+            let row = catch_panic(|| R::deserialize(reader))
+                .map_err(|panic| SerdeError::other(&panic))?;
+            Ok(columns_of(&row?)?.len())
         })
     }
 
@@ -100,7 +104,8 @@ impl RowLayout {
             Some(Requested::Any) => true,
             Some(Requested::Map) if purpose == Purpose::NestedRow => true,
             // Views of earlier releases keep their columns, so this needs a proof.
-            _ => unreadable.is_none() && default.has_other_fields(),
+            Some(Requested::Map) => unreadable.is_none() && default.has_other_fields(),
+            _ => false,
         };
         let mut columns: Vec<_> = defaults.iter().map(|it| default.examine(it, purpose)).collect();
         if has_rest {
@@ -201,7 +206,7 @@ impl DefaultRow<'_> {
     fn has_other_fields(&self) -> bool {
         let takes_any_field = match self.read_with("1", Some(Datum::Int(1))) {
             Ok(fields) => self.columns.len() < fields,
-            Err(error) => !format!("{error}").starts_with("unknown field"),
+            Err(error) => !error.describe("field").starts_with("unknown field"),
         };
         let chooses_variant = |name: &str| match self.refusal(name, Datum::Text("")) {
             Some(ErrorKind::UnknownVariant(variants)) => variants.iter().any(|variant| {

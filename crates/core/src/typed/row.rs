@@ -143,6 +143,20 @@ impl Columns {
 }
 
 impl Engine {
+    /// Checks that the `#[key]` fields of a struct are the key of its view. Other rows would be found otherwise.
+    #[doc(hidden)]
+    pub fn check_key<R: super::ViewRow>(&self) -> Result<(), RowError> {
+        let Some(view) = self.view(R::VIEW).filter(|view| !view.is_keyed_by(R::KEY)) else {
+            return Ok(());
+        };
+        let found = R::KEY.join(", ");
+        let problem = format!(
+            "expected `#[key]` on the key of `{}`, in the order of its `key` or `GROUP BY`, found it on {found}",
+            R::VIEW
+        );
+        Err(RowError { problem, columns: view.columns().join(", ") })
+    }
+
     /// Returns the row of a view with a key, if there is one.
     ///
     /// # Errors

@@ -16,12 +16,13 @@ use crate::unwind::catch_panic;
 const MAX_SCHEMA_DEPTH: usize = 8;
 
 /// Texts that types commonly parse, each with its `format`.
-const SAMPLE_TEXTS: [(&str, Option<&str>); 7] = [
+const SAMPLE_TEXTS: [(&str, Option<&str>); 8] = [
     ("a", None),
     ("1", None),
     ("2026-01-31T12:00:00Z", Some("date-time")),
     ("2026-01-31", Some("date")),
     ("00000000-0000-4000-8000-000000000000", Some("uuid")),
+    ("127.0.0.1", None),
     ("a@example.com", Some("email")),
     ("https://example.com", Some("uri")),
 ];

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use super::key::part_value;
 use super::{AsKey, AsKeyPart, NamedRow, RowKey};
 use crate::command::{Context, FoundRow, RowRange};
-use crate::{Selection, quote_name, sql_literal};
+use crate::{Engine, Selection, quote_name, sql_literal};
 
 /// The struct of a view's rows, with the name of that view and the fields of its key. Derive it.
 ///
@@ -52,7 +52,19 @@ impl Context<'_> {
     /// Returns the row with a key as its struct, with the guarantees of [`Context::row`]. If the row does not
     /// fit the struct, the command is undecided.
     pub fn find<R: ViewRow>(&self, key: impl AsKey<R::Key>) -> Option<R> {
-        self.typed_row(R::VIEW, self.row(R::VIEW, &key.to_key().to_values())?)
+        // A node has its engine on another thread, so there only a row that is found can be checked.
+        if let Some(Err(error)) = self.engine().map(Engine::check_key::<R>) {
+            self.leave_undecided(format!("{error}"));
+        }
+        let key = key.to_key().to_values();
+        let row: R = self.typed_row(R::VIEW, self.row(R::VIEW, &key)?)?;
+        if row.row_key().to_values() != key {
+            self.leave_undecided(format!(
+                "a row of `{}` has another key than was asked for: check its `#[key]` fields",
+                R::VIEW
+            ));
+        }
+        Some(row)
     }
 
     /// Returns the rows whose key begins with a value, within the limit of [`Context::rows`].

@@ -103,7 +103,7 @@ impl Summary {
                     );
                 }
                 Some(ReactionProblem::Function(unfit)) => {
-                    add(&format!("cannot go on, since {unfit}; open work"), open)
+                    add(&format!("cannot go on, since {unfit}; open work"), open);
                 }
                 Some(_) => add("cannot go on; open work", open),
                 None => {}

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use everview_core::{Definitions, Engine, Limits};
+use everview_core::{Definitions, Domain, Engine, Limits};
 
 use super::ServeError;
 use crate::node::DefinitionsText;
@@ -12,6 +12,11 @@ use crate::reactions::{self, ReactionSettings};
 pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
 
 pub(crate) type RegisterViews = Box<dyn FnOnce(&mut Engine) -> Result<(), ServeError> + Send>;
+
+pub(super) fn add_views(domain: Domain, engine: &mut Engine) -> Result<(), ServeError> {
+    let refused = |error| ServeError::Define { file: "the domain".into(), error: Box::new(error) };
+    domain.add_views(engine).map_err(refused)
+}
 
 pub(crate) fn new_engine(
     register_views: RegisterViews,

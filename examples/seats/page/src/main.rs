@@ -1,17 +1,19 @@
 //! The theatre's page. A booking shows at once, and the node has the last word.
 
+use everview::Selection;
 use everview::follow::{Error, LiveRow, Status};
 use everview::leptos::{
     provide_follower, use_connection, use_dispatch, use_follower, use_pending, use_rejected,
     use_rows,
 };
-use everview::{Command, Everview, Position, Selection};
+use everview::prelude::*;
 use leptos::prelude::*;
 use seats::{Seat, SeatCommand};
-use serde::Deserialize;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, ViewRow)]
+#[view(name = "guests")]
 struct Guest {
+    #[key]
     guest: String,
     seats: u32,
 }
@@ -92,7 +94,7 @@ fn Past() -> impl IntoView {
 
 #[component]
 fn Guests() -> impl IntoView {
-    let guests = use_rows::<Guest, _>(|| Selection::new("guests").order("seats DESC, guest"));
+    let guests = use_rows::<Guest, _>(|| Guest::select_all().order("seats DESC, guest"));
     let theatre = StoredValue::new_local(use_follower());
     let connection = use_connection();
     let digest = move || {
