@@ -11,7 +11,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::snapshot::blob::{Blob, Writer};
-use super::{Engine, Quarantine, RestoreError, Timeline, ViewState};
+use super::{Engine, Fold, Quarantine, RestoreError, Timeline, ViewState};
 use crate::cell::{Cell, Dictionary};
 use crate::hashed::TOUCHED_TOGETHER;
 use crate::json::Json;
@@ -227,11 +227,13 @@ impl ImageReader {
             self.texts.extend(texts.iter().map(|text| views.dictionary.text(text)));
         }
         let Some(view) = views.index(name) else { return Ok(()) };
+        let shares_lists = matches!(views.all[view].fold, Fold::Projector(_));
         let table = &mut views.all[view].table;
         let mut cells = vec![Cell::NULL; table.key_width() + table.columns.len()];
         for _ in 0..piece.number()? {
             for cell in &mut cells {
-                *cell = read_cell(&mut piece, *cell, &self.texts, &mut views.dictionary)?;
+                *cell =
+                    read_cell(&mut piece, *cell, &self.texts, &mut views.dictionary, shares_lists)?;
             }
             let (key, row) = cells.split_at(table.key_width());
             let slot = table.load(key, row).ok_or_else(|| piece.damaged("a row that is there"))?;
@@ -261,6 +263,7 @@ fn read_cell(
     before: Cell,
     texts: &[Cell],
     dictionary: &mut Dictionary,
+    shares_lists: bool,
 ) -> Result<Cell, RestoreError> {
     let cell = match piece.short()? {
         SAME => Some(before),
@@ -268,7 +271,11 @@ fn read_cell(
             let difference = unfold_sign(piece.short()?);
             Some(plain_or_null(before).plus(difference)).filter(|cell| cell.is_plain())
         }
-        VALUE => Some(dictionary.cell(&piece.value()?)),
+        VALUE => Some(match piece.value()? {
+            // As plain texts, the lists of a view in Rust could take far more memory than they did before.
+            Value::Text(text) if shares_lists => dictionary.version(&text),
+            other => dictionary.cell(&other),
+        }),
         text => usize::try_from(text - FIRST_TEXT).ok().and_then(|text| texts.get(text).copied()),
     };
     cell.ok_or_else(|| piece.damaged("an unknown cell"))

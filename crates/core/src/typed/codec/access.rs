@@ -1,6 +1,6 @@
 //! Gives serde the parts of lists, objects and enums.
 
-use core::{iter, slice};
+use core::slice;
 
 use serde::de::{
     DeserializeSeed, Deserializer as _, EnumAccess, Error as _, MapAccess, SeqAccess, Unexpected,
@@ -51,14 +51,11 @@ pub(super) struct MemberAccess<'a> {
     members: Members<'a>,
     name: Json<'a>,
     value: Json<'a>,
-    skips_nulls: bool,
 }
 
 impl<'a> MemberAccess<'a> {
-    pub(super) fn new(object: DatumReader<'a>, json: Json<'a>, requested: Requested) -> Self {
-        let skips_nulls = object.fallback == Some(Fallback::WithoutNulls)
-            && matches!(requested, Requested::Struct { .. });
-        Self { object, members: json.members(), name: Json::NULL, value: Json::NULL, skips_nulls }
+    pub(super) fn new(object: DatumReader<'a>, json: Json<'a>) -> Self {
+        Self { object, members: json.members(), name: Json::NULL, value: Json::NULL }
     }
 }
 
@@ -66,10 +63,7 @@ impl<'a> MapAccess<'a> for MemberAccess<'a> {
     type Error = SerdeError;
 
     fn next_key_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> MaybeSeeded<'a, S> {
-        let mut members = iter::from_fn(|| self.members.next_as_written());
-        let Some(member) = members.find(|(_, value)| !(self.skips_nulls && value.is_null())) else {
-            return Ok(None);
-        };
+        let Some(member) = self.members.next_as_written() else { return Ok(None) };
         (self.name, self.value) = member;
         let key = match self.name.into() {
             Datum::Text(text) => Datum::Key(text),
