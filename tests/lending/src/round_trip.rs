@@ -295,6 +295,9 @@ fn values_survive_http_and_the_command_of_a_reaction() {
     for (index, value) in values.iter().enumerate() {
         let mut expected: serde_json::Value = value.data().parse().unwrap();
         expected["notes"] = expected["notes"].take();
+        if i128::try_from(value.widest).is_err() {
+            expected["widest"] = value.widest.to_string().into();
+        }
         assert_eq!(table["rows"][index], expected);
         assert!(
             texts["rows"][index]["prices"].is_string()

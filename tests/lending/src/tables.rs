@@ -125,6 +125,20 @@ fn a_growing_list_takes_memory_in_proportion() {
 }
 
 #[test]
+fn a_list_takes_no_more_memory_after_a_node_has_copied_its_views() {
+    let engine = changed::<Vec<String>>(1, |row, _| row.value.push("x".repeat(1 << 20))).unwrap();
+    let mut image = engine.image().unwrap();
+    let mut reader = everview::ImageReader::new(engine.blank().unwrap());
+    while let Some(piece) = image.next_piece(&engine) {
+        reader.take(&piece).unwrap();
+    }
+    let copy = reader.finish().unwrap();
+
+    assert!(copy.view("one").unwrap().rows().eq(engine.view("one").unwrap().rows()));
+    assert!(copy.memory().dictionary < 2 * engine.memory().dictionary);
+}
+
+#[test]
 fn a_type_that_cannot_work_is_refused_in_a_table_view_and_named_in_a_projection() {
     #[derive(Default, Serialize, Deserialize)]
     struct Forgetful {
@@ -203,17 +217,24 @@ fn the_row_in_the_response_of_a_reaction_gets_the_defaults_of_skipped_fields() {
     struct Tagged {
         #[serde(default)]
         tags: Vec<String>,
+        any: serde_json::Value,
     }
     #[derive(Deserialize)]
     struct Reply {
         row: Tagged,
     }
-    let rule = everview::typed::handler("Reply", |_, it: Reply| Err(format!("{:?}", it.row.tags)));
-    let reply = Command::named("s", "Reply", &serde_json::json!({ "row": { "tags": null } }));
+    let rule = everview::typed::handler("Reply", |_, it: Reply| {
+        Err(format!("{:?} {}", it.row.tags, it.row.any))
+    });
+    let reply = Command::named(
+        "s",
+        "Reply",
+        &serde_json::json!({ "row": { "tags": null, "any": null }, "status": 200 }),
+    );
     Scenario::new(Domain::new().register(rule))
         .when_command(reply.clone())
         .then_error("invalid type: null")
         .metadata("reaction", "ship")
         .when_command(reply)
-        .then_rejected("[]");
+        .then_rejected("[] null");
 }

@@ -47,7 +47,7 @@ impl Next<'_> {
     /// Runs all middleware. If one panics, the command keeps the outcome that it has by then, since its
     /// events may be appended. Without an outcome, it is undecided.
     pub(super) fn run_catching(self, command: &Command) -> Result<Outcome, DispatchError> {
-        if self.rest.is_empty() {
+        if self.rest.is_empty() || cfg!(panic = "abort") {
             return self.run(command);
         }
         let Self { rest, now, decide } = self;

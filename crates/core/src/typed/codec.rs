@@ -144,8 +144,6 @@ enum Fallback {
     JsonCells,
     /// Numbers as floats, although these lack some digits.
     Floats,
-    /// Structs without their fields that are null. Only [`read_without_nulls`] tries this.
-    WithoutNulls,
 }
 
 /// One attempt to deserialize. It stores the value itself, so that the code around it is not generic.
@@ -158,14 +156,6 @@ pub(super) fn read(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Result<(), Se
         result = result.or_else(|_| attempt(DatumReader { datum, fallback: Some(fallback) }));
     }
     result
-}
-
-/// Reads JSON with a row inside, in which a field that serde has left out is null.
-pub(super) fn read_without_nulls(
-    json: Json<'_>,
-    attempt: &mut Attempt<'_>,
-) -> Result<(), SerdeError> {
-    attempt(DatumReader { datum: Datum::Json(json), fallback: Some(Fallback::WithoutNulls) })
 }
 
 /// Lets `run` make its attempts with `decode`, and returns the value of the one that has succeeded.

@@ -65,7 +65,7 @@ impl EventData<'_> {
 
     pub(super) fn any<T: DeserializeOwned>(self) -> Result<T, ProjectError> {
         self.read_in_place(|reader| codec::decode(reader).ok())
-            .map_or_else(|| self.read_text(|_, data| message::read(data)), Ok)
+            .map_or_else(|| self.read_text(|_, data| message::read_any(data)), Ok)
     }
 
     /// Reads the values where the log has them. Returns none if the event needs its text: it is upcast, has an

@@ -21,7 +21,7 @@ pub fn handler<T: DeserializeOwned>(
 ) -> impl AnyDecider {
     let decide = move |context: &Context<'_>, data: Json<'_>| {
         let row = context.metadata("reaction").and_then(|_| message::read_row(data, codec::decode));
-        row.map_or_else(|| message::read(data), Ok).map(|data| decide(context, data))
+        row.map_or_else(|| message::read_any(data), Ok).map(|data| decide(context, data))
     };
     CommandHandler { command_type, decide, try_data: |data| T::deserialize(data).map(drop) }
 }

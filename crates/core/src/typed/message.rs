@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::codec::{self, Datum, NamedDatum};
+use super::codec::{self, Attempt, Datum, NamedDatum};
 pub use super::codec::{DatumReader, SerdeError};
 use super::{probe, row_reader};
 use crate::command::{Message, MessageError, WHOLE_NUMBER};
@@ -111,8 +111,25 @@ pub fn read_derived<M: Message>(
         .map_err(|error| message_error(&error, needed, data))
 }
 
+/// Reads a value, or the content of the variant with this index. The derive of earlier releases calls this.
+pub fn read<T: DeserializeOwned>(
+    variant: Option<u32>,
+    needed: &[(&'static str, bool)],
+    data: Json<'_>,
+) -> Result<T, MessageError> {
+    let tagging = if variant.is_some() { Tagging::External } else { Tagging::None };
+    let decode = |reader: DatumReader<'_>| tagging.decode(variant.unwrap_or_default(), reader);
+    codec::decoding(decode, |attempt| codec::read(data.into(), attempt))
+        .map_err(|error| message_error(&error, needed, data))
+}
+
+/// Returns the content of an enum's variant as JSON. The derive of earlier releases calls this.
+pub fn write_variant(value: &impl Serialize) -> String {
+    Tagging::External.remove_tag(write(value))
+}
+
 /// Reads the data of a command or an event as any type.
-pub(super) fn read<T: DeserializeOwned>(data: Json<'_>) -> Result<T, MessageError> {
+pub(super) fn read_any<T: DeserializeOwned>(data: Json<'_>) -> Result<T, MessageError> {
     codec::decoding(codec::decode, |attempt| codec::read(data.into(), attempt))
         .map_err(|error| message_error(&error, &[], data))
 }
@@ -122,14 +139,8 @@ pub(crate) fn read_row<T>(
     data: Json<'_>,
     decode: impl Fn(DatumReader<'_>) -> Result<T, SerdeError>,
 ) -> Option<T> {
-    let read = |fields: Vec<NamedDatum<'_>>| {
-        codec::decoding(decode, |attempt| {
-            row_reader::read_row(fields, attempt)
-                .or_else(|_| codec::read_without_nulls(data, attempt))
-        })
-        .ok()
-    };
-    data.text().starts_with('{').then(|| with_members(data, read))?
+    let read = |attempt: &mut Attempt<'_>| row_reader::read_reaction_data(data, attempt);
+    data.text().starts_with('{').then(|| codec::decoding(decode, read).ok())?
 }
 
 /// Reads a message by serde. That fails for one whose `Message` is written by hand.

@@ -34,6 +34,6 @@ pub trait Rejection: Display + Serialize + DeserializeOwned {
     fn from_reason(reason: &str) -> Option<Self> {
         let typed = RejectionReason::split(reason).typed?;
         typed.get("type")?.as_str().filter(|name| name == Self::TYPE)?;
-        message::read(typed.get("data")?).ok()
+        message::read_any(typed.get("data")?).ok()
     }
 }

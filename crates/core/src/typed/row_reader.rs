@@ -27,6 +27,25 @@ pub(super) fn read_row(
     with_members(rest, |rest| read_varying(&fields, &rest, attempt))
 }
 
+/// Reads the data of a reaction's command. That is a row, or for `on_response` and `on_failure` an object whose
+/// first member is the `row`.
+pub(super) fn read_reaction_data(
+    data: Json<'_>,
+    attempt: &mut Attempt<'_>,
+) -> Result<(), SerdeError> {
+    with_members(data, |members| {
+        let [("row", Datum::Json(row)), ("status", _), ..] = members[..] else {
+            return read_row(members, attempt);
+        };
+        let attempt: &mut Attempt<'_> = &mut |row| {
+            let mut members: Vec<NamedDatum<'_>> = members.clone();
+            members[0].1 = row.datum;
+            attempt(row.of(Datum::Fields(&members))).map_err(SerdeError::within_field)
+        };
+        with_members(row, |columns| read_row(columns, attempt))
+    })
+}
+
 /// Reads columns. A field that refuses NULL gets its `#[serde(default)]`, if it has one.
 fn read_fixed(
     mut fields: Vec<NamedDatum<'_>>,

@@ -97,7 +97,7 @@ async fn a_follower_sends_and_receives_through_a_prefix() {
     timeout(TIMEOUT, seats.wait_for(|it| it.rows.len() == 2)).await.unwrap().unwrap();
 }
 
-/// The executor cannot drop its responses while the node blocks it.
+/// The executor cannot drop its responses while dropping the node blocks it.
 #[tokio::test]
 async fn a_stop_ends_event_streams_and_a_drop_cuts_them_off_and_both_close_the_log() {
     let folder = TempDir::new().unwrap();
@@ -108,7 +108,7 @@ async fn a_stop_ends_event_streams_and_a_drop_cuts_them_off_and_both_close_the_l
         let mut stream = spawn_blocking(|| send(request, "")).await.unwrap().into_body();
 
         if is_stopped {
-            node.stop();
+            node.stop_async().await;
         } else {
             drop(node);
         }

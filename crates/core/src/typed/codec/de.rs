@@ -172,7 +172,7 @@ impl<'a> DatumReader<'a> {
     fn json_object<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
         match self.parsed() {
             Datum::Json(json) if json.text().starts_with('{') => {
-                visitor.visit_map(MemberAccess::new(self, json, requested))
+                visitor.visit_map(MemberAccess::new(self, json))
             }
             _ => self.list(requested, visitor),
         }
@@ -202,8 +202,8 @@ macro_rules! wide_integers {
     ($($method:ident: $kind:ident $visit:ident,)*) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
             match (self.datum, self.parsed()) {
-                // A cell has the largest integers as texts.
-                (Datum::Cell(text, _), _) | (_, Datum::Number(text))
+                // A row has the largest integers as texts.
+                (Datum::Cell(text, _) | Datum::Text(text), _) | (_, Datum::Number(text))
                     if let Ok(number) = text.parse() => visitor.$visit(number),
                 _ => self.integer(Requested::$kind { bits: 128 }, visitor),
             }

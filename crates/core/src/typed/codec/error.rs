@@ -17,6 +17,8 @@ struct ErrorDetails {
     kind: ErrorKind,
     /// The outermost field around the value.
     field: Option<String>,
+    /// The next field within that one.
+    inner_field: Option<String>,
     depth: usize,
     options: usize,
 }
@@ -68,7 +70,14 @@ impl SerdeError {
     #[cold]
     pub(super) fn new(kind: ErrorKind, message: &dyn Display) -> Self {
         let message = message.to_string();
-        Self(Box::new(ErrorDetails { message, kind, field: None, depth: 0, options: 0 }))
+        Self(Box::new(ErrorDetails {
+            message,
+            kind,
+            field: None,
+            inner_field: None,
+            depth: 0,
+            options: 0,
+        }))
     }
 
     pub(crate) fn other(message: &dyn Display) -> Self {
@@ -101,8 +110,14 @@ impl SerdeError {
 
     #[cold]
     pub(crate) fn in_field(mut self, name: &str) -> Self {
-        self.0.field = Some(name.into());
+        self.0.inner_field = self.0.field.replace(name.into());
         self.in_container()
+    }
+
+    /// Returns the error as that of the value in its outermost field.
+    pub(crate) fn within_field(mut self) -> Self {
+        self.0.field = self.0.inner_field.take();
+        self
     }
 
     pub(super) fn in_container(mut self) -> Self {
