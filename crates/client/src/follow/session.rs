@@ -35,7 +35,7 @@ pub(crate) struct Session {
     cancelled: Vec<u64>,
     /// The commands whose callers get the result after this step, when the live rows show it.
     finished: Vec<(QueuedCommand, CommandResult)>,
-    /// What is outdated, apart from the views that the client finds.
+    /// The outdated parts, apart from the views that the client finds.
     outdated: Outdated,
     has_loaded: bool,
     /// The last time at which it was ready or had no problem.

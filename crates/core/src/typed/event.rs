@@ -14,7 +14,7 @@ use crate::log::{HoleValue, Kept, json, text};
 use crate::projection::ProjectorInput;
 use crate::{Event, ProjectError, Timestamp};
 
-/// What a [`TableView`](super::TableView) knows about an event, beside its data.
+/// The facts about an event that a [`TableView`](super::TableView) gets beside its data.
 pub struct EventContext<'a> {
     /// The name of the event's stream.
     pub stream: &'a str,

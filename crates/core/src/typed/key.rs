@@ -18,7 +18,7 @@ pub trait RowKey {
     fn to_values(&self) -> Vec<Value>;
 }
 
-/// What may be passed as a key: the value of its only field, or a tuple with a value for each field.
+/// An argument for a key: the value of its only field, or a tuple with a value for each field.
 #[diagnostic::on_unimplemented(
     message = "expected a key of the type `{K}`, found `{Self}`",
     note = "pass the value of the row's `#[key]` field, or a tuple if it has several"
@@ -28,7 +28,7 @@ pub trait AsKey<K> {
     fn to_key(self) -> K;
 }
 
-/// What may be passed for one field of a key: its value, a reference to that, or `&str` for a `String`.
+/// An argument for one field of a key: its value, a reference to that, or `&str` for a `String`.
 #[diagnostic::on_unimplemented(message = "expected `{K}` for a `#[key]` field, found `{Self}`")]
 pub trait AsKeyPart<K> {
     /// Returns the value of the field.

@@ -35,7 +35,7 @@ pub(crate) enum ErrorKind {
     Other,
 }
 
-/// What a type asks a deserializer for.
+/// The kind of value that a type requests from a deserializer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Requested {
     Any,

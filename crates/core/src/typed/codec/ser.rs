@@ -35,7 +35,7 @@ pub(in crate::typed) trait FieldSink {
     fn skipped(&mut self, _name: &str) {}
 }
 
-/// What a value is written for.
+/// The purpose for which a value is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::typed) enum Purpose {
     /// A command or an event. One machine writes it for all, so only hash collections are sorted.

@@ -49,7 +49,7 @@ impl fmt::Display for FullBudget {
     }
 }
 
-/// What a write has done to the views of a fork.
+/// The effect of a write on the views of a fork.
 pub(super) struct WriteEffect {
     pub(super) before: ViewsUsage,
     pub(super) after: ViewsUsage,
