@@ -238,3 +238,43 @@ fn the_row_in_the_response_of_a_reaction_gets_the_defaults_of_skipped_fields() {
         .when_command(reply)
         .then_rejected("[] null");
 }
+
+#[test]
+fn sql_reads_a_variant_without_content_as_a_json_string() {
+    #[derive(Default, Serialize, Deserialize)]
+    enum Status {
+        #[default]
+        Open,
+        Closed {
+            reasons: Vec<u32>,
+        },
+    }
+    let mut db = Everview::in_memory();
+    db.table(TableView::new(|rows, event: Stock, _| match event {
+        Stock::Cleared { .. } => rows.insert(One { id: 1, value: Status::Open }),
+        Stock::Stored { shelves, .. } => {
+            rows.insert(One { id: 2, value: Status::Closed { reasons: shelves } })
+        }
+    }))
+    .unwrap();
+    let events = [Stock::Cleared { shelf: 1 }, Stock::Stored { shelves: vec![7], kilos: 1.into() }];
+    for (id, event) in ["a", "b"].into_iter().zip(events) {
+        db.append([NewEvent::new("/t", id, "s", &event)]).unwrap();
+    }
+
+    for (select, expected) in [
+        ("value ->> '$.Closed.reasons[0]' AS it FROM one", "[null,7]"),
+        ("value -> 'Closed' -> 'reasons' ->> 0 AS it FROM one", "[null,7]"),
+        ("coalesce(value, '{}') ->> '$' AS it FROM one WHERE id = 1", r#"["Open"]"#),
+        ("json_array_length(value) AS it FROM one", "[0,0]"),
+        ("e.type AS it FROM one, json_each(one.value) AS e", r#"["text","object"]"#),
+        ("id AS it FROM one WHERE json_extract(value, '$.Closed') IS NULL", "[1]"),
+        ("count(*) AS it FROM one GROUP BY value ->> 'Closed'", "[1,1]"),
+        ("value ->> '$.Closed.reasons[0]' AS it FROM one GROUP BY 1", "[null,7]"),
+    ] {
+        db.define_toml(&format!(r#"views.found.sql = "SELECT {select}""#)).unwrap();
+        let rows: Vec<BTreeMap<String, serde_json::Value>> = db.query(Read::new("found")).unwrap();
+        let found: Vec<_> = rows.iter().map(|row| &row["it"]).collect();
+        assert_eq!(serde_json::to_string(&found).unwrap(), expected, "{select}");
+    }
+}

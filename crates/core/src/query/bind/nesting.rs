@@ -7,8 +7,8 @@ use super::{SelectNames, SourceShape};
 use crate::query::Operand;
 use crate::query::unnest::Unnest;
 use crate::sql::{
-    Expr, Function, Leaf, ListAggregate, Name, Nesting, OverFunction, Select, SqlError,
-    VALUE_AS_JSON,
+    Expr, Function, JsonFunction, Leaf, ListAggregate, Name, Nesting, OverFunction, Select,
+    SqlError, VALUE_AS_JSON,
 };
 
 impl<'a> SelectNames<'a> {
@@ -78,6 +78,10 @@ impl<'a> SelectNames<'a> {
         call: &Expr<Leaf>,
         is_grouped: bool,
     ) -> Result<Option<Expr<Operand>>, SqlError> {
+        let bind = if is_grouped { Self::over_row } else { Self::scalar };
+        if let Some(call) = self.with_document(call) {
+            return bind(self, &call).map(Some);
+        }
         let Expr::Call(Function::Json(function, _), arguments) = call else { return Ok(None) };
         let mut arguments = arguments.clone();
         for (index, argument) in arguments.iter_mut().enumerate() {
@@ -94,9 +98,27 @@ impl<'a> SelectNames<'a> {
             }
         }
         let marked = function.over(&arguments, &|name| self.nesting_of(name));
-        let bind = if is_grouped { Self::over_row } else { Self::scalar };
         let bound = arguments.iter().map(|argument| bind(self, argument));
         Ok(Some(Expr::Call(marked, bound.collect::<Result<_, _>>()?)))
+    }
+
+    /// If a call parses a value of a nested column, returns it with [`JsonFunction::Document`] around that value.
+    fn with_document(&self, call: &Expr<Leaf>) -> Option<Expr<Leaf>> {
+        use JsonFunction::{Document, Each, Length, Parse};
+
+        let Expr::Call(function, arguments) = call else { return None };
+        let is_parsing = matches!(
+            function,
+            Function::Member | Function::Part | Function::Json(Each | Length | Parse, _)
+        );
+        let value = arguments.first().filter(|_| is_parsing)?;
+        let is_json = matches!(value, Expr::Call(Function::Part | Function::Json(..), _));
+        if is_json || value.nesting(&|name| self.nesting_of(name)) != Nesting::Nested {
+            return None;
+        }
+        let mut arguments = arguments.clone();
+        arguments[0] = Expr::Call(Function::Json(Document, 0), vec![value.clone()]);
+        Some(Expr::Call(*function, arguments))
     }
 
     /// Gives a list without ORDER BY the order of the first source, if that has one.

@@ -19,6 +19,18 @@ impl JsonFunction {
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {
         let (function, mut out) = (Function::Json(self, json), String::new());
+        if self == Self::Document {
+            let cell = arguments[0];
+            if !cell.is_text() || cell.is_list() {
+                return Ok(cell);
+            }
+            let value = dictionary.value(cell);
+            if value.as_json().is_some() {
+                return Ok(cell);
+            }
+            quote(&text(&value), &mut out);
+            return Ok(dictionary.text(&out));
+        }
         if matches!(self, Self::Length | Self::Parse) {
             if arguments[0].is_null() {
                 return Ok(Cell::NULL);

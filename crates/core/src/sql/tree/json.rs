@@ -4,6 +4,9 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum JsonFunction {
     Array,
+    /// A value of a nested column as the JSON that programs get for it. Such a column also holds plain texts,
+    /// as for an enum's variant without content. Only the binder writes this call.
+    Document,
     /// The elements of `json_each`. A query computes them as rows.
     Each,
     /// The contribution of a row to a list: its value, a name or separator, and the terms to sort
@@ -40,7 +43,7 @@ impl JsonFunction {
             Self::Each | Self::RowNumber => "json_each",
             Self::Length => "json_array_length",
             Self::Object => "json_object",
-            Self::Parse => "json",
+            Self::Document | Self::Parse => "json",
             Self::Quote => "json_quote",
         }
     }
