@@ -17,6 +17,8 @@ use syn::{DeriveInput, Error, Result};
 /// | none | that of the struct or variant |
 /// | `#[message(name = "loan.returned")]` | `loan.returned` |
 /// | `#[message(version = 2)]` | the name with `.v2` |
+///
+/// Rules and views also read events whose type is the name that serde's `alias`, `rename` or `rename_all` gives.
 #[proc_macro_derive(Message, attributes(message))]
 pub fn message(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     expand(input, message::derive)

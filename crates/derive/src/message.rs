@@ -5,7 +5,7 @@ use quote::{ToTokens as _, quote};
 use syn::ext::IdentExt as _;
 use syn::{Attribute, Data, DeriveInput, Error, Fields, Ident, LitInt, LitStr, Result, Type};
 
-use crate::serde_options::{serde_text, serde_words};
+use crate::serde_options::{serde_text, serde_texts, serde_words, variant_name};
 
 /// A struct, or a variant with its index.
 struct MessageType<'a> {
@@ -18,6 +18,8 @@ struct MessageType<'a> {
 /// The code for one type of a message.
 struct TypeCode {
     name: String,
+    /// The names that serde reads it by. Recorded events may have these types too.
+    aliases: Vec<String>,
     /// The path of the struct or variant.
     path: TokenStream,
     write: TokenStream,
@@ -36,8 +38,24 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         }
         all.push(code);
     }
-    let indexes: Vec<_> = (0..all.len()).collect();
     let names: Vec<_> = all.iter().map(|code| &code.name).collect();
+    // Each type has the index of its name among the recorded types, followed by those of its aliases.
+    let mut recorded = names.clone();
+    let mut recorded_indexes: Vec<_> = (0..all.len()).map(|index| vec![index]).collect();
+    for (code, indexes) in all.iter().zip(&mut recorded_indexes) {
+        for alias in &code.aliases {
+            if !recorded.contains(&alias) {
+                indexes.push(recorded.len());
+                recorded.push(alias);
+            }
+        }
+    }
+    let name_patterns = recorded_indexes.iter().map(|indexes| {
+        let names = indexes.iter().map(|index| recorded[*index]);
+        quote!(#(#names)|*)
+    });
+    let index_patterns = recorded_indexes.iter().map(|indexes| quote!(#(#indexes)|*));
+    let indexes = 0..all.len();
     let paths: Vec<_> = all.iter().map(|code| &code.path).collect();
     let writes = all.iter().map(|code| &code.write);
     let decodes = all.iter().map(|code| &code.decode);
@@ -48,6 +66,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         #[automatically_derived]
         impl #parameters ::everview::command::Message for #ident #arguments #bounds {
             const TYPES: &'static [&'static str] = &[#(#names),*];
+            const RECORDED_TYPES: &'static [&'static str] = &[#(#recorded),*];
 
             fn type_name(&self) -> &'static str {
                 match *self { #(#paths { .. } => #names,)* }
@@ -62,7 +81,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 data: ::everview::json::Json<'_>,
             ) -> ::core::result::Result<Self, ::everview::command::MessageError> {
                 match name {
-                    #(#names => #serde::read_derived(#indexes, &[#(#needed),*], data),)*
+                    #(#name_patterns => #serde::read_derived(#indexes, &[#(#needed),*], data),)*
                     _ => Err(::everview::command::MessageError::unknown_type(name)),
                 }
             }
@@ -72,7 +91,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 data: #serde::DatumReader<'_>,
             ) -> ::core::option::Option<::core::result::Result<Self, #serde::SerdeError>> {
                 match type_index {
-                    #(#indexes => ::core::option::Option::Some(#decodes),)*
+                    #(#index_patterns => ::core::option::Option::Some(#decodes),)*
                     _ => ::core::option::Option::None,
                 }
             }
@@ -84,12 +103,20 @@ impl MessageType<'_> {
     fn code(&self, input: &DeriveInput) -> Result<TypeCode> {
         let Self { ident, index, attributes, fields } = *self;
         let serde = quote!(::everview::typed::message);
-        let name = type_name(ident, attributes)?;
+        let (name, version) = name_and_version(ident, attributes)?;
+        let name = name + &version;
+        let by_rule = serde_texts(&input.attrs, "rename_all").filter(|_| index.is_some());
+        let by_rule = by_rule.map(|rule| variant_name(ident, &rule));
+        let renamed: Vec<_> = serde_texts(attributes, "rename").collect();
+        let aliases = by_rule.filter(|_| renamed.is_empty()).chain(renamed.iter().cloned());
+        let aliases = aliases.chain(serde_texts(attributes, "alias"));
+        let aliases = aliases.map(|alias| with_version(alias, &version)).collect();
         let path = if index.is_some() { quote!(Self::#ident) } else { quote!(Self) };
         if fields.is_empty() {
             let decode = quote!(::core::result::Result::Ok(#path {}));
             return Ok(TypeCode {
                 name,
+                aliases,
                 path,
                 write: quote!("{}".into()),
                 decode,
@@ -113,7 +140,7 @@ impl MessageType<'_> {
         // With options for serde, a field may have another name or a default.
         let needed =
             fields.iter().filter(|_| options.is_empty()).filter_map(needed_field).collect();
-        Ok(TypeCode { name, path, write, decode, needed })
+        Ok(TypeCode { name, aliases, path, write, decode, needed })
     }
 }
 
@@ -148,7 +175,8 @@ fn types(input: &DeriveInput) -> Result<Vec<MessageType<'_>>> {
     Ok(types.collect())
 }
 
-fn type_name(ident: &Ident, attributes: &[Attribute]) -> Result<String> {
+/// Returns the name of a type, and its version as a suffix such as `.v2`.
+fn name_and_version(ident: &Ident, attributes: &[Attribute]) -> Result<(String, String)> {
     let (mut name, mut version) = (ident.unraw().to_string(), String::new());
     for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("message")) {
         attribute.parse_nested_meta(|option| {
@@ -163,7 +191,13 @@ fn type_name(ident: &Ident, attributes: &[Attribute]) -> Result<String> {
             Ok(())
         })?;
     }
-    Ok(name + &version)
+    Ok((name, version))
+}
+
+/// Gives an alias the version of its type, unless the alias has one of its own.
+fn with_version(alias: String, version: &str) -> String {
+    let has_version = alias.rsplit_once(".v").is_some_and(|(_, it)| it.parse::<u32>().is_ok());
+    if has_version { alias } else { alias + version }
 }
 
 /// Returns the name of a field and whether it is a whole number, unless it may be missing.

@@ -44,3 +44,55 @@ fn the_field_that_does_not_fit_is_named() {
         "field `dueOn`: expected a date such as 2026-01-31, found `soon`"
     );
 }
+
+#[derive(Serialize, Deserialize, Message)]
+#[serde(rename_all = "snake_case")]
+enum Till {
+    #[serde(alias = "Deposited", alias = "PaidOut")]
+    PaidIn { cents: i64 },
+    #[serde(rename(deserialize = "Withdrawn"))]
+    PaidOut { cents: i64 },
+    #[message(version = 2)]
+    #[serde(alias = "Found", alias = "Found.v1")]
+    Counted { cents: i64 },
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Balance {
+    cents: i64,
+}
+
+impl Aggregate for Balance {
+    type Event = Till;
+    type Command = Till;
+
+    fn evolve(&mut self, event: Till) {
+        self.cents += match event {
+            Till::PaidIn { cents } | Till::Counted { cents } => cents,
+            Till::PaidOut { cents } => -cents,
+        };
+    }
+
+    fn decide(&self, _: Till, _: &Context<'_>) -> Decided<Till> {
+        Err(self.cents.to_string())
+    }
+}
+
+#[test]
+fn views_and_rules_read_events_under_the_names_that_serde_gives_a_variant() {
+    let mut db = Everview::in_memory();
+    db.register(Balance::decider()).unwrap();
+    db.project("tills", Projection::new().on_event(Balance::evolve)).unwrap();
+    let types = ["PaidIn", "Deposited", "paid_in", "Found.v2", "Found.v1", "Withdrawn", "PaidOut"];
+    for (place, event_type) in (0..).zip(types) {
+        let paid = Till::PaidIn { cents: 10_i64.pow(7 - place) };
+        let event = NewEvent::new("/import", event_type, "till", &paid);
+        db.append([NewEvent { event_type: event_type.into(), ..event }]).unwrap();
+    }
+    let send = |name| db.dispatch(Command::named("till", name, &Balance { cents: 1 }));
+
+    let row = db.view("tills").unwrap().get("till").unwrap();
+    assert_eq!(row.get::<i64>("cents").unwrap(), 11_111_000 - 110);
+    assert_eq!(send("PaidIn").unwrap_err().to_string(), "11110890");
+    assert!(send("Deposited").unwrap_err().to_string().contains("no decider is registered"));
+}

@@ -383,7 +383,7 @@ pub(super) fn read_event<E: Message>(
         let data = Json::parse(data).map_err(|error| unreadable(event, &error))?;
         E::read(event_type, data).map(Some).map_err(|error| unreadable(event, &error))
     };
-    if E::TYPES.contains(&event.event_type) {
+    if E::RECORDED_TYPES.contains(&event.event_type) {
         let recorded = || read(event.event_type, &event.data);
         // An upcaster with a `version` converts events that have the latest type already.
         return match context.has_log_here().then(|| context.lift(event)) {
@@ -398,14 +398,17 @@ pub(super) fn read_event<E: Message>(
         };
     }
     match context.lift(event) {
-        Ok(Some(Draft { event_type, data })) if E::TYPES.contains(&&*event_type) => {
+        Ok(Some(Draft { event_type, data })) if E::RECORDED_TYPES.contains(&&*event_type) => {
             read(&event_type, &data)
         }
-        Err(error) if E::TYPES.contains(&&*error.to) || context.may_lift_to(event, E::TYPES) => {
+        Err(error)
+            if E::RECORDED_TYPES.contains(&&*error.to)
+                || context.may_lift_to(event, E::RECORDED_TYPES) =>
+        {
             Err(unreadable(event, &error))
         }
         // Skipping another version of a known event would decide from a wrong state.
-        _ => version_among(event.event_type, E::TYPES).map_or(Ok(None), |known| {
+        _ => version_among(event.event_type, E::RECORDED_TYPES).map_or(Ok(None), |known| {
             let hint = "keep a variant for each version in the log";
             Err(unreadable(event, &format_args!("the rules know `{known}`: {hint}")))
         }),

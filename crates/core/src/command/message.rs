@@ -49,6 +49,11 @@ pub trait Message: Sized {
     /// Every type name that [`Message::read`] understands, each once.
     const TYPES: &'static [&'static str];
 
+    /// The types of the recorded events that it reads: [`Message::TYPES`], followed by the other names that serde
+    /// has for them. Commands have no other names, since permissions and middleware go by the type.
+    #[doc(hidden)]
+    const RECORDED_TYPES: &'static [&'static str] = Self::TYPES;
+
     /// Returns the type name of this value: one of [`Message::TYPES`].
     fn type_name(&self) -> &'static str;
 

@@ -232,7 +232,7 @@ impl<P: Projector> AnyProjector for P {
     }
 
     fn event_types(&self) -> &[&'static str] {
-        P::Event::TYPES
+        P::Event::RECORDED_TYPES
     }
 
     fn fold(

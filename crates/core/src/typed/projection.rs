@@ -58,7 +58,9 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
 
     /// Adds such a function for all types of a message, such as the enum of a decider's events.
     pub fn on_event<E: Message>(self, change: impl Fn(&mut R, E) + Send + 'static) -> Self {
-        self.with(E::TYPES, move |row, index, data| data.message(index).map(|it| change(row, it)))
+        self.with(E::RECORDED_TYPES, move |row, index, data| {
+            data.message(index).map(|it| change(row, it))
+        })
     }
 
     /// Adds a function like [`Projection::on`]. If it returns an error, the event is quarantined.
@@ -77,7 +79,7 @@ impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
         self,
         change: impl Fn(&mut R, E) -> Result<(), F> + Send + 'static,
     ) -> Self {
-        self.with(E::TYPES, move |row, index, data| {
+        self.with(E::RECORDED_TYPES, move |row, index, data| {
             change(row, data.message(index)?).map_err(|error| error.to_string().into())
         })
     }

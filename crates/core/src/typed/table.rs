@@ -60,7 +60,7 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
         let handler: TableHandler<R> = Box::new(move |rows, type_index, input| {
             project(rows, EventData::InLog(input).message(type_index)?, &EventContext::new(input))
         });
-        self.routes.add(E::TYPES, handler);
+        self.routes.add(E::RECORDED_TYPES, handler);
         self
     }
 }
