@@ -69,7 +69,11 @@ impl ServiceOwner {
         drop(self.routes);
         let finished = self.service.permits.acquire_many(MAX_REQUESTS.into());
         // The rest is cut off when the runtime ends.
-        let _ = tokio::time::timeout(STOP_TIMEOUT, finished).await;
+        if tokio::time::timeout(STOP_TIMEOUT, finished).await.is_err() {
+            crate::logging::warn!(
+                "requests were cut off, since they did not finish in time for the stop"
+            );
+        }
     }
 }
 
