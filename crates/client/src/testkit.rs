@@ -227,7 +227,7 @@ impl Dispatched {
     /// Expects a rejection: a typed one, or any with this message.
     #[track_caller]
     pub fn then_rejected(self, reason: impl Into<String>) -> Scenario {
-        let reason = reason.into();
+        let reason = RejectionReason::unseal(&reason.into());
         let is_it =
             |found: &str| found == reason || RejectionReason::split(found).message == reason;
         self.expect(

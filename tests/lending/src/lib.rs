@@ -26,6 +26,8 @@ mod messages;
 #[cfg(test)]
 mod portable;
 #[cfg(test)]
+mod rejections;
+#[cfg(test)]
 mod round_trip;
 #[cfg(test)]
 mod schemas;

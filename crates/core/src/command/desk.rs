@@ -16,7 +16,7 @@ use super::rows::Questions;
 use super::store::{EventStore, StoreError};
 use super::{
     AnyDecider, Command, Context, Deciders, DecisionAcross, DispatchError, LONGEST_KEY, Outcome,
-    Receipt, StreamDraft, is_event_of,
+    Receipt, RejectionReason, StreamDraft, is_event_of,
 };
 use crate::json::Json;
 use crate::unwind::catch_panic;
@@ -89,7 +89,7 @@ impl Desk<'_> {
         }
         let mut last = stream.last().map(identity);
         let outcome = match decision? {
-            Err(reason) => Outcome::Rejected(reason),
+            Err(reason) => Outcome::Rejected(RejectionReason::unseal(&reason)),
             Ok(drafts) => {
                 let own = drafts.iter().filter(|it| !it.is_outside(&command.stream)).count();
                 let positions = self.append(decider.source(), command, version, drafts)?;

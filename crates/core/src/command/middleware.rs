@@ -2,8 +2,9 @@
 
 use alloc::boxed::Box;
 use alloc::format;
+use alloc::string::String;
 
-use super::{Command, DispatchError, Outcome};
+use super::{Command, DispatchError, Outcome, RejectionReason};
 use crate::Timestamp;
 use crate::unwind::catch_panic;
 
@@ -48,7 +49,7 @@ impl Next<'_> {
     /// events may be appended. Without an outcome, it is undecided.
     pub(super) fn run_catching(self, command: &Command) -> Result<Outcome, DispatchError> {
         if self.rest.is_empty() || cfg!(panic = "abort") {
-            return self.run(command);
+            return self.run_unsealed(command);
         }
         let Self { rest, now, decide } = self;
         let mut decided = None;
@@ -59,7 +60,7 @@ impl Next<'_> {
             is_deciding = false;
             decided.insert(outcome).clone()
         };
-        catch_panic(|| Next { rest, now, decide }.run(command)).unwrap_or_else(|panic| {
+        catch_panic(|| Next { rest, now, decide }.run_unsealed(command)).unwrap_or_else(|panic| {
             // The panics of deciders are caught before they come here.
             assert!(!is_deciding, "the log {panic}");
             decided.unwrap_or_else(|| {
@@ -78,9 +79,15 @@ impl Next<'_> {
     ///
     /// Returns an error if the command could not be decided.
     pub fn run(self, command: &Command) -> Result<Outcome, DispatchError> {
+        map_reason(self.run_unsealed(command), |reason| RejectionReason::split(reason).seal())
+    }
+
+    /// Does the same for the bus, whose outcomes have no [seal](RejectionReason::unseal).
+    fn run_unsealed(self, command: &Command) -> Result<Outcome, DispatchError> {
         match self.rest.split_first_mut() {
             Some((first, rest)) => {
-                first.dispatch(command, Next { rest, now: self.now, decide: self.decide })
+                let next = Next { rest, now: self.now, decide: self.decide };
+                map_reason(first.dispatch(command, next), RejectionReason::unseal)
             }
             None => (self.decide)(command),
         }
@@ -90,6 +97,16 @@ impl Next<'_> {
     pub const fn now(&self) -> Timestamp {
         self.now
     }
+}
+
+fn map_reason(
+    mut outcome: Result<Outcome, DispatchError>,
+    change: fn(&str) -> String,
+) -> Result<Outcome, DispatchError> {
+    if let Ok(Outcome::Rejected(reason)) = &mut outcome {
+        *reason = change(reason);
+    }
+    outcome
 }
 
 impl core::fmt::Debug for Next<'_> {

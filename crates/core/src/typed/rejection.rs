@@ -27,7 +27,7 @@ pub trait Rejection: Display + Serialize + DeserializeOwned {
     fn to_reason(&self) -> String {
         let name = message::write(&Self::TYPE);
         let typed = format!(r#"{{"type":{name},"data":{}}}"#, message::write(self));
-        RejectionReason::join(&self.to_string(), Json::parse(&typed).ok())
+        RejectionReason { message: &self.to_string(), typed: Json::parse(&typed).ok() }.seal()
     }
 
     /// Returns the value in a reason, unless the reason has another type or none.
