@@ -61,7 +61,10 @@ test("three commands lead from an empty folder to a live row in two browsers wit
     const own = Object.keys(packages).filter((path) => path.includes("everview"));
     expect(own.map((path) => packages[path].resolved.split(":")[0])).toEqual(["file", "file"]);
     expect(own.filter((path) => packages[path].hasInstallScript)).toEqual([]);
-    expect(Object.values(packages[own[0]].optionalDependencies)).toEqual([expect.stringMatching(/^file:everview-/)]);
+    // A dependency on a platform package would ask a registry for it.
+    const { dependencies, optionalDependencies, peerDependencies } = packages[own[0]];
+    const required = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
+    expect(required.filter((name) => name.includes("everview"))).toEqual([]);
     await machine.open("npm ci && npm test && npx everview key tester --role user", folder).type("", /everview_/);
   });
 });
