@@ -1,4 +1,4 @@
-// Views as a JavaScript developer writes them by hand: JSON.parse a line, and a Map a view.
+// Views as a JavaScript developer writes them by hand: JSON.parse for 64 KiB of lines, and a Map a view.
 // Run as: node --expose-gc javascript.mjs EVENTS ROWS LIVE
 
 import { eachEvent, measure } from "./measure.mjs";
@@ -70,8 +70,9 @@ function before(a, b) {
 }
 
 function best() {
-  const all = [...customers.values()].filter(({ orders }) => orders > 0);
-  return all.sort(before).slice(0, TOP);
+  top = [];
+  for (const customer of customers.values()) if (customer.orders > 0) rank(customer, 0);
+  return top;
 }
 
 function topCustomers() {

@@ -4,9 +4,9 @@
 // first LIVE events of EVENTS.live one at a time, and reads the ten best customers after each. It
 // prints its measurements as JSON.
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
-const CHUNK = 1 << 20;
+const CHUNK = 1 << 16;
 
 /** The most seconds for the live events: a slow contender takes fewer of them. */
 const LIVE_SECONDS = 5;
@@ -19,18 +19,22 @@ const LIVE_SECONDS = 5;
  * - `apply(line)` folds one event from its text or, if `takesBytes`, from its bytes; without it the
  *   contender takes no live events;
  * - `memory()` returns the bytes it holds; without it, the growth of JavaScript's heap counts;
- * - `kept()` returns how many of these are not for the views; without it, all of them are.
+ * - `kept()` returns how many of these are not for the views; without it, all of them are;
+ * - `initMs` is the time that the main thread took to load it.
  */
 export async function measure(contender) {
   const [events, rows, live] = process.argv.slice(-3);
   const memory = contender.memory ?? heap;
   const bytes = readFileSync(events);
   const memoryBefore = memory();
+  const mainBefore = mainThreadMs();
   const start = process.cpuUsage();
   const count = await contender.replay(bytes);
   await contender.top();
   const { user, system } = process.cpuUsage(start);
+  const mainMs = mainThreadMs() - mainBefore;
   const report = { events: count, seconds: (user + system) / 1e6, memory: memory() - memoryBefore };
+  Object.assign(report, { main_ms: mainMs, main_with_init_ms: mainMs + (contender.initMs ?? 0) });
   report.memory_views = report.memory - (contender.kept?.() ?? 0);
   writeRows(rows, await contender.views());
   if (contender.apply && Number(live) > 0) {
@@ -43,15 +47,11 @@ export async function measure(contender) {
 export function eachEvent(bytes, apply) {
   const decoder = new TextDecoder();
   let events = 0;
-  let rest = "";
-  for (let start = 0; start < bytes.length; start += CHUNK) {
-    const text = rest + decoder.decode(bytes.subarray(start, start + CHUNK), { stream: true });
-    let from = 0;
-    for (let end; (end = text.indexOf("\n", from)) !== -1; from = end + 1) {
-      apply(JSON.parse(text.slice(from, end)));
-      events += 1;
-    }
-    rest = text.slice(from);
+  for (let start = 0, end; start < bytes.length; start = end + 1) {
+    end = bytes.indexOf(10, Math.min(start + CHUNK, bytes.length - 1));
+    const batch = JSON.parse(`[${decoder.decode(bytes.subarray(start, end)).replaceAll("\n", ",")}]`);
+    batch.forEach((event) => apply(event));
+    events += batch.length;
   }
   return events;
 }
@@ -68,6 +68,15 @@ export function eachBatch(bytes, size, take) {
   });
   if (batch.length > 0) take(batch);
   return events;
+}
+
+/** Returns the processor time of the main thread. Only Linux reports it; elsewhere this is NaN. */
+export function mainThreadMs() {
+  const file = "/proc/thread-self/schedstat";
+  if (!existsSync(file)) return NaN;
+  // This makes the kernel count the time since its last tick.
+  process.cpuUsage();
+  return parseInt(readFileSync(file, "utf8")) / 1e6;
 }
 
 function heap() {

@@ -4,14 +4,16 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { measure } from "./measure.mjs";
+import { mainThreadMs, measure } from "./measure.mjs";
 
 const CHUNK = 1 << 20;
 
 const [packageFolder, events] = process.argv.slice(2);
 const memory = rememberMemory();
+const beforeInit = mainThreadMs();
 const { Engine, Reader, init } = await import(join(packageFolder, "index.js"));
 await init();
+const initMs = mainThreadMs() - beforeInit;
 const isStored = events.endsWith(".batches");
 const definitions = readFileSync(`${events.replace(".batches", "")}.views.toml`, "utf8");
 
@@ -22,6 +24,7 @@ let followed;
 let best;
 
 await measure({
+  initMs,
   takesBytes: true,
   memory: () => memory().byteLength,
   kept() {
