@@ -6,7 +6,11 @@ use super::gate::Gate;
 use super::step::Skipped;
 use crate::{component, python, shell};
 
-const SOURCES: [&str; 2] = ["crates/component/python", "crates/xtask/bench/component.py"];
+const SOURCES: [&str; 3] = [
+    "crates/component/python",
+    "crates/xtask/bench/component.py",
+    "crates/xtask/bench/peers/polars_views.py",
+];
 
 pub(super) fn run(_: &mut Gate) -> Result<()> {
     let tool = |name: &str, version| match python::install(name, version)? {
