@@ -12,14 +12,18 @@ mod fold;
 mod follow;
 mod growth;
 mod lists;
+mod load;
 mod native;
+mod package;
 mod report;
 mod rules;
+mod script;
 mod simulator;
 mod size;
 mod source;
 mod timeline;
 mod typed;
+mod untidy;
 pub(crate) mod visit;
 
 use std::path::PathBuf;
@@ -27,6 +31,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 
 use self::native::Peers;
+use self::package::Package;
 use self::report::Report;
 
 /// Measure speed, memory and download sizes, beside other programs for the same task.
@@ -50,6 +55,15 @@ pub(crate) struct BenchOptions {
     /// Measure only this program and hand-written JavaScript; can be given several times.
     #[arg(long, value_name = "NAME")]
     who: Vec<String>,
+    /// Use this built npm package for `replay`, `live`, `memory`, `untidy` and `load`; can be given
+    /// several times.
+    #[arg(long, value_name = "[LABEL=]FOLDER", value_parser = Package::parse)]
+    #[arg(conflicts_with = "document")]
+    package: Vec<Package>,
+    /// Measure only this form of `untidy`; can be given several times.
+    #[arg(long, value_name = "NAME", value_parser = untidy::FORMS.map(|(name, _)| name))]
+    #[arg(conflicts_with = "document")]
+    form: Vec<String>,
     /// Measure one round of 50,000 events, to see that everything runs. The figures mean little.
     #[arg(long, conflicts_with_all = ["events", "rounds"])]
     quick: bool,
@@ -67,6 +81,10 @@ enum Bench {
     Live,
     /// The memory after a replay.
     Memory,
+    /// The time to read and fold the same events in other forms, such as with optional fields.
+    Untidy,
+    /// The time of 20,000 events, of a file and a seek, and of the first event after stored ones.
+    Load,
     /// The speed of declared views, beside the same views in Rust.
     Declared,
     /// The speed of derived views, beside differential dataflow.
@@ -107,7 +125,11 @@ enum Bench {
 
 impl BenchOptions {
     fn wants(&self, bench: Bench) -> bool {
-        self.only.is_empty() || self.only.contains(&bench)
+        // These share a table of the document, which would otherwise lose columns.
+        let shares_table = self.document
+            && FOLDING_BENCHES.contains(&bench)
+            && self.only.iter().any(|only| FOLDING_BENCHES.contains(only));
+        self.only.is_empty() || self.only.contains(&bench) || shares_table
     }
 
     fn wants_who(&self, name: &str) -> bool {
@@ -115,7 +137,31 @@ impl BenchOptions {
     }
 
     fn wants_folding(&self) -> bool {
-        [Bench::Replay, Bench::Live, Bench::Memory].iter().any(|bench| self.wants(*bench))
+        FOLDING_BENCHES.iter().any(|bench| self.wants(*bench))
+    }
+
+    fn wants_package(&self) -> bool {
+        self.wants_folding() || self.wants(Bench::Untidy) || self.wants(Bench::Load)
+    }
+
+    /// Returns whether the native program is built before all measurements.
+    fn wants_native(&self) -> bool {
+        let folds = self.wants_who("everview-native") || self.wants_who("sqlite-native");
+        (self.wants_folding() && folds)
+            || (self.wants_package() && self.package.is_empty())
+            || NATIVE_BENCHES.iter().any(|bench| self.wants(*bench))
+    }
+
+    /// Returns a file with this many events. That of an earlier run is used if it saves a build.
+    fn events_file(&self, count: u64) -> Result<PathBuf> {
+        if !self.wants_native() {
+            let earlier = native::events_path(count);
+            if earlier.exists() {
+                return Ok(earlier);
+            }
+            native::build(Peers::LeftOut)?;
+        }
+        native::events(count)
     }
 
     /// Returns whether the native benchmark is compiled with the other programs.
@@ -141,6 +187,9 @@ struct Size {
     rounds: usize,
 }
 
+/// The benchmarks in which all contenders fold the same file.
+const FOLDING_BENCHES: [Bench; 3] = [Bench::Replay, Bench::Live, Bench::Memory];
+
 /// The benchmarks that need the native program, beside those of folding.
 const NATIVE_BENCHES: [Bench; 6] =
     [Bench::Declared, Bench::Derived, Bench::Change, Bench::Seek, Bench::Typed, Bench::Simulator];
@@ -150,11 +199,11 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     let size = options.size();
     ensure!(size.rounds > 0 && size.events > 0, "there must be something to measure");
     let mut report = Report::default();
-    if options.wants_folding() || NATIVE_BENCHES.iter().any(|bench| options.wants(*bench)) {
+    if options.wants_native() {
         native::build(options.native_peers())?;
     }
-    if options.wants_folding() {
-        fold::run(options, size, &mut report)?;
+    if options.wants_package() {
+        run_with_packages(options, size, &mut report)?;
     }
     if options.wants(Bench::Declared) && options.wants_who("everview-native") {
         declared::run(size, &mut report)?;
@@ -230,6 +279,20 @@ fn median(figures: impl Iterator<Item = f64>) -> f64 {
     let mut figures: Vec<f64> = figures.collect();
     figures.sort_by(f64::total_cmp);
     figures.get(figures.len() / 2).copied().unwrap_or(f64::NAN)
+}
+
+fn run_with_packages(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {
+    let packages = package::wanted(options)?;
+    if options.wants_folding() {
+        fold::run(options, &packages, size, report)?;
+    }
+    if options.wants(Bench::Untidy) && !packages.is_empty() {
+        untidy::run(options, &packages, size, report)?;
+    }
+    if options.wants(Bench::Load) && !packages.is_empty() {
+        load::run(&packages, &options.events_file(size.events)?, size, report)?;
+    }
+    Ok(())
 }
 
 fn run_on_nodes(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {

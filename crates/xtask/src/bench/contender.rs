@@ -1,6 +1,5 @@
 //! The contenders, which fold the same events into the same views.
 
-use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,20 +7,28 @@ use std::process::Command;
 use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::Value;
 
-use super::native;
-use crate::{component, project, shell};
+use super::package::Package;
+use super::{native, script};
+use crate::{component, project, python, shell};
 
 /// The folder of the contenders from npm, with packages of its own.
 pub(super) const NPM_PEERS: &str = "crates/xtask/bench/peers";
 
 /// The contender with which all others are compared.
 pub(super) const JAVASCRIPT: &str = "javascript";
+pub(super) const BASELINE: Contender = contender(JAVASCRIPT, Kind::Script);
+
+/// The definitions of the four order views.
+pub(super) const VIEWS: &str = "crates/core/src/orders/views.toml";
+
+/// The version of Polars, defined only here.
+const POLARS: &str = "2.1.0";
 
 /// The origin of a contender's program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// Everview's npm package.
-    Wasm,
+    Wasm(Package),
     /// Everview's component, in Python's wasmtime.
     Component,
     /// A mode of the native program.
@@ -32,6 +39,10 @@ pub(super) enum Kind {
     Script,
     /// A script with packages from npm.
     NpmPeer(&'static str),
+    /// The same in TypeScript.
+    TypedPeer(&'static str),
+    /// Polars, in Python.
+    Polars,
 }
 
 /// A program that folds a file of events, writes the resulting rows, and times itself.
@@ -43,19 +54,21 @@ pub(super) struct Contender {
     pub(super) most: u64,
 }
 
-/// All contenders.
+/// All contenders but the npm packages of Everview.
 pub(super) const ALL: &[Contender] = &[
-    contender("everview-wasm", Kind::Wasm),
     contender("everview-component", Kind::Component),
     contender("everview-native", Kind::Native("declared")),
     contender("sqlite-native", Kind::NativePeer("sqlite")),
+    contender("polars-native", Kind::Polars),
     contender("arquero", Kind::NpmPeer("arquero.mjs")),
     contender("crossfilter2", Kind::NpmPeer("crossfilter.mjs")),
     contender("duckdb-wasm", Kind::NpmPeer("duckdb.mjs")),
+    contender("perspective", Kind::TypedPeer("perspective")),
+    contender("pglite-ivm", Kind::TypedPeer("pglite")),
     contender("sql.js", Kind::NpmPeer("sqljs.mjs")),
     Contender { most: 100_000, ..contender("redux-toolkit", Kind::NpmPeer("redux.mjs")) },
     Contender { most: 100_000, ..contender("tanstack-db-ivm", Kind::NpmPeer("tanstack.mjs")) },
-    contender(JAVASCRIPT, Kind::Script),
+    BASELINE,
 ];
 
 const fn contender(name: &'static str, kind: Kind) -> Contender {
@@ -72,21 +85,21 @@ impl Contender {
         let mut file = events.as_os_str().to_owned();
         file.push(".batches");
         let kind = match self.kind {
-            Kind::Wasm => Kind::Wasm,
+            Kind::Wasm(package) => return Some((*self, package.stored())),
             Kind::Native("declared") => Kind::Native("batches"),
             _ => return None,
         };
         Some((Self { kind, ..*self }, file.into()))
     }
 
-    /// Folds the events once, then `live` more one at a time. `package` is Everview's npm package.
-    pub(super) fn run(&self, events: &Path, live: u64, package: &Path) -> Result<Measurement> {
-        let mut command = self.command(package)?;
+    /// Folds the events once, then `live` more one at a time.
+    pub(super) fn run(&self, events: &Path, live: u64) -> Result<Measurement> {
+        let mut command = self.command()?;
         command.arg(events).arg(self.rows()).arg(live.to_string());
         measured(self.name, &mut command)
     }
 
-    fn command(&self, package: &Path) -> Result<Command> {
+    fn command(&self) -> Result<Command> {
         let script = |script: PathBuf| {
             let mut node = shell::command("node");
             node.arg("--expose-gc").arg(script);
@@ -102,15 +115,22 @@ impl Contender {
             Kind::Native(mode) | Kind::NativePeer(mode) => native::command(mode),
             Kind::Script => script(folder.join("javascript.mjs")),
             Kind::NpmPeer(name) => script(folder.join("peers").join(name)),
-            Kind::Wasm => {
+            Kind::TypedPeer(name) => script::peer(name)?,
+            Kind::Polars => {
+                let programs = python::install("polars", POLARS)?.context(python::MISSING)?;
+                let mut python = Command::new(programs.join("python"));
+                python.arg(folder.join("peers/polars_views.py"));
+                python
+            }
+            Kind::Wasm(package) => {
                 let mut wasm = script(folder.join("wasm.mjs"));
-                wasm.arg::<OsString>(package.into());
+                wasm.arg(package.folder);
                 wasm
             }
         })
     }
 
-    fn rows(&self) -> PathBuf {
+    pub(super) fn rows(&self) -> PathBuf {
         project::target("bench").join(format!("{}.rows", self.name))
     }
 
@@ -142,6 +162,25 @@ impl Measurement {
     pub(super) fn for_each_event(&self, name: &str) -> f64 {
         self.figure(name) / self.figure("events")
     }
+}
+
+/// Folds a file with JavaScript and each package in turns, and checks that their rows are equal.
+/// Returns the runs of JavaScript, and those of each package.
+pub(super) fn in_turns(
+    packages: &[Package],
+    events: &Path,
+    rounds: usize,
+) -> Result<(Vec<Measurement>, Vec<Vec<Measurement>>)> {
+    let mut baseline = Vec::new();
+    let mut runs = vec![Vec::new(); packages.len()];
+    for _ in 0..rounds {
+        baseline.push(BASELINE.run(events, 0)?);
+        for (package, runs) in packages.iter().zip(&mut runs) {
+            runs.push(package.contender().run(events, 0)?);
+            package.contender().require_rows_of(&BASELINE)?;
+        }
+    }
+    Ok((baseline, runs))
 }
 
 /// Runs a command that prints a measurement.

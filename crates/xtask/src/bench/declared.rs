@@ -6,7 +6,6 @@ use super::contender::{Contender, Kind, Measurement};
 use super::native;
 use super::report::Report;
 use super::{Size, median};
-use crate::project;
 
 /// Measures both natively, in turns.
 pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
@@ -16,7 +15,7 @@ pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
     let mut runs = [Vec::new(), Vec::new()];
     for round in 0..size.rounds {
         for (contender, runs) in both.iter().zip(&mut runs) {
-            runs.push(contender.run(&events, 0, &project::target("npm"))?);
+            runs.push(contender.run(&events, 0)?);
         }
         if round == 0 {
             both[0].require_rows_of(&both[1])?;

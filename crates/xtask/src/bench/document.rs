@@ -7,10 +7,12 @@ use std::thread;
 
 use anyhow::{Context as _, Result, ensure};
 
+use super::contender::JAVASCRIPT;
+use super::package::UNLABELLED;
 use super::report::{Report, Row};
 use super::{
-    Size, change, erasure, failover, follow, growth, lists, rules, simulator, source, timeline,
-    visit,
+    Size, change, erasure, failover, follow, growth, lists, load, rules, simulator, source,
+    timeline, untidy, visit,
 };
 use crate::{project, shell};
 
@@ -22,6 +24,7 @@ const END: &str = "<!-- The end of what is written. -->\n";
 type Body = fn(&Report) -> String;
 
 /// The sections whose numbers of events are always the same.
+const UNTIDY: &str = "The same events in other forms";
 const CHANGE: &str = "One more event as views grow";
 const RULES: &str = "Rules in TypeScript";
 const QUEUE: &str = "A long queue of commands";
@@ -29,8 +32,10 @@ const FAILOVER: &str = "Commands after an election of JetStream";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 17] = [
+const SECTIONS: [(&str, Body); 20] = [
     ("Order events into the four order views", folding),
+    (UNTIDY, untidy),
+    ("A short load, and what follows a long one", load),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
     (CHANGE, change),
@@ -43,6 +48,8 @@ const SECTIONS: [(&str, Body); 17] = [
     ("The first load of a client", |report| with_goals(report, &follow::FIGURES)),
     ("The dashboard of a long log", |report| with_goals(report, &visit::FIRST_ROWS)),
     ("A node as its log grows", growth),
+    // No benchmark measures this section, so it always stays.
+    ("The peak with full views", |_| String::new()),
     ("Erasures", erasure),
     (FAILOVER, |report| with_goals(report, &failover::FIGURES)),
     ("Tables of PostgreSQL", |report| with_goals(report, &source::FIGURES)),
@@ -59,6 +66,7 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let how_queued = self::how(Size { events: 2_000, ..size })?;
     let how_changed =
         self::how(Size { events: 10_000, rounds: size.rounds.min(change::MOST_ROUNDS) })?;
+    let how_untidy = self::how(Size { events: size.events.min(untidy::MAX_EVENTS), ..size })?;
     let how_failed = format!(
         "{}, {} faults of each kind in turns.",
         conditions()?,
@@ -66,6 +74,7 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     );
     let sections = SECTIONS.map(|(title, body)| match body(report) {
         body if body.is_empty() => section(written, title).to_owned(),
+        body if title == UNTIDY => format!("## {title}\n\n{how_untidy}\n\n{body}\n"),
         body if title == CHANGE => format!("## {title}\n\n{how_changed}\n\n{body}\n"),
         body if title == RULES => format!("## {title}\n\n{how_decided}\n\n{body}\n"),
         body if title == VISIT => format!("## {title}\n\n{how_visited}\n\n{body}\n"),
@@ -135,6 +144,34 @@ fn folding(report: &Report) -> String {
             figure("memory-views"),
             figure("memory-total"),
         );
+    }
+    out
+}
+
+fn untidy(report: &Report) -> String {
+    let head = "| the events, with | Everview, events a second | JavaScript | against JavaScript |";
+    let figures = untidy::FORMS.map(|(form, words)| (format!("untidy-{form}"), words));
+    against_javascript(report, head, &figures)
+}
+
+fn load(report: &Report) -> String {
+    let head = "| what | Everview, ms | JavaScript, ms | speed against JavaScript |";
+    against_javascript(report, head, &load::FIGURES)
+}
+
+/// Returns a table of the npm package beside JavaScript. A figure is its name and its words.
+fn against_javascript(report: &Report, head: &str, figures: &[(impl AsRef<str>, &str)]) -> String {
+    let mut out = String::new();
+    for (bench, words) in figures {
+        let bench = bench.as_ref();
+        let Some(ours) = report.get(bench, UNLABELLED).map(number) else { continue };
+        let theirs = report.get(bench, JAVASCRIPT).map_or("–".into(), number);
+        let ratio = report.get(&format!("{bench}-ratio"), UNLABELLED);
+        let ratio = ratio.map_or("–".into(), |row| number(row) + " ×");
+        let _ = writeln!(out, "| {words} | {ours} | {theirs} | {ratio} |");
+    }
+    if !out.is_empty() {
+        out.insert_str(0, &format!("{head}\n|---|---|---|---|\n"));
     }
     out
 }

@@ -1,14 +1,14 @@
 //! All contenders fold the same file and then take events one at a time, in turns.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::Result;
 
 use super::contender::{ALL, Contender, JAVASCRIPT, Kind, Measurement, NPM_PEERS};
-use super::native;
+use super::package::Package;
 use super::report::Report;
 use super::{Bench, BenchOptions, Size, median};
-use crate::{node, npm};
+use crate::node;
 
 /// The number of events that are taken one at a time.
 const LIVE: u64 = 20_000;
@@ -30,19 +30,30 @@ struct Runs {
 }
 
 /// Measures replay, live events and memory, as far as the options ask for them.
-pub(super) fn run(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {
+pub(super) fn run(
+    options: &BenchOptions,
+    packages: &[Package],
+    size: Size,
+    report: &mut Report,
+) -> Result<()> {
     let wanted =
         |contender: &&Contender| contender.name == JAVASCRIPT || options.wants_who(contender.name);
-    let contenders: Vec<Contender> = ALL.iter().filter(wanted).copied().collect();
-    let package = build(&contenders)?;
+    let mut contenders: Vec<_> = packages.iter().map(|package| package.contender()).collect();
+    contenders.extend(ALL.iter().filter(wanted));
+    if contenders.iter().any(|one| matches!(one.kind, Kind::NpmPeer(_) | Kind::TypedPeer(_))) {
+        node::install(NPM_PEERS)?;
+    }
     let live = if options.wants(Bench::Live) { LIVE } else { 0 };
-    let mut heats = heats(&contenders, size.events)?;
+    let mut heats = heats(options, &contenders, size.events)?;
+    if options.wants(Bench::Replay) {
+        packages.iter().try_for_each(|package| package.store(&heats[0].file))?;
+    }
     for round in 1..=size.rounds {
         eprintln!("Round {round} of {}", size.rounds);
         for heat in &mut heats {
-            heat.run(live, &package)?;
+            heat.run(live)?;
             if options.wants(Bench::Replay) {
-                heat.run_batches(&package)?;
+                heat.run_batches()?;
             }
         }
     }
@@ -52,17 +63,8 @@ pub(super) fn run(options: &BenchOptions, size: Size, report: &mut Report) -> Re
     Ok(())
 }
 
-/// Builds what the contenders need, and returns the folder of Everview's npm package.
-fn build(contenders: &[Contender]) -> Result<PathBuf> {
-    let any = |wanted: fn(&Kind) -> bool| contenders.iter().any(|one| wanted(&one.kind));
-    if any(|kind| matches!(kind, Kind::NpmPeer(_))) {
-        node::install(NPM_PEERS)?;
-    }
-    if any(|kind| *kind == Kind::Wasm) { npm::build() } else { Ok(PathBuf::new()) }
-}
-
 /// Groups the contenders by the number of events that they can take.
-fn heats(contenders: &[Contender], events: u64) -> Result<Vec<Heat>> {
+fn heats(options: &BenchOptions, contenders: &[Contender], events: u64) -> Result<Vec<Heat>> {
     let mut counts: Vec<u64> = contenders.iter().map(|one| one.most.min(events)).collect();
     counts.sort_unstable_by(|a, b| b.cmp(a));
     counts.dedup();
@@ -72,7 +74,7 @@ fn heats(contenders: &[Contender], events: u64) -> Result<Vec<Heat>> {
             contenders.iter().filter(takes).map(|one| Runs::new(*one)).collect();
         // JavaScript comes first, because the others are compared with it.
         contenders.sort_by_key(|runs| runs.contender.name != JAVASCRIPT);
-        Ok(Heat { events: count, file: native::events(count)?, contenders })
+        Ok(Heat { events: count, file: options.events_file(count)?, contenders })
     };
     counts.into_iter().map(heat).collect()
 }
@@ -84,10 +86,10 @@ impl Runs {
 }
 
 impl Heat {
-    fn run(&mut self, live: u64, package: &Path) -> Result<()> {
+    fn run(&mut self, live: u64) -> Result<()> {
         let javascript = self.contenders[0].contender;
         for Runs { contender, from_json, .. } in &mut self.contenders {
-            from_json.push(contender.run(&self.file, live, package)?);
+            from_json.push(contender.run(&self.file, live)?);
             if from_json.len() == 1 {
                 contender.require_rows_of(&javascript)?;
             }
@@ -95,11 +97,11 @@ impl Heat {
         Ok(())
     }
 
-    fn run_batches(&mut self, package: &Path) -> Result<()> {
+    fn run_batches(&mut self) -> Result<()> {
         let javascript = self.contenders[0].contender;
         for Runs { contender, from_batches, .. } in &mut self.contenders {
             let Some((contender, file)) = contender.with_batches(&self.file) else { continue };
-            from_batches.push(contender.run(&file, 0, package)?);
+            from_batches.push(contender.run(&file, 0)?);
             if from_batches.len() == 1 {
                 contender.require_rows_of(&javascript)?;
             }

@@ -41,9 +41,13 @@ pub(super) fn batches(count: u64) -> Result<PathBuf> {
 
 /// Returns a file with this many events, which all contenders read.
 pub(super) fn events(count: u64) -> Result<PathBuf> {
-    let folder = project::target("bench");
-    fs::create_dir_all(&folder)?;
-    let path = folder.join(format!("orders-{count}.ndjson"));
+    fs::create_dir_all(project::target("bench"))?;
+    let path = events_path(count);
     shell::run(command("make").arg(count.to_string()).arg(&path))?;
     Ok(path)
+}
+
+/// Returns the path of the file that [`events`] writes.
+pub(super) fn events_path(count: u64) -> PathBuf {
+    project::target(&format!("bench/orders-{count}.ndjson"))
 }
