@@ -28,7 +28,7 @@ pub(crate) fn serde_texts(attributes: &[Attribute], option: &str) -> impl Iterat
     while tokens.any(|token| token.to_string() == option) {
         match tokens.next() {
             Some(TokenTree::Group(both)) => {
-                texts.extend(both.stream().into_iter().filter_map(text))
+                texts.extend(both.stream().into_iter().filter_map(text));
             }
             _ => texts.extend(tokens.next().and_then(text)),
         }
