@@ -39,6 +39,8 @@ mod trial;
 #[cfg(not(target_family = "wasm"))]
 mod unmatched;
 #[cfg(not(target_family = "wasm"))]
+mod untidy;
+#[cfg(not(target_family = "wasm"))]
 mod upcasters;
 #[cfg(not(target_family = "wasm"))]
 mod zones;

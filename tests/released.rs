@@ -82,6 +82,15 @@ fn stored_events_give_the_same_views() {
 }
 
 #[test]
+fn converted_events_are_stored_in_blocks_and_come_back() {
+    let converted = stored(false);
+    let mut engine = empty(false);
+    engine.read_stored(&converted.store(Position::START)).unwrap();
+    assert_eq!(shown(&engine), text("expected-head.txt"));
+    assert!(engine.log().after(Position::START).eq(converted.log().after(Position::START)));
+}
+
+#[test]
 fn snapshots_give_the_same_views() {
     let snapshot = bytes("snapshot.evsnapshot");
     let restored = Engine::restore(&snapshot, &definitions(), Limits::default()).unwrap();
@@ -191,7 +200,6 @@ fn version(bytes: &[u8]) -> u64 {
 #[test]
 fn every_version_up_to_the_one_that_is_written_has_its_files_here() {
     let mut engine = Engine::default();
-    assert_eq!(version(&engine.store(Position::START)), 1, "where version 2 adds nothing");
     let written = [
         ("evstored", 1, with_dates().store(Position::START)),
         ("evsnapshot", 2, engine.snapshot()),
@@ -218,7 +226,7 @@ fn a_newer_version_is_refused_with_what_helps() {
     let refused = engine.read_stored(&newer(bytes("stored-1.evstored"))).unwrap_err();
     assert!(matches!(refused, StoredError::Version { found: 9 }));
     let hint = "version 9, and this Everview reads no newer one than version";
-    assert_eq!(refused.to_string(), format!("the stored events are of {hint} 2: update Everview"));
+    assert_eq!(refused.to_string(), format!("the stored events are of {hint} 3: update Everview"));
     let refused = engine.resume(&newer(bytes("snapshot.evsnapshot"))).unwrap_err();
     assert!(matches!(refused, RestoreError::Version { found: 9 }));
     assert_eq!(refused.to_string(), format!("the snapshot is of {hint} 3: update Everview"));

@@ -294,8 +294,8 @@ fn duplicates_are_found_in_a_fork_without_an_index_yet() {
     }
     let add = |after, id: &str| Edit::add(at(after), vec![event(id, "b")]);
     let mut fork = engine.fork(&[Edit::drop(at(1)), add(2, "1"), add(3, "4")]).unwrap();
-    assert!(engine.memory().duplicates > 0);
-    assert_eq!(fork.memory().duplicates, 0, "not before it takes an event");
+    let without_index = fork.memory().duplicates;
+    assert!(without_index < engine.memory().duplicates);
     for edits in [
         vec![Edit::drop(at(1)), add(3, "3")],
         vec![add(1, "2"), Edit::drop(at(3))],
@@ -309,6 +309,8 @@ fn duplicates_are_found_in_a_fork_without_an_index_yet() {
     for id in ["1", "2", "3", "4"] {
         assert!(fork.append(Epoch::new(1), &event(id, "a")).is_err(), "{id} is there");
     }
-    fork.append(Epoch::new(1), &event("5", "a")).unwrap();
-    assert!(fork.memory().duplicates > 0);
+    for id in ["5", "6", "7", "8"] {
+        fork.append(Epoch::new(1), &event(id, "a")).unwrap();
+    }
+    assert!(without_index < fork.memory().duplicates, "repeated lookups build the index");
 }

@@ -4,6 +4,7 @@
 //! Two cells of one dictionary are equal if and only if their values are equal and of the same
 //! kind. So rows are copied, compared and kept for undoing without decoding them.
 
+mod compare;
 mod lists;
 mod pieces;
 
@@ -327,6 +328,14 @@ impl Dictionary {
         self.computed
     }
 
+    /// Calls a function that adds values of events. They do not count as [computed](Dictionary::computed).
+    pub(crate) fn uncounted(&mut self, add: impl FnOnce(&mut Self) -> Cell) -> Cell {
+        let computed = self.computed;
+        let cell = add(self);
+        self.computed = computed;
+        cell
+    }
+
     /// Returns the cell of a text in bytes.
     #[inline]
     pub(crate) fn text_bytes(&mut self, text: &[u8]) -> Cell {
@@ -505,29 +514,6 @@ impl Dictionary {
     pub(crate) fn is_decimal(&self, cell: Cell) -> bool {
         let is_large = || matches!(self.numbers[cell.code()], Value::Decimal(_));
         cell.kind() == DECIMAL || cell.kind() == LARGE && is_large()
-    }
-
-    /// Returns the order of two values.
-    #[inline]
-    pub(crate) fn compare(&self, a: Cell, b: Cell) -> Ordering {
-        if a.kind() == INT && b.kind() == INT {
-            a.content().cmp(&b.content())
-        } else {
-            self.compare_any(a, b)
-        }
-    }
-
-    #[inline(never)]
-    fn compare_any(&self, a: Cell, b: Cell) -> Ordering {
-        match (a.kind(), b.kind()) {
-            _ if a == b => Ordering::Equal,
-            (MOMENT, MOMENT) => a.content().cmp(&b.content()),
-            (TEXT, TEXT) if (a.0 | b.0) & (NAMES_MOMENT | IS_LIST) == 0 => {
-                self.texts.bytes(a.code()).cmp(self.texts.bytes(b.code()))
-            }
-            (TEXT | MOMENT, TEXT | MOMENT) => self.with_texts(a, b, moment::compare),
-            _ => self.value(a).cmp(&self.value(b)),
-        }
     }
 
     /// Appends what [`Value::encode`] appends for the cell's value.

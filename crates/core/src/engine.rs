@@ -54,7 +54,7 @@ use alloc::vec::Vec;
 use crate::budget::ViewBudget;
 use crate::cell::Dictionary;
 use crate::projection::{
-    AnyProjector, BatchProjector, Declared, EventBatch, NameCells, Paths, Scratch,
+    AnyProjector, BatchProjector, Declared, EventBatch, Paths, Scratch, StreamCells,
 };
 use crate::query::Query;
 use crate::reading::{Index, ReferenceCache};
@@ -206,7 +206,7 @@ struct Views {
     batch: EventBatch,
     /// The values of the cells in all tables.
     dictionary: Dictionary,
-    names: NameCells,
+    streams: StreamCells,
     scratch: Scratch,
     /// The changes by the current event to the view that is being folded.
     changes: Vec<CellChange>,
@@ -481,6 +481,7 @@ impl Views {
         timeline.folded = timeline.folded.min(position);
         self.checkpoints.truncate(timeline.event(timeline.folded));
         self.truncate(timeline.folded, log);
+        self.batch.forget_block();
         log.failure().is_none()
     }
 

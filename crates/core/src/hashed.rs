@@ -4,8 +4,6 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::hint::black_box;
 
-use crate::simd::prefetch;
-
 /// The numbers of items by their hashes, in slots of four bytes.
 ///
 /// A slot also holds some bits of the hash, so an item is hardly ever compared with a wrong one. It
@@ -40,14 +38,6 @@ impl Hashed {
     #[inline]
     pub(crate) fn touch(&self, hash: u32) -> u32 {
         self.home(hash).copied().unwrap_or_default()
-    }
-
-    /// Starts to fetch the same slot, while the caller goes on with other work.
-    #[inline]
-    pub(crate) fn prefetch(&self, hash: u32) {
-        if let Some(slot) = self.home(hash) {
-            prefetch(slot);
-        }
     }
 
     /// Fetches the slots of several hashes. None of the reads waits for another one.
@@ -89,7 +79,7 @@ impl Hashed {
         hash_of: impl Fn(u32) -> u32,
     ) -> Option<u32> {
         if self.len == room(self.slots.len()) {
-            self.reserve(self.len + 1, hash_of);
+            self.reserve(self.len + 1, &hash_of);
         }
         let (at, known) = self.seek(hash, is_it);
         if known.is_none() {
@@ -99,10 +89,16 @@ impl Hashed {
         known
     }
 
+    /// Adds an item that is not there. All callers share this code, which suits those that add few.
+    #[inline(never)]
+    pub(crate) fn insert(&mut self, hash: u32, number: u32, hash_of: &dyn Fn(u32) -> u32) {
+        self.add((hash, number), |_| false, hash_of);
+    }
+
     /// Makes room for `things` items in all. Existing items are numbered from 0 on, and `hash_of`
     /// is called in that order: the order of the slots would jump about in memory.
     #[cold]
-    pub(crate) fn reserve(&mut self, things: usize, hash_of: impl Fn(u32) -> u32) {
+    pub(crate) fn reserve(&mut self, things: usize, hash_of: &dyn Fn(u32) -> u32) {
         let mut slots = self.slots.len().max(FEWEST_SLOTS);
         while room(slots) < things {
             slots *= 2;
@@ -111,8 +107,16 @@ impl Hashed {
             return;
         }
         self.slots = vec![0; slots];
+        let count = core::mem::take(&mut self.len);
+        self.extend(count, hash_of);
+    }
+
+    /// Adds so many items with the next numbers. They must not be there, and there must be room for them.
+    pub(crate) fn extend(&mut self, count: usize, hash_of: &dyn Fn(u32) -> u32) {
+        let start = narrow(self.len);
+        self.len += count;
         let mut hashes = [0; TOUCHED_TOGETHER];
-        for first in (0..narrow(self.len)).step_by(TOUCHED_TOGETHER) {
+        for first in (start..narrow(self.len)).step_by(TOUCHED_TOGETHER) {
             let hashes = &mut hashes[..TOUCHED_TOGETHER.min(self.len - first as usize)];
             (first..).zip(&mut *hashes).for_each(|(number, hash)| *hash = hash_of(number));
             self.touch_all(hashes);

@@ -373,8 +373,7 @@ impl Reader {
     /// Reads an object, which is an event or contains a list of events.
     fn object(&mut self, place: InputPlace, json: &str, sink: &mut impl Sink) {
         let number = self.records + 1;
-        let end = |rest: &[u8]| rest.is_empty().then_some(0);
-        if sink.known(place, json.as_bytes(), (number, None), end).is_some() {
+        if sink.known_record(place, json.as_bytes(), number) {
             self.records = number;
             return;
         }
@@ -459,25 +458,12 @@ fn send(
 
 /// Receives the records of an input.
 pub(crate) trait Sink {
-    /// Takes the record at the start of `bytes` if its shape is known. Returns the number of bytes
-    /// of the record and its end, or none if the record was not taken.
-    ///
-    /// `end` gets the bytes after the record and returns the length of the record's end, or none if
-    /// the record goes on. The pair has the record's number in its input and, if the record was not
-    /// cut out yet, the greatest length of a line.
-    fn known(
-        &mut self,
-        place: InputPlace,
-        bytes: &[u8],
-        number_and_longest_line: (u64, Option<usize>),
-        end: impl FnOnce(&[u8]) -> Option<usize>,
-    ) -> Option<usize>;
+    /// Takes lines at the start of `bytes` that need no parsing, and about which there is nothing to report. The
+    /// first one has this number in its input. Returns the number of the lines and of their bytes.
+    fn known_lines(&mut self, bytes: &[u8], number: u64, max_line: usize) -> (u64, usize);
 
-    /// Takes lines at the start of `bytes` about which there is nothing to report. Returns their
-    /// number and their bytes.
-    fn usual_lines(&mut self, _bytes: &[u8], _longest: usize) -> (u64, usize) {
-        (0, 0)
-    }
+    /// Takes a record that has been cut out, if it needs no parsing. Returns true if it was taken.
+    fn known_record(&mut self, place: InputPlace, record: &[u8], number: u64) -> bool;
 
     /// Takes a record.
     fn record(&mut self, place: InputPlace, record: &Record<'_>);
@@ -496,20 +482,11 @@ struct ReaderAndSink<'a, S> {
 }
 
 impl<S: Sink> PieceSink for ReaderAndSink<'_, S> {
-    fn known_lines(&mut self, place: InputPlace, rest: &[u8]) -> Option<(u64, usize)> {
-        let end_of_line = |rest: &[u8]| match rest {
-            [b'\n', ..] => Some(1),
-            [b'\r', b'\n', ..] => Some(2),
-            _ => None,
-        };
-        let longest = self.reader.limits.record_bytes;
-        let number = self.reader.records + 1;
-        let (lines, taken) = match self.sink.usual_lines(rest, longest) {
-            (0, _) => (1, self.sink.known(place, rest, (number, Some(longest)), end_of_line)?),
-            several => several,
-        };
-        self.reader.records += lines;
-        Some((lines, taken))
+    fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)> {
+        let Reader { records, limits, .. } = self.reader;
+        let (lines, taken) = self.sink.known_lines(rest, *records + 1, limits.record_bytes);
+        *records += lines;
+        (0 < lines).then_some((lines, taken))
     }
 
     fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>) {

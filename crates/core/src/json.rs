@@ -12,7 +12,7 @@ use core::fmt::Write as _;
 
 pub use scan::{JsonError, JsonProblem};
 pub(crate) use scan::{
-    Scanned, Scanner, is_inside_of_string, plain_ascii, plain_bytes, starts_with,
+    Scanned, Scanner, is_value, plain_ascii, plain_bytes, starts_with, string_len, value_len,
 };
 use walk::Walker;
 

@@ -1,11 +1,27 @@
 //! The event log: events in the order in which they were accepted.
+//!
+//! A log keeps each record byte for byte, but not as text. The [`automaton`] learns the text between the values,
+//! and a [`block`] stores only the values, at offsets where views read them. A [`Segment`] is a block with the
+//! numbers that this log has for its types and streams.
+//!
+//! ```text
+//! bytes ─► ingest ─────────────────────► block ─► views
+//!            └─► the parser ─► append ─┘   └────► stored events, spill files
+//! ```
+//!
+//! Most records take the upper way, in one pass. The parser of `input` gets the others: a record with new edges,
+//! which the automaton then learns, and anything that has to be refused or noted.
 
-mod ahead;
 mod append;
 mod arrange;
+mod automaton;
+mod block;
 mod chronology;
+mod duplicates;
 mod earlier;
 mod fields;
+mod ingest;
+mod kinds;
 mod names;
 mod parts;
 mod past;
@@ -13,7 +29,6 @@ mod read;
 mod receipts;
 mod seen;
 mod segment;
-mod shape;
 mod stored;
 mod transfer;
 mod window;
@@ -21,6 +36,7 @@ mod window;
 use alloc::borrow::Cow;
 use alloc::rc::Rc;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::num::NonZeroU32;
 use core::ops::Range;
@@ -30,22 +46,28 @@ use crate::command::Receipts;
 use crate::json::JsonError;
 use crate::pages::List;
 use crate::{Epoch, Event, Position, Timestamp};
-use ahead::LookedAt;
 pub(crate) use append::Unnamed;
 pub(crate) use arrange::EventRun;
+pub(crate) use automaton::{Automaton, EdgeId};
+#[cfg(feature = "serde")]
+pub(crate) use block::text;
+pub(crate) use block::{Block, FieldValue, PackedValue, TextMemo, json, narrow};
+use block::{BlockWriter, Layout};
 use chronology::Chronology;
 pub use chronology::OutOfOrder;
+use fields::Example;
+use ingest::Staging;
+pub(crate) use ingest::{Ingested, RecordOrigin};
+use kinds::RecordKinds;
+pub(crate) use kinds::{EnvelopePaths, KindCode, Role, input_with};
 pub(crate) use names::NameTable;
 use parts::LogPart;
 use past::TimeBlocks;
 pub use past::{AtTime, Disorder};
-pub(crate) use read::{EventText, Glance};
+pub(crate) use read::EventText;
 pub(crate) use seen::{EventKey, Seen};
 use segment::Entry;
-pub(crate) use segment::{HoleValue, Holes, Kept, Segment, json, text};
-pub(crate) use shape::KindCode;
-use shape::Shapes;
-pub(crate) use shape::{EnvelopePaths, Finding, HoleKind, Role, Shape, input_with};
+pub(crate) use segment::Segment;
 pub use stored::StoredError;
 pub use transfer::Stretch;
 pub(crate) use transfer::{LogRemains, Transferred};
@@ -91,8 +113,10 @@ pub struct Log {
     base: Position,
     /// True if it has forgotten the streams of the events before `base`.
     is_window: bool,
-    /// True for the code of each type of which a window has forgotten an event without a shape.
-    forgot_shapeless: Vec<bool>,
+    /// Examples of the events that a window has forgotten.
+    forgotten: Vec<Example>,
+    /// True for the code of each type of which a window has forgotten an event without an example.
+    forgot_unknown: Vec<bool>,
     /// The events before `base`, if the snapshot had them.
     earlier: Option<Rc<Self>>,
     /// The epoch at `base`.
@@ -104,7 +128,12 @@ pub struct Log {
     storage: Option<ColdStorage>,
     /// The number of events in all segments.
     len: usize,
-    shapes: Shapes,
+    /// Copies of the log share it until one of them learns an edge.
+    automaton: Arc<Automaton>,
+    kinds: RecordKinds,
+    /// The caches for the last segment.
+    writer: BlockWriter,
+    staging: Staging,
     types: NameTable,
     subjects: NameTable,
     sources: NameTable,
@@ -115,28 +144,15 @@ pub struct Log {
     /// The events that have a sequence number: the index, the source and the previous number of the
     /// source.
     sequenced: Vec<(usize, u32, Option<u64>)>,
-    seen: Seen,
-    recognition: Recognition,
+    /// The hashes of the latest events that it has, and the keys of those before `base`.
+    seen: Seen<u64>,
+    seen_earlier: Seen,
     /// The seed for the event keys of each source.
     seeds: Vec<u64>,
-    ahead: LookedAt,
     chronology: Chronology,
     time_blocks: TimeBlocks,
     /// The receipts of the latest commands.
     receipts: Rc<Receipts>,
-}
-
-/// The state of the keys by which repeated events are recognised.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Recognition {
-    /// All events kept have their keys in `seen`.
-    #[default]
-    Done,
-    /// The keys of the log's events are added when the next event is appended. The events are known
-    /// to differ from each other.
-    Later,
-    /// Appending does not check for repeated events, because the caller has.
-    Vouched,
 }
 
 /// Returns the smallest sequence number that may follow another.
@@ -252,7 +268,7 @@ impl Log {
 
     /// Creates an empty log that recognises repeated events among the latest `window` ones.
     pub(crate) fn with_window(window: usize) -> Self {
-        Self { seen: Seen::new(window), ..Self::default() }
+        Self { seen: Seen::new(window), seen_earlier: Seen::new(window), ..Self::default() }
     }
 
     /// Creates a log that continues after the events of a snapshot, which it does not hold.
@@ -263,7 +279,8 @@ impl Log {
         streams: impl IntoIterator<Item = (String, u64)>,
         sequences: impl IntoIterator<Item = (String, Option<u64>)>,
     ) -> Self {
-        let mut log = Self { base, base_epoch: epoch, seen, ..Self::default() };
+        let empty = Self::with_window(seen.window());
+        let mut log = Self { base, base_epoch: epoch, seen_earlier: seen, ..empty };
         for (subject, version) in streams {
             log.subjects.add(&subject, version);
             log.latest.push(None);
@@ -380,7 +397,8 @@ impl Log {
 
     /// Returns the index in [`Log::types`] of the type of the event at `position`.
     pub fn type_code(&self, position: Position) -> Option<u32> {
-        Some(self.glance(position)?.event_type)
+        let (segment, index) = self.segment_of(position)?;
+        (index < segment.len()).then(|| segment.type_code(index))
     }
 
     /// Returns the index in [`Log::streams`] of the stream of the event at `position`.
@@ -399,17 +417,14 @@ impl Log {
         }
         self.forget_receipts(last);
         while self.len > kept {
-            let Some(Glance { event_type, source, .. }) = self.glance(self.head()) else { break };
+            let Some(event_type) = self.type_code(self.head()) else { break };
             let Some(entry) = self.entry(self.len - 1) else { break };
             let previous = entry.previous(index_of(self.len));
             self.len -= 1;
             self.types.remove_one(event_type);
             self.subjects.remove_one(entry.subject);
             self.latest[entry.subject as usize] = previous;
-            self.sources.remove_one(source);
-            if self.recognition == Recognition::Done {
-                self.seen.remove_last();
-            }
+            self.seen.remove_last();
         }
         self.cut_segments(self.len);
         self.time_blocks.truncate(self.len);
@@ -428,16 +443,8 @@ impl Log {
             + self.parts.capacity() * size_of::<LogPart>()
             + names.iter().sum::<usize>()
             + self.latest.memory()
+            + self.writer.memory()
             + self.sequenced.capacity() * size_of::<(usize, u32, Option<u64>)>()
-    }
-
-    /// Makes room for the keys of so many events in all.
-    pub(crate) fn expect(&mut self, events: usize) {
-        self.seen.reserve(events);
-    }
-
-    pub(crate) fn seen(&self) -> &Seen {
-        &self.seen
     }
 
     pub(crate) fn sequences(&self) -> impl Iterator<Item = (&str, Option<u64>)> {

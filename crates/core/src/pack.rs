@@ -5,7 +5,6 @@
 //! checks them as a whole first.
 
 use alloc::vec::Vec;
-use core::num::NonZeroU32;
 use core::ops::Deref;
 
 /// Appends a number.
@@ -16,12 +15,6 @@ pub(crate) fn put(out: &mut Vec<u8>, mut number: u64) {
         number >>= 7;
     }
     out.push(number.to_le_bytes()[0]);
-}
-
-/// Appends a number that may be negative.
-#[inline]
-pub(crate) fn put_signed(out: &mut Vec<u8>, number: i64) {
-    put(out, fold_sign(number));
 }
 
 /// Maps small numbers of either sign to small numbers without a sign.
@@ -39,9 +32,6 @@ pub(crate) const fn unfold_sign(number: u64) -> i64 {
 /// The most bytes of a number below 2^35, such as a length or an index. Others take twice as many.
 pub(crate) const LENGTH_BYTES: usize = 5;
 
-/// The bytes that [`Packer::part`] copies at once.
-const SHORT_PART: usize = 48;
-
 /// Writes into room at the end of some bytes. That is faster than [`put`], since a `Vec` checks its
 /// capacity and stores its length for each byte.
 #[derive(Debug)]
@@ -51,32 +41,6 @@ pub(crate) struct Packer<'a> {
 }
 
 impl Packer<'_> {
-    /// Appends what `write` packs, which is at most `most` bytes.
-    #[inline]
-    pub(crate) fn append(out: &mut Vec<u8>, most: usize, write: impl FnOnce(&mut Packer<'_>)) {
-        let at = out.len();
-        out.resize(at + most, 0);
-        let mut packer = Packer { bytes: out, at };
-        write(&mut packer);
-        let end = packer.at;
-        out.truncate(end);
-    }
-
-    /// Returns the offset of the next number.
-    pub(crate) const fn position(&self) -> usize {
-        self.at
-    }
-
-    #[inline]
-    pub(crate) fn number(&mut self, number: u64) {
-        if number < 0x80 {
-            self.bytes[self.at] = number.to_le_bytes()[0];
-            self.at += 1;
-        } else {
-            self.at = put_at(self.bytes, self.at, number);
-        }
-    }
-
     /// Writes three numbers, at once if they are small.
     #[inline]
     pub(crate) fn numbers(&mut self, numbers: [u32; 3]) {
@@ -110,18 +74,6 @@ impl Packer<'_> {
     #[inline]
     pub(crate) fn signed(&mut self, number: i64) {
         self.any(fold_sign(number));
-    }
-
-    /// Writes the first `len` of some bytes. Most parts are so short that a call to a function that
-    /// copies memory would take longer than copying a fixed number of bytes.
-    #[inline]
-    pub(crate) fn part(&mut self, bytes: &[u8], len: usize) {
-        let room = &mut self.bytes[self.at..];
-        match (room.first_chunk_mut::<SHORT_PART>(), bytes.first_chunk()) {
-            (Some(room), Some(more)) if len <= SHORT_PART => *room = *more,
-            _ => room[..len].copy_from_slice(&bytes[..len]),
-        }
-        self.at += len;
     }
 }
 
@@ -216,30 +168,6 @@ impl<'a> Unpacker<'a> {
         number
     }
 
-    /// Returns the next number if it has at most four bytes, and the reader after it. It has no branch
-    /// for each byte.
-    #[inline]
-    pub(crate) fn short(self) -> Option<(u32, Self)> {
-        let word = u32::from_le_bytes(*self.rest().first_chunk()?);
-        let ends = NonZeroU32::new(!word & 0x8080_8080)?;
-        let bits = word & (ends.get() ^ (ends.get() - 1));
-        let number =
-            bits & 0x7f | bits >> 1 & 0x3f80 | bits >> 2 & 0x1f_c000 | bits >> 3 & 0x0fe0_0000;
-        Some((number, self.after(ends.trailing_zeros() as usize / 8 + 1)))
-    }
-
-    /// Returns the bytes that are not read yet.
-    #[inline]
-    pub(crate) fn rest(self) -> &'a [u8] {
-        self.bytes.get(self.at..).unwrap_or_default()
-    }
-
-    /// Returns the reader so many bytes further on.
-    #[inline]
-    pub(crate) const fn after(self, count: usize) -> Self {
-        Self { at: self.at + count, ..self }
-    }
-
     /// Reads a number that comes from outside. Returns none if it is cut off.
     #[inline]
     pub(crate) fn checked_number(&mut self) -> Option<u64> {
@@ -252,16 +180,10 @@ impl<'a> Unpacker<'a> {
         (self.at > start && self.bytes[self.at - 1] < 0x80).then_some(number)
     }
 
-    /// Reads a number that [`put_signed`] appended.
+    /// Reads a number that [`Packer::signed`] wrote.
     #[inline]
     pub(crate) fn signed(&mut self) -> i64 {
         unfold_sign(self.number())
-    }
-
-    /// Reads an index or a count.
-    #[inline]
-    pub(crate) fn index(&mut self) -> usize {
-        usize::try_from(self.number()).unwrap_or(usize::MAX)
     }
 
     /// Reads the next `count` bytes, or as many as there are.
@@ -278,35 +200,17 @@ impl<'a> Unpacker<'a> {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::{Packer, Unpacker, put, put_signed};
-
-    #[test]
-    fn a_packer_writes_the_same_bytes_in_exactly_as_much_room() {
-        let text: Vec<u8> = (0..=u8::MAX).collect();
-        for len in 0..text.len() {
-            let (number, mut expected, mut found) = (1 << (len % 64), [7].to_vec(), [7].to_vec());
-            put(&mut expected, number);
-            expected.extend_from_slice(&text[..len]);
-            Packer::append(&mut found, expected.len() - 1, |out| {
-                out.number(number);
-                out.part(&text, len);
-            });
-            assert_eq!(found, expected);
-        }
-    }
+    use super::{Packed, Unpacker, fold_sign, put};
 
     #[test]
     fn numbers_without_branches_have_the_same_bytes() {
         let near = |bit: u32| [1 << bit, (1 << bit) - 1, 0x5a5a_a5a5_3c3c_c3c3 >> bit];
         for number in (0..64).flat_map(near) {
-            let (mut expected, mut found) = (Vec::new(), Vec::new());
+            let mut expected = Vec::new();
             put(&mut expected, number);
-            Packer::append(&mut found, 10, |out| out.any(number));
-            assert_eq!(found, expected);
-            found.extend([0xff; 3]);
-            let short = Unpacker::new(&found, 0).short();
-            let short = short.map(|(number, after)| (number.into(), after.position()));
-            assert_eq!(short, (expected.len() <= 4).then_some((number, expected.len())));
+            let mut found = Packed::default();
+            found.append(10, |out| out.any(number));
+            assert_eq!(*found, expected);
         }
     }
 
@@ -319,7 +223,7 @@ mod tests {
             put(&mut bytes, number);
         }
         for number in signed {
-            put_signed(&mut bytes, number);
+            put(&mut bytes, fold_sign(number));
         }
         let mut unpacker = Unpacker::new(&bytes, 0);
         assert!(numbers.iter().all(|number| unpacker.number() == *number));

@@ -19,15 +19,15 @@ use crate::command::MessageError;
 use crate::sql::EvaluateError;
 use crate::unwind::Panicked;
 use crate::{Position, UpcastError};
-pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, EventBatch, KindOf};
+pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, BatchValues, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
 pub(crate) use batched::{Batched, PendingEvent};
-pub(crate) use declared::{Declared, HeldEvent, Scratch, Traced};
+pub(crate) use declared::{Declared, FlatData, HeldEvent, Scratch, Traced};
 pub(crate) use field::Paths;
 pub(crate) use input::ProjectorInput;
 pub(crate) use projector::{AnyProjector, DirectProjector};
 pub use projector::{Projector, Rows};
-pub(crate) use scope::{EventScope, NameCells};
+pub(crate) use scope::{EventScope, StreamCells};
 
 /// The reason why an event was not folded into a view. The view is as it was before the event.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -19,13 +19,10 @@ pub(crate) fn plain(bytes: &Lanes, only_ascii: bool) -> usize {
     target::plain(bytes, only_ascii) as usize
 }
 
-/// Starts to fetch a value into the processor's cache without waiting for it, where that is possible.
+/// Reads hexadecimal digits in lower case, into the lower and the upper halves of 16 bytes.
 #[inline]
-pub(crate) fn prefetch<T>(value: &T) {
-    cfg_select! {
-        all(target_arch = "x86_64", target_feature = "sse2") => { safe_arch::prefetch_t0(value); }
-        _ => { let _ = value; }
-    }
+pub(crate) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+    target::pack_hex(lower, upper)
 }
 
 cfg_select! {
@@ -43,7 +40,9 @@ cfg_select! {
 #[cfg(all(target_arch = "wasm32", target_feature = "simd128"))]
 mod wasm {
     use core::arch::wasm32::{
-        i8x16_bitmask, i8x16_eq, i8x16_lt, u8x16_lt, u8x16_splat, u64x2, v128, v128_or,
+        i8x16_bitmask, i8x16_eq, i8x16_lt, u8x16_add, u8x16_all_true, u8x16_le, u8x16_lt,
+        u8x16_min, u8x16_splat, u8x16_sub, u16x8_shl, u64x2, u64x2_extract_lane, v128, v128_and,
+        v128_or,
     };
 
     use super::Lanes;
@@ -69,11 +68,30 @@ mod wasm {
         let marks = v128_or(is_less(bytes, u8x16_splat(b' ')), v128_or(is(b'"'), is(b'\\')));
         (u32::from(i8x16_bitmask(marks)) | 1 << 16).trailing_zeros()
     }
+
+    #[inline]
+    pub(super) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+        let [(lower, is_lower_hex), (upper, is_upper_hex)] =
+            [load(lower), load(upper)].map(|bytes| {
+                let digit = u8x16_sub(bytes, u8x16_splat(b'0'));
+                let letter = u8x16_sub(bytes, u8x16_splat(b'a'));
+                let is_hex =
+                    v128_or(u8x16_le(digit, u8x16_splat(9)), u8x16_le(letter, u8x16_splat(5)));
+                (u8x16_min(digit, u8x16_add(letter, u8x16_splat(10))), is_hex)
+            });
+        let packed = v128_or(lower, u16x8_shl(upper, 4));
+        let bits = u128::from(u64x2_extract_lane::<0>(packed))
+            | u128::from(u64x2_extract_lane::<1>(packed)) << 64;
+        u8x16_all_true(v128_and(is_lower_hex, is_upper_hex)).then_some(bits.to_le_bytes())
+    }
 }
 
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 mod sse2 {
-    use safe_arch::{cmp_eq_mask_i8_m128i, cmp_lt_mask_i8_m128i, move_mask_i8_m128i};
+    use safe_arch::{
+        add_i8_m128i, cmp_eq_mask_i8_m128i, cmp_lt_mask_i8_m128i, m128i, min_u8_m128i,
+        move_mask_i8_m128i, shl_imm_u16_m128i, sub_i8_m128i,
+    };
 
     use super::Lanes;
 
@@ -90,6 +108,25 @@ mod sse2 {
         let marks = cmp_lt_mask_i8_m128i(bytes, [b' '; 16].into()) | is(b'"') | is(b'\\');
         let allowed = if only_ascii { 0 } else { move_mask_i8_m128i(bytes) };
         (move_mask_i8_m128i(marks) & !allowed | 1 << 16).trailing_zeros()
+    }
+
+    #[inline]
+    pub(super) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+        let splat = |byte: u8| m128i::from([byte; 16]);
+        let is_at_most =
+            |bytes, most| cmp_eq_mask_i8_m128i(min_u8_m128i(bytes, splat(most)), bytes);
+        let read = |bytes: &Lanes| {
+            let digit = sub_i8_m128i((*bytes).into(), splat(b'0'));
+            let letter = sub_i8_m128i((*bytes).into(), splat(b'a'));
+            (
+                min_u8_m128i(digit, add_i8_m128i(letter, splat(10))),
+                is_at_most(digit, 9) | is_at_most(letter, 5),
+            )
+        };
+        let (lower, is_lower_hex) = read(lower);
+        let (upper, is_upper_hex) = read(upper);
+        (move_mask_i8_m128i(is_lower_hex & is_upper_hex) == 0xffff)
+            .then(|| (lower | shl_imm_u16_m128i::<4>(upper)).into())
     }
 }
 
@@ -113,11 +150,24 @@ mod portable {
         let marks = if only_ascii { marks | bytes } else { marks & !bytes };
         (marks & (ONES * 0x80)).trailing_zeros() / 8
     }
+
+    pub(super) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+        let digit = |byte: u8| match byte {
+            b'0'..=b'9' => Some(byte - b'0'),
+            b'a'..=b'f' => Some(byte - b'a' + 10),
+            _ => None,
+        };
+        let mut packed = [0; super::LANES];
+        for (at, byte) in packed.iter_mut().enumerate() {
+            *byte = digit(lower[at])? | digit(upper[at])? << 4;
+        }
+        Some(packed)
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{LANES, equal, plain, portable};
+    use super::{LANES, equal, pack_hex, plain, portable};
 
     #[test]
     fn every_byte_is_found_in_every_lane() {
@@ -137,6 +187,8 @@ mod tests {
                     portable::plain(&bytes, true),
                 ];
                 assert_eq!(found.map(|len| len as usize), expected);
+                assert_eq!(pack_hex(&bytes, &same), portable::pack_hex(&bytes, &same));
+                assert_eq!(pack_hex(&same, &bytes), portable::pack_hex(&same, &bytes));
             }
         }
     }

@@ -84,12 +84,6 @@ impl Texts {
         self.shared.find(hash, text).or_else(own)
     }
 
-    /// Fetches the entries of a hash into the processor's cache, see [`Hashed::touch`].
-    #[inline]
-    pub(crate) fn touch(&self, hash: u32) -> u32 {
-        self.shared.codes.touch(hash) ^ self.own.codes.touch(hash)
-    }
-
     /// Fetches the entries of texts that are soon added.
     pub(crate) fn touch_all<'a>(&self, texts: impl Iterator<Item = &'a [u8]>) {
         let mut hashes = [0; TOUCHED_TOGETHER];
@@ -197,7 +191,7 @@ impl Layer {
 
     fn reserve(&mut self, texts: usize) {
         let Self { chunks, places, codes } = self;
-        codes.reserve(texts, |code| hash_at(chunks, places[code as usize]));
+        codes.reserve(texts, &|code| hash_at(chunks, places[code as usize]));
     }
 
     fn truncate(&mut self, len: usize) {

@@ -8,6 +8,7 @@
 pub mod capsule;
 pub mod definitions;
 pub mod expression;
+pub mod records;
 pub mod scanner;
 mod scene;
 pub mod select;
@@ -23,6 +24,7 @@ pub const TARGETS: &[(&str, Check)] = &[
     ("capsule", capsule::check),
     ("definitions", definitions::check),
     ("expression", expression::check),
+    ("records", records::check),
     ("scanner", scanner::check),
     ("select", select::check),
     ("snapshot", snapshot::check),

@@ -9,17 +9,28 @@ use core::cell::Cell;
 use super::kinds::EventKind;
 use super::{Fold, Timeline, ViewState, Views, retaining};
 use crate::cell::Dictionary;
+use crate::log::Block;
 use crate::order;
 use crate::projection::{
-    BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, KindOf, PendingEvent,
+    BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, FlatData, KindOf, PendingEvent,
     ProjectorInput,
 };
 use crate::query::QueryOutput;
 use crate::table::{Clock, Recorder};
 use crate::{Event, Log, OverBudget, Position, ProjectError};
 
-/// Events that views refused, each with the index of the view.
-type Refusals = Vec<(Position, usize, ProjectError)>;
+/// An event that a view refused, with the index of the view.
+type Refusal = (Position, usize, ProjectError);
+type Refusals = Vec<Refusal>;
+
+/// The place from which a batch is folded.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct FoldSource<'a> {
+    log: &'a Log,
+    timeline: &'a Timeline,
+    /// The block that has the batch.
+    block: &'a Block,
+}
 
 impl Views {
     pub(super) fn reads(&self, event_type: &str) -> bool {
@@ -34,21 +45,23 @@ impl Views {
     pub(super) fn fold(&mut self, log: &Log, timeline: &Timeline, last: Position) -> Position {
         let last = last.min(Position::new(timeline.folded.get() + BATCH_EVENTS));
         let Some(last) = log.fetch(timeline.folded, last) else { return timeline.folded };
-        self.read_batch(log, timeline.folded, last);
+        let Some((segment, _)) = log.segment_of(timeline.folded.next()) else { return last };
+        let last = self.read_batch(log, timeline.folded, last);
+        let source = FoldSource { log, timeline, block: &segment.block };
         let mut refused = self.unlifted();
         for index in 0..self.all.len() {
             match self.all[index].fold {
                 _ if self.is_resting.get(index) == Some(&true) => {}
                 Fold::Query { .. } | Fold::Copied(_) => {}
                 _ if self.all[index].failure.is_some() => {}
-                Fold::Batched(_) => self.fold_together(index, log, timeline, &mut refused),
-                Fold::Projector(_) => self.fold_each(index, log, timeline, &mut refused),
-                Fold::Declared(_) => self.fold_view(index, log, timeline, &mut refused),
+                Fold::Batched(_) => self.fold_together(index, source, &mut refused),
+                Fold::Projector(_) => self.fold_each(index, source, &mut refused),
+                Fold::Declared(_) => self.fold_view(index, source, &mut refused),
             }
         }
-        self.retaining.pass(&self.batch.columns().events);
+        self.retaining.pass(&self.batch.events);
         if !refused.is_empty() {
-            self.set_aside(refused, log);
+            self.set_aside(refused, source);
         }
         last
     }
@@ -56,7 +69,7 @@ impl Views {
     /// Returns the events of the batch that could not be upcast, for each view that would read them.
     fn unlifted(&self) -> Refusals {
         let mut refused = Vec::new();
-        for (event_type, position, error) in self.batch.unlifted() {
+        for (event_type, position, error) in &self.batch.unlifted {
             let ends = self.upcasters.ends(event_type);
             for (index, view) in self.all.iter().enumerate() {
                 if ends.iter().any(|end| view.clauses(end).is_some()) {
@@ -68,19 +81,20 @@ impl Views {
     }
 
     #[inline(never)]
-    fn set_aside(&mut self, mut refused: Refusals, log: &Log) {
+    fn set_aside(&mut self, mut refused: Refusals, FoldSource { log, block, .. }: FoldSource<'_>) {
         // Nobody could mend an erased event.
         refused.retain(|(position, ..)| !log.is_erased(*position));
         order::sort(&mut refused, |(a, ..), (b, ..)| a.cmp(b));
         for (position, index, error) in refused {
-            self.hold(index, position, log);
+            self.hold(index, position, log, block);
             let ViewState { quarantine, name, .. } = &mut self.all[index];
             quarantine.add(position, name, error, self.kept);
         }
     }
 
-    pub(super) fn read_batch(&mut self, log: &Log, after: Position, last: Position) {
-        let Self { all, kinds, upcasters, paths, names, dictionary, batch, .. } = self;
+    /// Reads the next batch, and returns its last position.
+    pub(super) fn read_batch(&mut self, log: &Log, after: Position, last: Position) -> Position {
+        let Self { all, kinds, upcasters, paths, streams, dictionary, batch, .. } = self;
         let is_retaining = self.retaining.is_active();
         let upcasters = &*upcasters;
         let mut kind_of = |name: &str| {
@@ -94,21 +108,20 @@ impl Views {
         };
         let kind_of = &mut kind_of;
         let all = is_retaining;
-        let reading = BatchSource { log, paths, names, dictionary, upcasters, all, kind_of };
-        batch.read(&mut { reading }, after, last);
+        let reading = BatchSource { log, paths, streams, dictionary, upcasters, all, kind_of };
+        batch.read(&mut { reading }, after, last)
     }
 
-    fn fold_view(&mut self, index: usize, log: &Log, timeline: &Timeline, refused: &mut Refusals) {
+    fn fold_view(&mut self, index: usize, source: FoldSource<'_>, refused: &mut Refusals) {
         let mut clock = self.retaining.clock();
         let mut next = 0;
         while self.all[index].failure.is_none()
-            && next < self.batch.columns().events.len()
-            && let Some(number) = self
-                .interpreter
-                .map_or(Some(next), |it| (it.fold_flat)(self, index, next, timeline))
+            && next < self.batch.events.len()
+            && let Some(number) =
+                self.interpreter.map_or(Some(next), |it| (it.fold_flat)(self, index, next, source))
         {
             let before = self.dictionary.computed();
-            self.fold_event((index, number), (log, timeline), &mut clock, refused);
+            refused.extend(self.fold_event(index, number, source, &mut clock));
             let computed = self.dictionary.computed() - before;
             if computed > 0 {
                 let (bytes, most) = (self.all[index].bytes + computed, self.budget.bytes());
@@ -127,17 +140,18 @@ impl Views {
         &mut self,
         index: usize,
         first: usize,
-        timeline: &Timeline,
+        FoldSource { timeline, block, .. }: FoldSource<'_>,
     ) -> Option<usize> {
-        let Self { all, kinds, paths, batch, changes, .. } = self;
-        let (ViewState { fold, table, .. }, columns) = (&mut all[index], batch.columns());
-        for (number, event) in (first..).zip(columns.events.get(first..)?) {
+        let Self { all, kinds, dictionary, batch, changes, .. } = self;
+        let ViewState { fold, table, .. } = &mut all[index];
+        let (events, values) = batch.open(block);
+        let mut data = FlatData { values, dictionary };
+        for (number, event) in (first..).zip(events.get(first..)?) {
             let (Fold::Declared(declared), None) = (&*fold, &table.retention) else {
                 return Some(number);
             };
             let Some(plan) = kinds.clauses(event.kind, index) else { continue };
-            let values = columns.values(number, paths);
-            if declared.fold_flat(plan, (event, values), table, changes).is_none() {
+            if declared.fold_flat(plan, event, &mut data, Recorder { table, changes }).is_none() {
                 return Some(number);
             }
             table.history.push(timeline.event(event.position), changes);
@@ -145,18 +159,19 @@ impl Views {
         None
     }
 
-    /// Folds an event of the batch into a declared view.
+    /// Folds an event of the batch into a declared view. Returns the refusal, if the view refuses it.
     #[inline(never)]
     fn fold_event(
         &mut self,
-        (index, number): (usize, usize),
-        (log, timeline): (&Log, &Timeline),
+        index: usize,
+        number: usize,
+        FoldSource { log, timeline, block }: FoldSource<'_>,
         clock: &mut Clock,
-        refused: &mut Refusals,
-    ) {
+    ) -> Option<Refusal> {
         let Self { all, kinds, paths, dictionary, batch, scratch, changes, .. } = self;
-        let (ViewState { fold, table, .. }, columns) = (&mut all[index], batch.columns());
-        let event = &columns.events[number];
+        let ViewState { fold, table, .. } = &mut all[index];
+        let (events, values) = batch.open(block);
+        let event = &events[number];
         let (clauses, event_number) =
             (kinds.clauses(event.kind, index), timeline.event(event.position));
         if table.retention.is_some() {
@@ -168,33 +183,34 @@ impl Views {
             (Fold::Declared(declared), Some(clauses))
                 if let Some(interpreter) = self.interpreter =>
             {
-                let mut scope = EventScope { event, number, columns, paths, log, dictionary };
+                let mut scope = EventScope { event, values, paths, log, dictionary };
                 (interpreter.fold)(declared, clauses, &mut scope, scratch, &mut recorder)
             }
             _ => Ok(()),
         };
-        match result {
-            Ok(()) => table.history.push(event_number, changes),
-            Err(error) => refused.push((event.position, index, error)),
+        if result.is_ok() {
+            table.history.push(event_number, changes);
         }
         if table.retention.is_some() {
             retaining::remove_due(table, event_number, changes);
         }
+        result.err().map(|error| (event.position, index, error))
     }
 
     /// Folds the events of the batch into a view in Rust, one at a time.
     #[inline(never)]
-    fn fold_each(&mut self, index: usize, log: &Log, timeline: &Timeline, refused: &mut Refusals) {
+    fn fold_each(&mut self, index: usize, source: FoldSource<'_>, refused: &mut Refusals) {
+        let FoldSource { log, timeline, block } = source;
         let Self { all, kinds, upcasters, dictionary, batch, changes, .. } = self;
         let ViewState { fold: Fold::Projector(projector), table, .. } = &mut all[index] else {
             return;
         };
         let upcasters = Some(&*upcasters).filter(|all| !all.is_empty());
         let buffer = &Cell::default();
-        for event in &batch.columns().events {
+        for event in &batch.events {
             let Some(type_index) = kinds.clauses(event.kind, index) else { continue };
             changes.clear();
-            let input = ProjectorInput { log, event, upcasters, buffer };
+            let input = ProjectorInput { log, block, event, upcasters, buffer };
             match projector.fold_or_block(
                 type_index,
                 &input,
@@ -212,8 +228,7 @@ impl Views {
     fn fold_together(
         &mut self,
         index: usize,
-        log: &Log,
-        timeline: &Timeline,
+        FoldSource { log, timeline, .. }: FoldSource<'_>,
         refused: &mut Refusals,
     ) {
         let Self { all, kinds, upcasters, dictionary, batch, changes, .. } = self;
@@ -227,7 +242,7 @@ impl Views {
             let number = timeline.event(seen.position);
             Some(PendingEvent { event, lifted, type_index, stream: seen.stream, number })
         };
-        let events = batch.columns().events.iter().filter_map(pending).collect();
+        let events = batch.events.iter().filter_map(pending).collect();
         let mut refuse = |event: &Event<'_>, error| refused.push((event.position, index, error));
         let projector = &**projector;
         Batched { projector, table, dictionary, changes }.fold(events, &mut refuse);

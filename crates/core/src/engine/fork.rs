@@ -10,7 +10,7 @@ use super::reading::Subscriptions;
 use super::{Checkpoints, Diff, Engine, Index};
 use crate::cold::ColdError;
 use crate::order;
-use crate::{AppendError, Delta, Key, Log, NewEvent, Position, ReadError};
+use crate::{AppendError, Delta, Key, NewEvent, Position, ReadError};
 
 /// A change at one place of a log. Positions are those before the change.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -278,8 +278,7 @@ impl Engine {
         let kept = self.log.head();
         for (number, edit) in (1..).zip(edits) {
             for event in &edit.events {
-                let append = |log: &mut Log| log.append(log.epoch(), event);
-                self.log.vouch(append).map_err(refused(number))?;
+                self.log.append(self.log.epoch(), event).map_err(refused(number))?;
             }
         }
         let mut dropped = 0;

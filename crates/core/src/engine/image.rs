@@ -350,7 +350,7 @@ fn write_log(out: &mut Writer, image: &LogImage) {
         }
         out.text(input);
     });
-    out.list(image.shapes.iter(), |out, (kind, texts)| {
+    out.list(image.examples.iter(), |out, (kind, texts)| {
         out.number(*kind as u64);
         for text in texts {
             out.text(text);
@@ -372,10 +372,10 @@ fn read_log(piece: &mut Piece<'_>) -> Result<LogImage, RestoreError> {
             }
             Ok((paths, text(piece)?))
         })?,
-        shapes: piece.list(|piece| {
+        examples: piece.list(|piece| {
             let kind = usize::try_from(piece.number()?).unwrap_or(usize::MAX);
             let texts = [text(piece)?, text(piece)?, text(piece)?];
-            Json::parse(&texts[2]).map_err(|_| piece.damaged("a shape that is not JSON"))?;
+            Json::parse(&texts[2]).map_err(|_| piece.damaged("an example that is not JSON"))?;
             Ok((kind, texts))
         })?,
     })

@@ -6,7 +6,8 @@
 use alloc::vec::Vec;
 
 use super::deriving::Deriving;
-use super::{Program, Subscriptions, Timeline, ViewState, Views};
+use super::fold::FoldSource;
+use super::{Program, Subscriptions, ViewState, Views};
 use crate::projection::{Declared, EventScope, HeldEvent, Scratch};
 use crate::query::{Query, QueryState, QueryView};
 use crate::stale::{StaleSearch, WantedRows};
@@ -17,7 +18,7 @@ use crate::{DefineError, Definitions, OverBudget, ProjectError, StaleRow};
 #[expect(clippy::type_complexity, reason = "these are the signatures of the functions below")]
 pub(super) struct Interpreter {
     pub(super) compile: fn(&mut Views, &Definitions, &Program) -> Result<(), DefineError>,
-    pub(super) fold_flat: fn(&mut Views, usize, usize, &Timeline) -> Option<usize>,
+    pub(super) fold_flat: fn(&mut Views, usize, usize, FoldSource<'_>) -> Option<usize>,
     pub(super) fold: fn(
         &Declared,
         usize,

@@ -122,7 +122,7 @@ impl Engine {
         let loaded = self.log.storage().map_or(0, ColdStorage::loaded);
         Memory {
             log: self.log.memory() + usize::try_from(loaded).unwrap_or(usize::MAX),
-            duplicates: self.log.seen().memory(),
+            duplicates: self.log.duplicates_memory(),
             rows: tables().map(Table::memory).sum::<usize>() + self.subscriptions.memory(),
             history: tables().map(|table| table.history.memory()).sum(),
             dictionary: self.views.dictionary.memory(),

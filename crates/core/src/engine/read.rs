@@ -9,9 +9,9 @@ use alloc::vec::Vec;
 use twox_hash::XxHash64;
 
 use super::{Engine, Intake};
-use crate::input::{InputPlace, Reader, Refused, Sink, excerpt, may_hold_json, note};
+use crate::input::{InputPlace, Reader, Refused, Sink, excerpt, note};
 use crate::json::Json;
-use crate::log::{Gap, KindCode, Record, Role, Unnamed};
+use crate::log::{Gap, Ingested, KindCode, Record, RecordOrigin, Role, Unnamed};
 use crate::{AppendError, Epoch, Event, Log, Notice, Position, RefuseReason, Remark};
 
 impl Engine {
@@ -72,7 +72,6 @@ impl Engine {
     pub(super) fn intake_of(&mut self, reader: &Reader) -> RecordSink<'_> {
         let (paths, input) = reader.kind();
         let kind = self.log.kind(paths, &input);
-        self.log.look_elsewhere();
         RecordSink {
             epoch: self.log.epoch(),
             prefix: self.log.prefix(kind),
@@ -136,7 +135,8 @@ impl RecordSink<'_> {
         let given = format!("{id}~{:016x}", XxHash64::oneshot(0, record.raw.as_bytes()));
         let is_named = paths[Role::Id as usize].is_some();
         let kind = self.log.unnamed(self.kind);
-        match self.append_as(kind, &given, record) {
+        let renamed = Record { id: given.as_str().into(), ..record.clone() };
+        match self.log.append_record(self.log.epoch(), kind, &renamed) {
             Err(AppendError::Duplicate { .. }) => {
                 self.intake.duplicates += 1;
                 self.remark(place, Remark::Repeated { id });
@@ -150,22 +150,17 @@ impl RecordSink<'_> {
         }
     }
 
-    /// Appends a record with an id that is not its own.
-    fn append_as(
-        &mut self,
-        kind: KindCode,
-        id: &str,
-        record: &Record<'_>,
-    ) -> Result<Option<Gap>, AppendError> {
-        let (epoch, bytes) = (self.log.epoch(), record.raw.as_bytes());
-        self.log.look_elsewhere();
-        let found = self.log.find(kind, bytes).filter(|found| found.len == bytes.len());
-        let unnamed = Unnamed { prefix: id, number: None };
-        let result = found.and_then(|found| self.log.append_found(epoch, &found, (bytes, unnamed)));
-        result.unwrap_or_else(|| {
-            let record = Record { id: id.into(), ..record.clone() };
-            self.log.append_record(epoch, Some(kind), &record)
-        })
+    /// Appends known records without the parser. The first one has this number in its input.
+    fn ingest(&mut self, bytes: &[u8], number: u64, max_line: Option<usize>) -> Ingested {
+        let id = Unnamed { prefix: &self.prefix, number: Some(number) };
+        let mut ingested = self
+            .log
+            .ingest(&RecordOrigin { kind: self.kind, epoch: self.epoch, id, max_line }, bytes);
+        self.intake.accepted += ingested.records - ingested.gaps.len() as u64;
+        for gap in ingested.gaps.drain(..) {
+            self.intake.accept(Some(gap), self.kept);
+        }
+        ingested
     }
 }
 
@@ -180,45 +175,22 @@ fn is_same(event: &Event<'_>, record: &Record<'_>) -> bool {
 }
 
 impl Sink for RecordSink<'_> {
-    fn usual_lines(&mut self, bytes: &[u8], longest: usize) -> (u64, usize) {
-        let (lines, taken) = self.log.append_lines((self.kind, self.epoch), bytes, longest);
-        self.intake.accepted += lines;
-        (lines, taken)
+    fn known_lines(&mut self, bytes: &[u8], number: u64, max_line: usize) -> (u64, usize) {
+        let ingested = self.ingest(bytes, number, Some(max_line));
+        (ingested.records, ingested.bytes)
     }
 
-    #[inline]
-    fn known(
-        &mut self,
-        place: InputPlace,
-        bytes: &[u8],
-        (number, longest_line): (u64, Option<usize>),
-        end: impl FnOnce(&[u8]) -> Option<usize>,
-    ) -> Option<usize> {
-        let found = self.log.find(self.kind, bytes)?;
-        if let Some(longest) = longest_line
-            && (found.len > longest || !self.log.shape(found.shape)?.is_line)
-        {
-            return None;
-        }
-        let (bytes, rest) = bytes.split_at(found.len);
-        let end = end(rest)?;
-        if self.log.closed_data(&found, bytes).is_some_and(may_hold_json) {
-            return None;
-        }
-        let unnamed = Unnamed { prefix: &self.prefix, number: Some(number) };
-        let result = self.log.append_found(self.epoch, &found, (bytes, unnamed))?;
-        if let Err(AppendError::Duplicate { source_name, id }) = &result {
-            // A record that differs in any byte is compared by its content.
-            let known = self.log.find_event(source_name, id);
-            let known = known.and_then(|position| self.log.get(position))?;
-            if known.raw.as_bytes() != bytes {
-                return None;
-            }
-            let id = id.clone();
+    fn known_record(&mut self, place: InputPlace, record: &[u8], number: u64) -> bool {
+        let Ingested { records, repeated, .. } = self.ingest(record, number, None);
+        let Some([source, id]) = repeated else { return records == 1 };
+        // A record that differs in any byte is compared by its content.
+        let known = self.log.find_event(&source, &id).and_then(|position| self.log.get(position));
+        let is_same = known.is_some_and(|known| known.raw.as_bytes() == record);
+        if is_same {
+            self.intake.duplicates += 1;
             self.remark(place, Remark::Repeated { id });
         }
-        self.note(place, result, bytes);
-        Some(found.len + end)
+        is_same
     }
 
     fn record(&mut self, place: InputPlace, record: &Record<'_>) {
@@ -227,7 +199,7 @@ impl Sink for RecordSink<'_> {
         if paths[Role::Id as usize].is_none() && !self.prefix.is_empty() {
             record.to_mut().id = [&self.prefix, &*record.id].concat().into();
         }
-        match self.log.append_record(self.epoch, Some(self.kind), &record) {
+        match self.log.append_record(self.epoch, self.kind, &record) {
             Err(AppendError::Duplicate { .. }) => self.repeated(place, &record),
             result => self.note(place, result, record.raw.as_bytes()),
         }

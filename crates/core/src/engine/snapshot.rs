@@ -181,7 +181,6 @@ impl Engine {
         if self.log.is_window() && streams.is_none() {
             return None;
         }
-        self.log.recognise();
         let playhead = self.position();
         self.seek(self.head());
         let blob = self.write_snapshot(events, streams);
@@ -209,7 +208,9 @@ impl Engine {
             out.text(source);
             out.option(sequence);
         });
-        out.list(self.log.seen().iter(), |out, key| out.bytes(&key.bits().to_le_bytes()));
+        out.list(self.log.event_keys().into_iter(), |out, key| {
+            out.bytes(&key.bits().to_le_bytes());
+        });
         out.signed(self.views.retaining.clock().micros());
         let is_folded = |view: &&ViewState| !matches!(view.fold, Fold::Query { .. });
         let folded = self.views.all.iter().filter(is_folded);

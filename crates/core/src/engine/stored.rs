@@ -39,8 +39,8 @@ impl Engine {
     /// Reads stored events. Those that the log does not have are appended, each with its own epoch.
     /// A playhead at the head moves along.
     ///
-    /// An engine without events takes them as they are. It fills the index that recognises repeated
-    /// events when the next event comes, which takes longer for that.
+    /// An engine without events takes them as they are. The next events fill the index that recognises
+    /// repeated ones, in steps of a few milliseconds. Versions 1 and 2 of the format are converted, which is slower.
     ///
     /// # Errors
     ///

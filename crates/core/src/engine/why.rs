@@ -345,11 +345,12 @@ impl Views {
         let ViewState { fold: Fold::Declared(declared), table, .. } = &all[place.view] else {
             return None;
         };
-        let columns = batch.columns();
-        let event = columns.events.first()?;
+        let (segment, _) = log.segment_of(position)?;
+        let (events, values) = batch.open(&segment.block);
+        let event = events.first()?;
         let clauses = kinds.clauses(event.kind, place.view)?;
         let traced = Traced { slot: place.slot, before, column: place.column };
-        let mut scope = EventScope { event, number: 0, columns, paths, log, dictionary };
+        let mut scope = EventScope { event, values, paths, log, dictionary };
         declared.trace(clauses, &mut scope, traced, table)
     }
 }

@@ -7,7 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{Engine, Program, ViewState, Views};
-use crate::projection::NameCells;
+use crate::projection::StreamCells;
 use crate::table::Retention;
 use crate::{Log, OverBudget, Position};
 
@@ -44,7 +44,7 @@ impl Engine {
             let event = timeline.event(cut);
             views.checkpoints.forget_before(event);
             views.retaining.forget_leaps();
-            views.names = NameCells::default();
+            views.streams = StreamCells::default();
             for view in &mut views.all {
                 view.table.history.forget_up_to(event);
                 if !view.has_declared_keys() {

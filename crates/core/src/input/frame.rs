@@ -17,9 +17,9 @@ pub(super) enum InputPiece<'a> {
 
 /// Receives the pieces of an input.
 pub(super) trait PieceSink {
-    /// Takes lines at the start of `rest` that are records of known shapes, without a search for their
+    /// Takes lines at the start of `rest` that are records of known layouts, without a search for their
     /// ends. Returns their number and their bytes, or none if the first one was not taken.
-    fn known_lines(&mut self, place: InputPlace, rest: &[u8]) -> Option<(u64, usize)>;
+    fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)>;
 
     /// Takes a piece that begins at `place`.
     fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>);
@@ -139,7 +139,7 @@ impl Framer {
                 while from == at
                     && self.carry.is_empty()
                     && !self.skipping
-                    && let Some((lines, taken)) = sink.known_lines(self.start, &chunk[at..])
+                    && let Some((lines, taken)) = sink.known_lines(&chunk[at..])
                 {
                     at += taken;
                     from = at;

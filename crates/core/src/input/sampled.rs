@@ -37,17 +37,14 @@ pub(super) struct Sampled {
 }
 
 impl Sink for Sampled {
-    fn known(
-        &mut self,
-        _: InputPlace,
-        bytes: &[u8],
-        _: (u64, Option<usize>),
-        end: impl FnOnce(&[u8]) -> Option<usize>,
-    ) -> Option<usize> {
-        // After the last record that is needed, whole lines are skipped.
-        let is_done = self.records.len() == self.count;
-        let line = memchr::memchr(b'\n', bytes).unwrap_or(bytes.len());
-        if is_done { Some(line + end(&bytes[line..])?) } else { None }
+    /// After the last record that is needed, whole lines are skipped.
+    fn known_lines(&mut self, bytes: &[u8], _: u64, _: usize) -> (u64, usize) {
+        let end = memchr::memchr(b'\n', bytes).filter(|_| self.records.len() == self.count);
+        end.map_or((0, 0), |end| (1, end + 1))
+    }
+
+    fn known_record(&mut self, _: InputPlace, _: &[u8], _: u64) -> bool {
+        self.records.len() == self.count
     }
 
     fn record(&mut self, _: InputPlace, record: &Record<'_>) {

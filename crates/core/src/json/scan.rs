@@ -68,6 +68,8 @@ impl<'a> From<Json<'a>> for Scanned<'a> {
 /// Reads the values of a text one after the other.
 #[derive(Debug, Clone)]
 pub(crate) struct Scanner<'a> {
+    bytes: &'a [u8],
+    /// The same bytes as a text, from which values are cut. It is empty if they are only measured.
     text: &'a str,
     at: usize,
     /// True if a value was already read in the current object or array.
@@ -76,12 +78,12 @@ pub(crate) struct Scanner<'a> {
 
 impl<'a> Scanner<'a> {
     pub(crate) const fn new(text: &'a str) -> Self {
-        Self { text, at: 0, begun: false }
+        Self { bytes: text.as_bytes(), text, at: 0, begun: false }
     }
 
     /// Returns a scanner after the first byte of `text`, if that is the bracket `open`.
     pub(crate) fn inside(text: &'a str, open: u8) -> Option<Self> {
-        (text.as_bytes().first() == Some(&open)).then_some(Self { text, at: 1, begun: false })
+        (text.as_bytes().first() == Some(&open)).then_some(Self { at: 1, ..Self::new(text) })
     }
 
     pub(crate) const fn position(&self) -> usize {
@@ -89,7 +91,7 @@ impl<'a> Scanner<'a> {
     }
 
     fn peek(&self) -> Option<u8> {
-        self.text.as_bytes().get(self.at).copied()
+        self.bytes.get(self.at).copied()
     }
 
     pub(crate) fn space(&mut self) {
@@ -121,7 +123,7 @@ impl<'a> Scanner<'a> {
     /// Accepts only space up to the end of the text.
     pub(crate) fn end(&mut self) -> Result<(), JsonError> {
         self.space();
-        if self.at < self.text.len() { Err(self.unexpected("the end")) } else { Ok(()) }
+        if self.at < self.bytes.len() { Err(self.unexpected("the end")) } else { Ok(()) }
     }
 
     pub(crate) fn spanned_value(&mut self) -> Result<Scanned<'a>, JsonError> {
@@ -140,7 +142,7 @@ impl<'a> Scanner<'a> {
     /// Reads the next field's name if it is this one. `field` has the quotes, the colon and, except
     /// for the first field, the comma before the name, all without spaces. Otherwise reads nothing.
     pub(crate) fn take_member(&mut self, field: &str) -> bool {
-        let found = starts_with(&self.text.as_bytes()[self.at..], field.as_bytes());
+        let found = starts_with(&self.bytes[self.at..], field.as_bytes());
         if found {
             self.at += field.len();
             self.begun = true;
@@ -249,7 +251,7 @@ impl<'a> Scanner<'a> {
     }
 
     fn literal(&mut self, word: &'static str) -> Result<(), JsonError> {
-        if self.text.as_bytes()[self.at..].starts_with(word.as_bytes()) {
+        if self.bytes[self.at..].starts_with(word.as_bytes()) {
             self.at += word.len();
             return Ok(());
         }
@@ -261,7 +263,7 @@ impl<'a> Scanner<'a> {
         self.expect(b'"', expected)?;
         let mut plain = true;
         loop {
-            self.at += plain_bytes(&self.text.as_bytes()[self.at..]);
+            self.at += plain_bytes(&self.bytes[self.at..]);
             match self.peek() {
                 Some(b'"') => {
                     self.at += 1;
@@ -290,7 +292,7 @@ impl<'a> Scanner<'a> {
                 match self.hex4()? {
                     0xdc00..=0xdfff => Err(lone),
                     0xd800..=0xdbff => {
-                        if !self.text.as_bytes()[self.at..].starts_with(b"\\u") {
+                        if !self.bytes[self.at..].starts_with(b"\\u") {
                             return Err(lone);
                         }
                         self.at += 2;
@@ -394,11 +396,28 @@ fn plain_run<const ONLY_ASCII: bool>(bytes: &[u8]) -> usize {
     at + rest.iter().take_while(is_plain).count()
 }
 
-/// Returns true if a text is valid between the quotes of a string.
-pub(crate) fn is_inside_of_string(text: &str) -> bool {
-    let quoted = ["\"", text, "\""].concat();
-    let mut scanner = Scanner::new(&quoted);
-    scanner.string("a string").is_ok() && scanner.at == quoted.len()
+/// Returns the length of the JSON value at the start of `bytes`, if it is valid and nested at most so deep.
+pub(crate) fn value_len(bytes: &[u8], max_depth: usize) -> Option<usize> {
+    let mut scanner = Scanner { bytes, ..Scanner::new("") };
+    scanner.value_within(max_depth).ok()?;
+    is_utf8(&bytes[..scanner.at]).then_some(scanner.at)
+}
+
+/// Returns the length of the string at the start of `bytes` with its quotes, and true if it has no escapes.
+pub(crate) fn string_len(bytes: &[u8]) -> Option<(usize, bool)> {
+    let mut scanner = Scanner { bytes, ..Scanner::new("") };
+    let is_plain = scanner.string("a string").ok()?;
+    is_utf8(&bytes[..scanner.at]).then_some((scanner.at, is_plain))
+}
+
+/// Returns true if bytes are one JSON value without space around it. It may be deeper than [`MAX_DEPTH`], as the
+/// record around data of that depth is.
+pub(crate) fn is_value(bytes: &[u8]) -> bool {
+    bytes.first() > Some(&b' ') && value_len(bytes, 2 * MAX_DEPTH) == Some(bytes.len())
+}
+
+fn is_utf8(bytes: &[u8]) -> bool {
+    bytes.is_ascii() || core::str::from_utf8(bytes).is_ok()
 }
 
 #[cfg(test)]

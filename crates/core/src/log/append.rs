@@ -1,29 +1,20 @@
-//! Appends events to a log.
+//! Appends events whose parts are known: those of programs, and the records that the parser has read.
 
 use alloc::borrow::Cow;
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::ToString as _;
 use alloc::sync::Arc;
 
-use super::ahead::{Ahead, name};
-use super::parts::last_of;
-use super::segment::{Entry, SEGMENT_BYTES};
-use super::shape::{EnvelopePaths, HoleSpan, KindCode, Shape};
+use super::automaton::FormatId;
+use super::block::{Block, FieldValue, PackedValue, RecordInput};
+use super::duplicates::id_hash;
+use super::segment::{Entry, OwnedSegment};
 use super::{
-    AppendError, EventIndex, EventKey, Gap, Log, MOST_EVENTS, NameTable, Recognition, Record, Seen,
-    index_of, sequence_after, version_bits,
+    AppendError, EventKey, Gap, KindCode, Log, MOST_EVENTS, Record, Role, index_of, sequence_after,
+    version_bits,
 };
 use crate::json::{Json, quote};
-use crate::pages::List;
-use crate::text::hash;
 use crate::{Epoch, NewEvent, Position, USER_ATTRIBUTE};
-
-/// The parts of an event that decide whether it is accepted.
-struct Claim<'a> {
-    source: u32,
-    id: &'a [u8],
-    sequence: Option<u64>,
-}
 
 /// The id for a record without one: a text followed by a number.
 #[derive(Debug, Clone, Copy, Default)]
@@ -32,13 +23,10 @@ pub(crate) struct Unnamed<'a> {
     pub(crate) number: Option<u64>,
 }
 
-impl Unnamed<'_> {
-    pub(crate) fn id(self) -> String {
-        match (self.prefix, self.number) {
-            ("", Some(number)) => number.to_string(),
-            (prefix, Some(number)) => format!("{prefix}{number}"),
-            (prefix, None) => prefix.into(),
-        }
+impl<'a> Unnamed<'a> {
+    pub(super) fn id(self) -> Cow<'a, str> {
+        self.number
+            .map_or_else(|| self.prefix.into(), |number| format!("{}{number}", self.prefix).into())
     }
 }
 
@@ -68,15 +56,6 @@ impl Log {
             start.push(',');
             raw.replace_range(..1, &start);
         }
-        let kind = self.shapes.own_kind();
-        self.ahead.clear();
-        if let Some(found) = self.find(kind, raw.as_bytes())
-            && found.len == raw.len()
-            && let Some(result) =
-                self.append_found(epoch, &found, (raw.as_bytes(), Unnamed::default()))
-        {
-            return result.map(|_| self.head());
-        }
         let end = raw.len() - 1;
         let record = Record {
             id: Cow::Borrowed(&event.id),
@@ -88,198 +67,139 @@ impl Log {
             data: end - data.text().len()..end,
             raw: &raw,
         };
-        self.append_record(epoch, Some(kind), &record).map(|_| self.head())
+        let format = self.own_format();
+        self.append_in_format(epoch, format, &record).map(|_| self.head())
     }
 
-    /// Returns the kind of the records of an input that are read by these paths.
-    pub(crate) fn kind(&mut self, paths: &Arc<EnvelopePaths>, input: &str) -> KindCode {
-        self.shapes.kind_of_reader(paths, input)
-    }
-
-    /// Returns the prefix of the ids that are numbers of records.
-    pub(crate) fn prefix(&self, kind: KindCode) -> Arc<str> {
-        self.shapes.prefix(kind)
-    }
-
-    /// Returns the paths by which the records of a kind are read, and the name of their input.
-    pub(crate) fn read_by(&self, kind: KindCode) -> (&EnvelopePaths, &str) {
-        self.shapes.read_by(kind)
-    }
-
-    /// Returns the kind for the same records if their id field is not used as the id.
-    pub(crate) fn unnamed(&mut self, kind: KindCode) -> KindCode {
-        self.shapes.unnamed(kind)
-    }
-
-    /// Returns the content of the string that holds the data of a record found by [`Log::find`], if
-    /// its data is a string.
-    #[inline]
-    pub(crate) fn closed_data<'a>(&self, found: &Ahead, bytes: &'a [u8]) -> Option<&'a [u8]> {
-        let hole = self.shapes.get(found.shape)?.closed?;
-        Some(found.of(&self.ahead.spans).get(hole)?.of(bytes))
-    }
-
-    /// Appends the usual lines at the start of `bytes` in one loop: new events of known shapes, with
-    /// an id and without a sequence number. Returns their number and their bytes.
-    #[inline(never)]
-    pub(crate) fn append_lines(
-        &mut self,
-        (kind, epoch): (KindCode, Epoch),
-        bytes: &[u8],
-        longest: usize,
-    ) -> (u64, usize) {
-        let (first, room) = (self.len, self.room().min(MOST_EVENTS - self.len));
-        let is_ready = epoch == self.epoch()
-            && self.recognition == Recognition::Done
-            && self.failure().is_none();
-        if !is_ready || room == 0 || self.peek(kind, bytes).is_none_or(|next| next.key.is_none()) {
-            return (0, 0);
-        }
-        let Some(segment) = last_of(&mut self.parts) else { return (0, 0) };
-        let (records, spans) = (&self.ahead.records[self.ahead.taken..], &self.ahead.spans);
-        let (mut rest, mut packed) = (bytes, segment.bytes.len());
-        for found in records.iter().take(room) {
-            let (Some(shape), Some(key)) = (self.shapes.get(found.shape), found.key) else { break };
-            let is_usual = shape.is_line && shape.sequence.is_none() && shape.closed.is_none();
-            let Some([b'\n', behind @ ..]) = rest.get(found.len..) else { break };
-            let Some(stream) = stream_of((found, shape), (rest, spans), &self.sources) else {
-                break;
-            };
-            if !is_usual || longest < found.len || SEGMENT_BYTES <= packed || !self.seen.add(key) {
-                break;
-            }
-            let subject = self.subjects.add_hashed(stream);
-            self.types.add_one(shape.event_type);
-            self.sources.add_one(shape.source);
-            self.chronology.note(found.time);
-            self.len += 1;
-            segment.entries.push(link(&mut self.subjects, &mut self.latest, subject, self.len));
-            (rest, packed) = (behind, packed + found.most_bytes);
-        }
-        segment.pack(&records[..self.len - first], spans, bytes);
-        self.ahead.taken += self.len - first;
-        ((self.len - first) as u64, bytes.len() - rest.len())
-    }
-
-    /// Appends the record that [`Log::find`] found in these bytes. Returns `None` if the record has
-    /// an unusual part and must be parsed.
-    pub(crate) fn append_found(
-        &mut self,
-        epoch: Epoch,
-        found: &Ahead,
-        (bytes, unnamed): (&[u8], Unnamed<'_>),
-    ) -> Option<Result<Option<Gap>, AppendError>> {
-        let shape = self.shapes.get(found.shape)?;
-        let name = |hole: usize| name(found.of(&self.ahead.spans).get(hole)?, bytes);
-        let sequence = match shape.sequence {
-            None => None,
-            Some(hole) => core::str::from_utf8(name(hole)?).ok()?.parse().ok(),
-        };
-        stream_of((found, shape), (bytes, &self.ahead.spans), &self.sources)?;
-        let (event_type, source) = (shape.event_type, shape.source);
-        let given = shape.id.is_none().then(|| unnamed.id());
-        let id = match (&given, shape.id) {
-            (None, Some(hole)) => name(hole)?,
-            (given, _) => given.as_ref().map_or(&[][..], String::as_bytes),
-        };
-        let key = found.key.unwrap_or_else(|| Seen::key(self.seeds[source as usize], id));
-        let gap = match self.admit(epoch, key, &Claim { source, id, sequence }) {
-            Ok(gap) => gap,
-            Err(error) => return Some(Err(error)),
-        };
-        let shape = self.shapes.get(found.shape)?;
-        let stream = stream_of((found, shape), (bytes, &self.ahead.spans), &self.sources)?;
-        let subject = self.subjects.add_hashed(stream);
-        let place = self.place(subject, (event_type, source));
-        self.chronology.note(found.time);
-        if let Some(segment) = last_of(&mut self.parts) {
-            segment.entries.push(place);
-            segment.pack(core::slice::from_ref(found), &self.ahead.spans, bytes);
-            if given.is_some() {
-                segment.push_id(id);
-            }
-        }
-        Some(Ok(gap))
-    }
-
-    /// Appends a checked record, and learns its shape if its kind is known. Returns the gap in the
-    /// sequence numbers before it, if there is one.
+    /// Appends a record that the parser has read, and learns to read others like it without the parser. Returns
+    /// the gap in the sequence numbers before it, if there is one.
     pub(crate) fn append_record(
         &mut self,
         epoch: Epoch,
-        kind: Option<KindCode>,
+        kind: KindCode,
+        record: &Record<'_>,
+    ) -> Result<Option<Gap>, AppendError> {
+        let gap = self.append_in_format(epoch, self.kinds.get(kind).format, record)?;
+        let last = self
+            .segment_at(self.len - 1)
+            .map(|(segment, index)| *segment.block.event(index).layout);
+        if let Some(layout) = last.filter(|layout| !layout.is_whole()) {
+            let kind = self.kinds.get_mut(kind);
+            kind.parsed_roles |= 1 << layout.envelope.roles;
+            kind.has_events = true;
+        }
+        Ok(gap)
+    }
+
+    /// Appends a checked record. Without a format, it is kept whole.
+    pub(super) fn append_in_format(
+        &mut self,
+        epoch: Epoch,
+        format: Option<FormatId>,
         record: &Record<'_>,
     ) -> Result<Option<Gap>, AppendError> {
         let source = self.source(&record.source);
-        let (id, sequence) = (record.id.as_bytes(), record.sequence);
-        let key = Seen::key(self.seeds[source as usize], id);
-        let gap = self.admit(epoch, key, &Claim { source, id, sequence })?;
-        let event_type = self.types.add(&record.event_type, 0);
-        if let Some(kind) = kind {
-            self.shapes.learn(kind, record, (event_type, source));
+        self.check_next(epoch)?;
+        let seed = self.seeds[source as usize];
+        let id = FieldValue::Text(record.id.as_bytes());
+        if self.was_before_base(seed, id) || !self.seen.add(id_hash(seed, id)) {
+            if self.find_event(&record.source, &record.id).is_some() {
+                let source_name = record.source.to_string();
+                return Err(AppendError::Duplicate { source_name, id: record.id.to_string() });
+            }
+            // Another event has the same hash.
+            self.seen.push(id_hash(seed, id));
         }
-        let subject = self.subjects.add(&record.subject, 0);
-        let place = self.place(subject, (event_type, source));
-        self.chronology.note(record.time);
-        if let Some(segment) = last_of(&mut self.parts) {
-            segment.push_whole(place, (event_type, source), record);
-        }
+        let gap = record.sequence.and_then(|number| self.note_sequence(source, number));
+        self.note_epoch(epoch);
+        self.push_record(format, record);
         Ok(gap)
+    }
+
+    /// Adds a record to the last block without any checks, as values if the automaton can take it.
+    pub(super) fn push_record(&mut self, format: Option<FormatId>, record: &Record<'_>) {
+        self.chronology.note(record.time);
+        self.with_last_segment(&mut |log, segment| {
+            let block = &mut segment.block;
+            let is_matched = format.is_some_and(|format| {
+                log.match_record(block, format, record) || {
+                    // If a limit stops it, the edges that are there may still do.
+                    Arc::make_mut(&mut log.automaton).learn(format, record.raw.as_bytes());
+                    log.match_record(block, format, record)
+                }
+            });
+            if !is_matched {
+                log.writer.push_whole(block, record);
+            }
+            log.accept_next(segment);
+        });
+    }
+
+    /// Adds a record to a block, if the automaton finds the same envelope in it as the parser has.
+    fn match_record(&mut self, block: &mut Block, format: FormatId, record: &Record<'_>) -> bool {
+        let Record { id, source, event_type, subject, time, raw, .. } = record;
+        let mark = block.mark();
+        let input = RecordInput {
+            format,
+            id: Unnamed { prefix: id, number: None },
+            source,
+            event_type,
+            is_line: false,
+        };
+        let len = self.writer.push_record(block, &self.automaton, &input, raw.as_bytes());
+        let is_matched = len == Some(raw.len()) && {
+            let event = block.event(block.len() - 1);
+            let names = [
+                (Role::Id, id),
+                (Role::Source, source),
+                (Role::Type, event_type),
+                (Role::Subject, subject),
+            ];
+            event.time(&self.automaton) == *time
+                && names.into_iter().all(|(role, name)| event.name(role).name() == *name)
+        };
+        if !is_matched {
+            self.writer.roll_back(block, mark);
+        }
+        is_matched
     }
 
     /// Returns the code of a source. Adds the source if it is new.
     pub(super) fn source(&mut self, name: &str) -> u32 {
         let code = self.sources.add(name, 0);
         if self.seeds.len() <= code as usize {
-            self.seeds.push(Seen::seed(name));
+            self.seeds.push(EventKey::seed(name));
             self.sequences.push(None);
         }
         code
     }
 
-    /// Checks that an event may come next, and records its key, sequence number and epoch. Returns
-    /// the gap in the sequence numbers before it, if there is one.
-    fn admit(
-        &mut self,
-        epoch: Epoch,
-        key: EventKey,
-        claim: &Claim<'_>,
-    ) -> Result<Option<Gap>, AppendError> {
+    /// Returns the code of the source in a value of the writer's block.
+    #[inline]
+    pub(super) fn source_code(&mut self, block: &Block, value: PackedValue) -> u32 {
+        self.writer.sources.get(value).unwrap_or_else(|| self.new_source_code(block, value))
+    }
+
+    #[inline(never)]
+    fn new_source_code(&mut self, block: &Block, value: PackedValue) -> u32 {
+        let code = self.source(&block.read(value).name());
+        self.writer.sources.insert(value, code)
+    }
+
+    #[inline(never)]
+    fn new_stream_code(&mut self, block: &Block, value: PackedValue) -> u32 {
+        let code = self.subjects.add_value(block.read(value));
+        self.writer.streams.insert(value, code)
+    }
+
+    /// Returns an error if no event of this epoch may come next.
+    pub(super) fn check_next(&self, epoch: Epoch) -> Result<(), AppendError> {
         self.check()?;
         self.check_room(1)?;
         if epoch < self.epoch() {
             return Err(AppendError::Fenced { expected: self.epoch(), found: epoch });
         }
-        if self.recognition == Recognition::Later {
-            self.recognise();
-            self.check()?;
-        }
-        let is_recognised = self.recognition == Recognition::Done;
-        let source = claim.source as usize;
-        let source_name = || self.sources.name(claim.source).to_string();
-        if is_recognised && !self.seen.add(key) {
-            let id = super::text(claim.id).to_string();
-            return Err(AppendError::Duplicate { source_name: source_name(), id });
-        }
-        let last = self.sequences[source];
-        // A lower number is not a count of the source but of a stream, so it is ignored.
-        let counts_on = |found: &u64| last.is_none_or(|last| sequence_after(last) <= *found);
-        let sequence = claim.sequence.filter(counts_on);
-        let mut gap = None;
-        if let (Some(found), Some(expected)) = (sequence, last.map(sequence_after))
-            && expected < found
-        {
-            let position = self.head().next();
-            gap = Some(Gap { position, source: source_name(), expected, found });
-        }
-        if sequence.is_some() {
-            self.sequences[source] = sequence;
-            self.sequenced.push((self.len, claim.source, last));
-        }
-        if epoch > self.epoch() {
-            self.epochs.push((self.len, epoch));
-        }
-        Ok(gap)
+        Ok(())
     }
 
     /// Returns an error if the log cannot keep so many more events.
@@ -289,54 +209,71 @@ impl Log {
         if has_room { Ok(()) } else { Err(AppendError::Full { limit: MOST_EVENTS as u64 }) }
     }
 
-    /// Starts a new segment if necessary, and counts the next event.
-    #[inline]
-    fn place(&mut self, subject: u32, (event_type, source): (u32, u32)) -> Entry {
-        self.begin_segment();
-        self.types.add_one(event_type);
-        self.sources.add_one(source);
-        self.next_of(subject)
+    /// Records the epoch of the next event.
+    pub(super) fn note_epoch(&mut self, epoch: Epoch) {
+        if epoch > self.epoch() {
+            self.epochs.push((self.len, epoch));
+        }
     }
 
-    /// Returns the entry of the next event, which belongs to this stream.
+    /// Records the sequence number of the next event. Returns the gap before it, if there is one.
+    pub(super) fn note_sequence(&mut self, source: u32, found: u64) -> Option<Gap> {
+        let last = self.sequences[source as usize];
+        let expected = last.map_or(found, sequence_after);
+        // A lower number is not a count of the source but of a stream, so it is ignored.
+        if found < expected {
+            return None;
+        }
+        self.sequences[source as usize] = Some(found);
+        self.sequenced.push((self.len, source, last));
+        let position = self.head().next();
+        (expected < found).then(|| Gap {
+            position,
+            source: self.sources.name(source).into(),
+            expected,
+            found,
+        })
+    }
+
+    /// Makes the first event of the writer's block that has no entry the next one of the log.
+    pub(super) fn accept_next(&mut self, segment: &mut OwnedSegment) {
+        let subject = segment.block.event(segment.entries.len()).name_value(Role::Subject);
+        self.accept_in_stream(segment, subject);
+    }
+
+    /// Does the same, for a caller that has the value of the event's stream.
     #[inline]
+    pub(super) fn accept_in_stream(&mut self, segment: &mut OwnedSegment, subject: PackedValue) {
+        let (layout, _) = segment.block.locate(segment.entries.len());
+        let event_type =
+            segment.types.get(layout).copied().unwrap_or_else(|| self.add_layout_type(segment));
+        self.types.add_one(event_type);
+        let stream = self
+            .writer
+            .streams
+            .get(subject)
+            .unwrap_or_else(|| self.new_stream_code(&segment.block, subject));
+        segment.entries.push(self.next_of(stream));
+    }
+
+    /// Finds the code of the type for a layout, whose first event is the next one.
+    #[inline(never)]
+    fn add_layout_type(&mut self, segment: &mut OwnedSegment) -> u32 {
+        let code =
+            self.types.add_value(segment.block.event(segment.entries.len()).name(Role::Type));
+        segment.types.push(code);
+        code
+    }
+
+    /// Makes the next event the latest of a stream, and returns its entry.
+    #[expect(clippy::inline_always, reason = "returning through memory stalls the processor")]
+    #[inline(always)]
     pub(super) fn next_of(&mut self, subject: u32) -> Entry {
         self.len += 1;
-        link(&mut self.subjects, &mut self.latest, subject, self.len)
+        let version = version_bits(self.subjects.add_one(subject));
+        let number = index_of(self.len);
+        let previous = self.latest.covered(subject as usize).replace(number);
+        let back = previous.map_or(0, |previous| number.get() - previous.get());
+        Entry { subject, version, back }
     }
-}
-
-/// Makes the event with a number the latest of its stream, and returns its entry.
-#[expect(clippy::inline_always, reason = "returning through memory stalls the processor")]
-#[inline(always)]
-fn link(
-    subjects: &mut NameTable,
-    latest: &mut List<Option<EventIndex>>,
-    subject: u32,
-    number: usize,
-) -> Entry {
-    let (version, number) = (version_bits(subjects.add_one(subject)), index_of(number));
-    let previous = latest.covered(subject as usize).replace(number);
-    let back = previous.map_or(0, |previous| number.get() - previous.get());
-    Entry { start: 0, subject, version, back }
-}
-
-/// Returns the name of a record's stream and its hash, unless the record must be parsed for its
-/// stream or its time.
-#[expect(clippy::inline_always, reason = "returning through memory stalls the processor")]
-#[inline(always)]
-fn stream_of<'a>(
-    (found, shape): (&Ahead, &Shape),
-    (bytes, spans): (&'a [u8], &[HoleSpan]),
-    sources: &'a NameTable,
-) -> Option<(u32, &'a [u8])> {
-    if found.time.is_some() != shape.time.is_some() {
-        return None;
-    }
-    let Some(hole) = shape.subject else {
-        // A record without a stream belongs to the stream with the name of its source.
-        let source = sources.name(shape.source).as_bytes();
-        return Some((hash(source), source));
-    };
-    Some((found.subject_hash?, found.of(spans).get(hole)?.of(bytes)))
 }

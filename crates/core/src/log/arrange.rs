@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use core::iter;
 use core::ops::Range;
 
-use super::parts::{LogPart, SegmentLocation, last_of};
-use super::segment::Segment;
-use super::{AppendError, EventKey, EventText, Log, Recognition, sequence_after};
+use super::duplicates::id_hash;
+use super::parts::{LogPart, SegmentLocation};
+use super::{AppendError, EventText, Log, sequence_after};
 use crate::{Epoch, Position};
 
 /// Consecutive events, by their positions before the new order.
@@ -28,8 +28,8 @@ struct KnownRun {
     epochs: Vec<(usize, Epoch)>,
     /// Sequence numbers: the event, counted from the first, its source and the number.
     sequences: Vec<(usize, u32, u64)>,
-    /// The keys by which the events are recognised when they are repeated.
-    keys: Vec<EventKey>,
+    /// The hashes by which the events are recognised when they are repeated.
+    hashes: Vec<u64>,
 }
 
 impl Log {
@@ -60,7 +60,6 @@ impl Log {
         self.truncate(after);
         self.chronology.is_broken = true;
         self.receipts = receipts;
-        self.ahead.clear();
         for run in runs {
             self.enter(&run);
             let Range { mut start, end } = run.indices;
@@ -77,7 +76,13 @@ impl Log {
                 if is_whole && self.room() < within.len() {
                     self.repeat_segment(&parts[number].place, segment);
                 } else {
-                    within.for_each(|index| self.repeat(segment, index));
+                    for index in within {
+                        self.with_last_segment(&mut |log, last| {
+                            let event = segment.block.event(index);
+                            log.writer.copy(&mut last.block, event, event.edges());
+                            log.accept_next(last);
+                        });
+                    }
                 }
             }
         }
@@ -102,9 +107,9 @@ impl Log {
             .take_while(|(index, ..)| *index < indices.end)
             .map(|(index, source, number)| (index - start, source, number))
             .collect();
-        let is_recognised = self.recognition == Recognition::Done;
-        let keys = self.keys(start).take(if is_recognised { indices.len() } else { 0 }).collect();
-        KnownRun { indices, epochs, sequences, keys }
+        let mut hashes = Vec::new();
+        self.for_each_id(start, indices.end, &mut |seed, id| hashes.push(id_hash(seed, id)));
+        KnownRun { indices, epochs, sequences, hashes }
     }
 
     /// Adds what is known of a run. Its events are appended next.
@@ -118,8 +123,8 @@ impl Log {
             let before = self.sequences[*source as usize].replace(*number);
             self.sequenced.push((self.len + offset, *source, before));
         }
-        for key in &run.keys {
-            self.seen.insert(*key);
+        for hash in &run.hashes {
+            self.seen.push(*hash);
         }
     }
 
@@ -142,18 +147,6 @@ impl Log {
             }
         }
         Ok(())
-    }
-
-    /// Appends an event that is or was in this log, from a segment that has it.
-    fn repeat(&mut self, from: &Segment, index: usize) {
-        let Some(subject) = from.entries.get(index).map(|entry| entry.subject) else { return };
-        self.begin_segment();
-        self.count(from, index);
-        let entry = self.next_of(subject);
-        let Self { parts, shapes, .. } = self;
-        if let Some(segment) = last_of(parts) {
-            segment.copy((from, index), entry, |shape| shapes.get(shape));
-        }
     }
 
     /// Shares equal data with another log, apart from the segments.

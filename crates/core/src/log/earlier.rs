@@ -31,7 +31,7 @@ impl Log {
     /// Returns an error if they are damaged, or if they belong to other streams than the log has.
     pub(crate) fn set_earlier(&mut self, bytes: &[u8], limit: u64) -> Result<(), StoredError> {
         let other = StoredError::Damaged { offset: 0, detail: "events of another log" };
-        let stored = Self::from_stored(bytes, limit)?;
+        let stored = Self::from_stored(bytes, limit, 1)?;
         let missing = |(stream, version): (&str, u64)| {
             let missing = version.checked_sub(stored.version(stream))?;
             Some((stream.to_string(), missing))

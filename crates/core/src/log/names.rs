@@ -1,8 +1,9 @@
 //! Names that recur, stored once and counted.
 
+use super::FieldValue;
 use crate::hashed::Hashed;
 use crate::pages::List;
-use crate::text::Texts;
+use crate::text::{Texts, hash};
 
 /// A table of names, numbered from 0 in the order of their first appearance.
 #[derive(Debug, Clone, Default)]
@@ -12,10 +13,6 @@ pub(crate) struct NameTable {
 }
 
 impl NameTable {
-    pub(crate) fn reserve(&mut self, names: usize) {
-        self.texts.reserve(names);
-    }
-
     /// Adds to the count of a name, and returns its number.
     pub(crate) fn add(&mut self, name: &str, count: u64) -> u32 {
         let code = self.texts.add(name);
@@ -24,17 +21,14 @@ impl NameTable {
         u32::try_from(code).unwrap_or(u32::MAX)
     }
 
-    /// Returns the number of a name in bytes, which has this hash. Adds it if it is new.
-    #[inline]
-    pub(crate) fn add_hashed(&mut self, (hash, name): (u32, &[u8])) -> u32 {
-        let code = self.texts.add_hashed(hash, name);
+    /// Returns the number of the name in a value. Adds the name if it is new.
+    pub(super) fn add_value(&mut self, value: FieldValue<'_>) -> u32 {
+        let code = match value {
+            FieldValue::Text(name) => self.texts.add_hashed(hash(name), name),
+            other => self.texts.add(&other.name()),
+        };
         self.counts.cover(code + 1);
         u32::try_from(code).unwrap_or(u32::MAX)
-    }
-
-    /// Prepares for names that are soon added, see [`Texts::touch_all`].
-    pub(crate) fn expect<'a>(&self, names: impl Iterator<Item = &'a [u8]>) {
-        self.texts.touch_all(names);
     }
 
     /// Adds a name that is not there, which is not found until [`NameTable::put_index`].
@@ -70,10 +64,6 @@ impl NameTable {
         *count
     }
 
-    pub(crate) fn add_count(&mut self, code: u32, count: u64) {
-        self.counts[code as usize] += count;
-    }
-
     pub(crate) fn set_count(&mut self, code: u32, count: u64) {
         self.counts[code as usize] = count;
     }
@@ -88,12 +78,6 @@ impl NameTable {
 
     pub(crate) fn code(&self, name: &str) -> Option<u32> {
         self.texts.find(name).and_then(|code| u32::try_from(code).ok())
-    }
-
-    /// Fetches the entry of a hash into the processor's cache, see [`Texts::touch`].
-    #[inline]
-    pub(crate) fn touch(&self, hash: u32) -> u32 {
-        self.texts.touch(hash)
     }
 
     pub(crate) fn name(&self, code: u32) -> &str {

@@ -5,11 +5,11 @@
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
-use core::cell::OnceCell;
 use core::ops::Deref;
 
-use super::segment::{Entry, SEGMENT_EVENTS, Segment};
-use super::{AppendError, Glance, Log};
+use super::block::{BLOCK_EVENTS, BlockMark};
+use super::segment::{OwnedSegment, Segment};
+use super::{AppendError, Log};
 use crate::Position;
 use crate::cold::{ColdError, ColdStorage, Extent};
 
@@ -28,8 +28,8 @@ pub(super) struct LogPart {
 #[derive(Debug, Clone)]
 pub(super) enum SegmentLocation {
     Here(Rc<Segment>),
-    /// The segment was spilled.
-    Away(Rc<Extent>),
+    /// The segment was spilled. It carries its reader, so that a program which never spills does not link that.
+    Away(Rc<Extent>, fn(&[u8]) -> Segment),
 }
 
 /// A segment, read back if necessary.
@@ -56,29 +56,29 @@ impl SegmentLocation {
     pub(super) fn read(&self) -> Option<Rc<Segment>> {
         match self {
             Self::Here(segment) => Some(Rc::clone(segment)),
-            Self::Away(extent) => extent.load(|bytes| Segment::of_spilled(&bytes)),
+            Self::Away(extent, read) => extent.load(|bytes| read(&bytes)),
         }
     }
 
     pub(super) fn memory(&self) -> usize {
         match self {
             Self::Here(segment) => segment.memory(),
-            Self::Away(_) => 0,
+            Self::Away(..) => 0,
         }
     }
 
     /// Returns the size of its events in bytes, or slightly more if it is spilled.
     pub(super) fn bytes(&self) -> usize {
         match self {
-            Self::Here(segment) => segment.bytes.len(),
-            Self::Away(extent) => usize::try_from(extent.bytes()).unwrap_or(usize::MAX),
+            Self::Here(segment) => segment.block.written_bytes(),
+            Self::Away(extent, _) => usize::try_from(extent.bytes()).unwrap_or(usize::MAX),
         }
     }
 
     fn extent(&self) -> Option<&Rc<Extent>> {
         match self {
             Self::Here(segment) => segment.written.get(),
-            Self::Away(extent) => Some(extent),
+            Self::Away(extent, _) => Some(extent),
         }
     }
 
@@ -136,7 +136,7 @@ impl Log {
         for place in &mut here[..older] {
             let SegmentLocation::Here(segment) = &**place else { continue };
             let Some(extent) = segment.spill(storage) else { break };
-            **place = SegmentLocation::Away(extent);
+            **place = SegmentLocation::Away(extent, Segment::of_spilled);
             has_spilled = true;
         }
         has_spilled
@@ -148,7 +148,7 @@ impl Log {
     pub(super) fn locate(&self, index: usize) -> Option<(usize, usize)> {
         // No segment has more events, so it is this one or, if there are smaller segments, a later
         // one.
-        let mut number = index / SEGMENT_EVENTS;
+        let mut number = index / BLOCK_EVENTS;
         let follows = |part: &LogPart| part.first <= index;
         if self.parts.get(number + 1).is_some_and(follows) {
             number += self.parts[number + 1..].partition_point(follows);
@@ -161,7 +161,7 @@ impl Log {
     pub(super) fn segment(&self, number: usize) -> Option<AnySegment<'_>> {
         match &self.parts.get(number)?.place {
             SegmentLocation::Here(segment) => Some(AnySegment::Here(segment)),
-            away @ SegmentLocation::Away(_) => away.read().map(AnySegment::Read),
+            away @ SegmentLocation::Away(..) => away.read().map(AnySegment::Read),
         }
     }
 
@@ -181,54 +181,67 @@ impl Log {
     /// Returns the number of events for which the last segment has room.
     pub(super) fn room(&self) -> usize {
         match self.parts.last().map(|part| &part.place) {
-            Some(SegmentLocation::Here(segment)) => segment.room(),
-            Some(SegmentLocation::Away(_)) | None => 0,
+            Some(SegmentLocation::Here(segment)) => segment.block.room(),
+            Some(SegmentLocation::Away(..)) | None => 0,
         }
     }
 
-    /// Adds a segment if the last one is full.
-    #[inline]
-    pub(super) fn begin_segment(&mut self) {
+    /// Lets a function add events to the last segment, or to a new one if that is full. The segment is out of the
+    /// log meanwhile, so the function must not read events from the log.
+    pub(super) fn with_last_segment(&mut self, add: &mut dyn FnMut(&mut Self, &mut OwnedSegment)) {
         if self.room() == 0 {
             let segment = match self.parts.last_mut().map(|part| &mut part.place) {
                 Some(SegmentLocation::Here(last)) => Segment::after(last),
-                Some(SegmentLocation::Away(_)) | None => Segment::default(),
+                Some(SegmentLocation::Away(..)) | None => Segment::default(),
             };
-            self.parts
-                .push(LogPart { first: self.len, place: SegmentLocation::Here(segment.into()) });
+            self.push_part(self.len, SegmentLocation::Here(segment.into()));
+        }
+        self.change_last_segment(add);
+    }
+
+    fn change_last_segment(&mut self, change: &mut dyn FnMut(&mut Self, &mut OwnedSegment)) {
+        let mut segment = OwnedSegment::default();
+        self.swap_last_segment(&mut segment);
+        change(self, &mut segment);
+        if segment.entries.is_empty() {
+            self.parts.pop();
+        } else {
+            self.writer.note_use();
+            self.swap_last_segment(&mut segment);
+        }
+    }
+
+    fn swap_last_segment(&mut self, other: &mut OwnedSegment) {
+        if let Some(LogPart { place: SegmentLocation::Here(last), .. }) = self.parts.last_mut() {
+            Rc::make_mut(last).swap(other);
         }
     }
 
     /// Adds a segment whose first event has this index.
-    pub(super) fn push_segment(&mut self, first: usize, segment: Segment) {
-        self.parts.push(LogPart { first, place: SegmentLocation::Here(segment.into()) });
+    pub(super) fn push_part(&mut self, first: usize, place: SegmentLocation) {
+        self.writer.reset();
+        self.parts.push(LogPart { first, place });
     }
 
     /// Appends the events of a segment that this log had before or that another log has. If its
     /// entries are the same here, the segment itself is shared.
     pub(super) fn repeat_segment(&mut self, place: &SegmentLocation, segment: &Rc<Segment>) {
         let first = self.len;
-        let mut entries = Vec::with_capacity(segment.entries.len());
+        let mut entries = Vec::with_capacity(segment.len());
         for (index, entry) in segment.entries.iter().enumerate() {
-            self.count(segment, index);
-            entries.push(Entry { start: entry.start, ..self.next_of(entry.subject) });
+            self.types.add_one(segment.type_code(index));
+            entries.push(self.next_of(entry.subject));
         }
         let place = if entries == segment.entries {
             place.clone()
         } else {
-            let (bytes, base) = (Rc::clone(&segment.bytes), segment.base);
-            let segment = Segment { bytes, entries, base, written: OnceCell::new() };
-            SegmentLocation::Here(segment.into())
+            let block = Rc::clone(&segment.block);
+            SegmentLocation::Here(
+                Segment { block, entries, types: segment.types.clone(), ..Segment::default() }
+                    .into(),
+            )
         };
-        self.parts.push(LogPart { first, place });
-    }
-
-    /// Counts the type and the source of an event that a segment has.
-    pub(super) fn count(&mut self, segment: &Segment, index: usize) {
-        if let Some(Glance { event_type, source, .. }) = self.glance_in(segment, index) {
-            self.types.add_one(event_type);
-            self.sources.add_one(source);
-        }
+        self.push_part(first, place);
     }
 
     /// Reads the segments from a number on back into memory.
@@ -257,7 +270,7 @@ impl Log {
             if part.first > end {
                 break;
             }
-            if matches!(part.place, SegmentLocation::Away(_)) {
+            if matches!(part.place, SegmentLocation::Away(..)) {
                 if fetched == READ_TOGETHER {
                     return Some(Position::new(self.base.get() + part.first as u64));
                 }
@@ -270,14 +283,19 @@ impl Log {
 
     /// Drops all events but the first `events`. If that cuts a segment, it must be in memory.
     pub(super) fn cut_segments(&mut self, events: usize) {
-        while self.parts.pop_if(|part| part.first >= events).is_some() {}
-        let Some(LogPart { first, place: SegmentLocation::Here(last) }) = self.parts.last_mut()
-        else {
-            return;
-        };
-        let kept = events - *first;
-        if kept < last.entries.len() {
-            Rc::make_mut(last).truncate(kept);
+        while self.parts.pop_if(|part| part.first >= events).is_some() {
+            self.writer.reset();
+        }
+        if let Some(LogPart { first, place: SegmentLocation::Here(last) }) = self.parts.last()
+            && let kept = events - first
+            && kept < last.len()
+        {
+            self.change_last_segment(&mut |log, OwnedSegment { block, entries, types }| {
+                let mark = block.mark_after(kept, BlockMark::default());
+                log.writer.roll_back(block, mark);
+                entries.truncate(kept);
+                types.truncate(block.layouts().len());
+            });
         }
     }
 
@@ -287,18 +305,4 @@ impl Log {
         let shared = parts.take_while(|(mine, theirs)| mine.place.is_same(&theirs.place)).count();
         self.parts.get(shared).map_or(self.len, |part| part.first)
     }
-}
-
-/// Returns the segment that events are added to. Copies it first if it is shared.
-#[inline]
-pub(super) fn last_of(parts: &mut [LogPart]) -> Option<&mut Segment> {
-    #[cold]
-    fn copy(segment: &mut Rc<Segment>) {
-        *segment = Rc::new(Segment::clone(segment));
-    }
-    let SegmentLocation::Here(segment) = &mut parts.last_mut()?.place else { return None };
-    if Rc::get_mut(segment).is_none() {
-        copy(segment);
-    }
-    Rc::get_mut(segment)
 }

@@ -2,11 +2,11 @@
 
 use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
+use core::ops::Range;
 
-use super::segment::{Holes, Kept, Segment};
-use super::{EnvelopePaths, HoleValue, Log, Shape, text};
-use crate::json::{Json, unescape};
-use crate::{Epoch, Event, Position, TimeFormat, Timestamp};
+use super::{Automaton, Log, Role};
+use crate::json::Json;
+use crate::{Epoch, Event, Position, Timestamp};
 
 /// Buffers for the texts of an event. They are reused from event to event.
 #[derive(Debug, Clone, Default)]
@@ -14,24 +14,14 @@ pub(crate) struct EventText {
     pub(super) raw: String,
     pub(super) id: String,
     /// The range of the data in the record. It is empty if there is none.
-    data: (usize, usize),
+    pub(super) data: Range<usize>,
 }
 
 impl EventText {
     /// Returns the data of the event.
     pub(super) fn data(&self) -> &str {
-        let data = self.raw.get(self.data.0..self.data.1).filter(|data| !data.is_empty());
-        // The first release stored a space before some values that replaced an array.
-        data.map_or(Json::NULL.text(), str::trim_ascii_start)
+        self.raw.get(self.data.clone()).filter(|data| !data.is_empty()).unwrap_or(Json::NULL.text())
     }
-}
-
-/// The codes of an event's names.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Glance {
-    pub(crate) event_type: u32,
-    pub(crate) source: u32,
-    pub(crate) subject: u32,
 }
 
 /// The parts of an event that do not need buffers.
@@ -69,15 +59,7 @@ impl Log {
     /// event are not assembled.
     pub fn time(&self, position: Position) -> Option<Timestamp> {
         let (segment, index) = self.segment_of(position)?;
-        match segment.open(index)?.1 {
-            Kept::Whole(whole) => whole.time,
-            Kept::Shaped(number, mut holes) => {
-                let shape = self.shapes.get(number)?;
-                let hole = shape.time?;
-                holes.pass(shape, hole);
-                holes.next(shape, hole).time(shape.times)
-            }
-        }
+        (index < segment.len()).then(|| segment.block.event(index).time(&self.automaton))?
     }
 
     /// Returns the position of the last event for which `is_before` is true, or [`Log::base`] if
@@ -115,133 +97,23 @@ impl Log {
     fn unpack(&self, position: Position, into: &mut EventText) -> Option<EventEnvelope<'_>> {
         let index = self.index(position)?;
         let (segment, within) = self.segment_at(index)?;
-        let (entry, kept) = segment.open(within)?;
-        let subject = self.subjects.name(entry.subject);
+        let entry = *segment.entries.get(within)?;
+        let event = segment.block.event(within);
         into.raw.clear();
+        into.data = event.write_record(&self.automaton, &mut into.raw);
         into.id.clear();
-        let (event_type, source, time) = match kept {
-            Kept::Whole(whole) => {
-                into.raw.push_str(text(whole.raw));
-                into.id.push_str(text(whole.id));
-                into.data = whole.data;
-                (whole.event_type, whole.source, whole.time)
-            }
-            Kept::Shaped(number, holes) => {
-                let shape = self.shapes.get(number)?;
-                (shape.event_type, shape.source, fill(shape, holes, subject, into))
-            }
-        };
+        event.name(Role::Id).write_name(&mut into.id);
         Some(EventEnvelope {
             epoch: self.epoch_of(index),
-            version: self.version_of(*entry),
-            source: self.sources.name(source),
-            event_type: self.types.name(event_type),
-            subject,
-            time,
+            version: self.version_of(entry),
+            source: self.sources.name(self.sources.code(&event.name(Role::Source).name())?),
+            event_type: self.types.name(segment.type_code(within)),
+            subject: self.subjects.name(entry.subject),
+            time: event.time(&self.automaton),
         })
     }
 
-    /// Returns the code of an event's source, and writes its id to `id`.
-    pub(super) fn identity(&self, index: usize, id: &mut String) -> Option<u32> {
-        id.clear();
-        let (segment, within) = self.segment_at(index)?;
-        let (entry, kept) = segment.open(within)?;
-        let (number, mut holes) = match kept {
-            Kept::Shaped(number, holes) => (number, holes),
-            Kept::Whole(whole) => {
-                id.push_str(text(whole.id));
-                return Some(whole.source);
-            }
-        };
-        let shape = self.shapes.get(number)?;
-        let passed = shape.id.unwrap_or(shape.holes.len());
-        holes.pass(shape, passed);
-        match shape.id {
-            Some(hole) => holes.next(shape, hole).write_id(self.subjects.name(entry.subject), id),
-            None => id.push_str(text(holes.id())),
-        }
-        Some(shape.source)
-    }
-
-    /// Returns the paths and the input by which the event at a position was read, if it has a
-    /// shape.
-    pub(super) fn kind_of(&self, position: Position) -> Option<(&EnvelopePaths, &str)> {
-        let (segment, index) = self.segment_of(position)?;
-        match segment.open(index)?.1 {
-            Kept::Shaped(number, _) => self.shapes.home(number),
-            Kept::Whole(_) => None,
-        }
-    }
-
-    /// Returns the shape with this number.
-    #[inline]
-    pub(crate) fn shape(&self, number: usize) -> Option<&Shape> {
-        self.shapes.get(number)
-    }
-
-    /// Returns the codes of an event's names.
-    pub(crate) fn glance(&self, position: Position) -> Option<Glance> {
-        let (segment, index) = self.segment_of(position)?;
-        self.glance_in(&segment, index)
-    }
-
-    /// Returns the codes of the names of an event in a segment.
-    pub(super) fn glance_in(&self, segment: &Segment, index: usize) -> Option<Glance> {
-        let (entry, kept) = segment.open(index)?;
-        let (event_type, source) = match kept {
-            Kept::Whole(whole) => (whole.event_type, whole.source),
-            Kept::Shaped(number, _) => {
-                let shape = self.shapes.get(number)?;
-                (shape.event_type, shape.source)
-            }
-        };
-        Some(Glance { event_type, source, subject: entry.subject })
-    }
-}
-
-/// Assembles an event from its shape and the values in the holes. Returns its time.
-fn fill(
-    shape: &Shape,
-    mut holes: Holes<'_>,
-    subject: &str,
-    into: &mut EventText,
-) -> Option<Timestamp> {
-    let EventText { raw, id, data } = into;
-    let mut time = None;
-    *data = shape.fill(raw, |index, raw| {
-        let held = holes.next(shape, index);
-        held.write(subject, raw);
-        if shape.id == Some(index) {
-            held.write_id(subject, id);
-        }
-        if shape.time == Some(index) {
-            time = held.time(shape.times);
-        }
-    });
-    if shape.id.is_none() {
-        id.push_str(text(holes.id()));
-    }
-    time
-}
-
-impl HoleValue<'_> {
-    /// Appends the value as an id.
-    fn write_id(self, subject: &str, id: &mut String) {
-        match self {
-            Self::Text(bytes, true) => id.push_str(&unescape(text(bytes))),
-            held => held.write(subject, id),
-        }
-    }
-
-    /// Returns the value as the time of an event, where times are written in this format.
-    #[inline]
-    pub(crate) fn time(self, times: TimeFormat) -> Option<Timestamp> {
-        match self {
-            Self::Moment(time) => Some(time),
-            Self::Integer(number) => times.read_integer(number),
-            Self::Text(bytes, _) => times.read(bytes).ok(),
-            Self::Json(bytes) => times.read_number(text(bytes).parse().ok()?),
-            Self::Subject => None,
-        }
+    pub(crate) fn automaton(&self) -> &Automaton {
+        &self.automaton
     }
 }

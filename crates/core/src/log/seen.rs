@@ -1,35 +1,65 @@
-//! Recognises events that are already in the log.
+//! The keys of the latest events, in a ring with a hash index.
+//!
+//! The index may lag behind the keys. A lookup then also scans the keys that it lacks, and repeated lookups
+//! complete it in steps. So neither a long load nor a copy of a log has to build the index at once.
 
 use twox_hash::XxHash64;
 
 use super::DUPLICATE_WINDOW;
+use super::block::narrow;
 use crate::hashed::Hashed;
 use crate::pages::List;
 
 /// The largest window. The numbers of more events would not fit into the index.
-const LARGEST_WINDOW: usize = 1 << 31;
+const MAX_WINDOW: usize = 1 << 31;
 
-/// The latest events, each as a 96-bit hash of its source and id. That two of 2^31 events have the
-/// same one is less likely than a disk that returns wrong bytes.
+/// The lookups that only scan, before the index is completed. Many copies of a log get no more than these.
+const SCANS_BEFORE_INDEXING: u32 = 8;
+
+/// A step adds at least so many keys to the index, and at least this share of the missing ones.
+const MIN_STEP: usize = if cfg!(test) { 4 } else { 1 << 15 };
+const STEP_SHARE: usize = 32;
+
+/// A hash by which an event is found.
+pub(crate) trait SeenKey: Copy + Default + PartialEq {
+    /// Returns the bits that the index uses.
+    fn index_hash(self) -> u32;
+}
+
+/// The keys of the latest events.
 #[derive(Debug, Clone)]
-pub(crate) struct Seen {
+pub(crate) struct Seen<K = EventKey> {
     /// The number of events that are recognised.
     window: usize,
-    /// The keys of these events. When there are as many as the window has, a new one replaces the
-    /// oldest.
-    keys: List<EventKey>,
+    /// When there are as many keys as the window has, a new one replaces the oldest.
+    keys: List<K>,
     /// The place of the oldest key, and the number of keys from there on.
     first: usize,
     len: usize,
     /// An index of the keys' places.
     places: Hashed,
+    /// The number of latest keys that the index lacks. It is 0 once the ring has wrapped around.
+    lag: usize,
+    scans: u32,
 }
 
-/// The hash by which an event is recognised: 96 bits, without padding.
+/// The 96-bit hash of the source and id of an event that a log does not have any more. Snapshots store it. That
+/// two of 2^31 events have the same one is less likely than a disk that returns wrong bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct EventKey([u32; 3]);
 
 impl EventKey {
+    /// Returns the seed for the keys of a source.
+    pub(super) fn seed(source: &str) -> u64 {
+        XxHash64::oneshot(0, source.as_bytes())
+    }
+
+    /// Two hashes of 64 bits are faster than one of 128 on platforms without 128-bit numbers.
+    pub(super) fn new(seed: u64, id: &str) -> Self {
+        let [low, high] = [seed, !seed].map(|seed| XxHash64::oneshot(seed, id.as_bytes()));
+        Self::of(u128::from(high) << 64 | u128::from(low))
+    }
+
     /// Creates a key from the lower 96 bits of a number.
     #[expect(clippy::cast_possible_truncation, reason = "each takes its own part of the key")]
     pub(crate) const fn of(bits: u128) -> Self {
@@ -39,28 +69,38 @@ impl EventKey {
     pub(crate) fn bits(self) -> u128 {
         self.0.iter().rev().fold(0, |bits, part| bits << 32 | u128::from(*part))
     }
+}
 
-    /// The key is a hash already, so a part of it serves.
-    const fn hash(self) -> u32 {
+impl SeenKey for EventKey {
+    fn index_hash(self) -> u32 {
         self.0[0]
     }
 }
 
-impl Default for Seen {
+impl SeenKey for u64 {
+    #[inline]
+    fn index_hash(self) -> u32 {
+        (self >> 32) as u32
+    }
+}
+
+impl<K: SeenKey> Default for Seen<K> {
     fn default() -> Self {
         Self::new(DUPLICATE_WINDOW)
     }
 }
 
-impl Seen {
+impl<K: SeenKey> Seen<K> {
     /// Creates a window of this many events. It has at least one and far fewer than 2^32.
     pub(crate) fn new(window: usize) -> Self {
         Self {
-            window: window.clamp(1, LARGEST_WINDOW),
+            window: window.clamp(1, MAX_WINDOW),
             keys: List::default(),
             first: 0,
             len: 0,
             places: Hashed::default(),
+            lag: 0,
+            scans: 0,
         }
     }
 
@@ -68,94 +108,125 @@ impl Seen {
         self.window
     }
 
+    pub(super) const fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Returns a copy that shares the keys, and has no index yet.
+    pub(super) fn without_index(&self) -> Self {
+        if self.first != 0 {
+            return self.clone();
+        }
+        Self { keys: self.keys.clone(), len: self.len, lag: self.len, ..Self::new(self.window) }
+    }
+
     /// Makes room for so many keys in all, as far as the window takes them.
-    pub(crate) fn reserve(&mut self, keys: usize) {
-        self.places.reserve(keys.min(self.window), |place| self.keys[place as usize].hash());
-    }
-
-    /// Returns the seed for the keys of a source.
-    pub(crate) fn seed(source: &str) -> u64 {
-        XxHash64::oneshot(0, source.as_bytes())
-    }
-
-    /// Two hashes of 64 bits are faster than one of 128 on platforms without 128-bit numbers.
-    #[inline]
-    pub(crate) fn key(seed: u64, id: &[u8]) -> EventKey {
-        let (low, high) = (XxHash64::oneshot(seed, id), XxHash64::oneshot(!seed, id));
-        EventKey::of(u128::from(high) << 64 | u128::from(low))
+    pub(super) fn reserve(&mut self, keys: usize) {
+        self.places.reserve(keys.min(self.window), &|place| self.keys[place as usize].index_hash());
     }
 
     /// Fetches the entry of a key into the processor's cache, see [`Hashed::touch`].
     #[inline]
-    pub(crate) fn touch(&self, key: EventKey) -> u32 {
-        self.places.touch(key.hash())
+    pub(super) fn touch(&self, key: K) -> u32 {
+        self.places.touch(key.index_hash())
     }
 
-    /// Starts to do so, see [`Hashed::prefetch`].
+    /// Finds an event with this key for which `is_it` is true. Both `is_it` and the result count the keys that
+    /// came after that event.
+    pub(super) fn find(&self, key: K, is_it: &dyn Fn(usize) -> bool) -> Option<usize> {
+        let back = |place: usize| self.len - 1 - (place + self.window - self.first) % self.window;
+        let is_it = |place: usize| self.keys[place] == key && is_it(back(place));
+        let indexed = self.places.find(key.index_hash(), |place| is_it(place as usize));
+        let place = indexed.map(|place| place as usize);
+        place.or_else(|| (self.len - self.lag..self.len).find(|place| is_it(*place))).map(back)
+    }
+
+    /// Adds a key, unless an equal one is there. Returns true if it was added.
     #[inline]
-    pub(crate) fn prefetch(&self, key: EventKey) {
-        self.places.prefetch(key.hash());
-    }
-
-    pub(crate) fn contains(&self, key: EventKey) -> bool {
-        self.find(key).is_some()
-    }
-
-    /// Returns the number of keys that came after this one, if it is there.
-    pub(crate) fn back(&self, key: EventKey) -> Option<usize> {
-        let place = self.find(key)? as usize;
-        let index = (place + self.window - self.first) % self.window;
-        Some(self.len - 1 - index)
-    }
-
-    #[inline]
-    fn find(&self, key: EventKey) -> Option<u32> {
-        self.places.find(key.hash(), |place| self.keys[place as usize] == key)
-    }
-
-    /// Adds a key, unless it is there. Returns true if it was added.
-    pub(crate) fn add(&mut self, key: EventKey) -> bool {
-        if self.len == self.window {
-            let is_new = !self.contains(key);
-            if is_new {
-                self.insert(key);
-            }
-            return is_new;
+    pub(crate) fn add(&mut self, key: K) -> bool {
+        if self.len == self.window || self.lag != 0 {
+            return self.add_slowly(key);
         }
-        self.put(key, false)
+        let place = self.place(self.len);
+        let Self { keys, places, .. } = self;
+        let is_it = |place: u32| keys[place as usize] == key;
+        let hash_of = |place: u32| keys[place as usize].index_hash();
+        let is_new = places.add((key.index_hash(), narrow(place)), is_it, hash_of).is_none();
+        if is_new {
+            *keys.covered(place) = key;
+            self.len += 1;
+        }
+        is_new
     }
 
-    /// Adds a key that is not there.
-    pub(crate) fn insert(&mut self, key: EventKey) {
+    #[inline(never)]
+    fn add_slowly(&mut self, key: K) -> bool {
+        self.note_lookup();
+        let is_new = self.find(key, &|_| true).is_none();
+        if is_new {
+            self.push(key);
+        }
+        is_new
+    }
+
+    /// Adds a key without a lookup.
+    #[inline]
+    pub(super) fn push(&mut self, key: K) {
+        if self.first != 0 || self.len == self.window {
+            return self.push_wrapped(key);
+        }
+        *self.keys.covered(self.len) = key;
+        self.len += 1;
+        self.lag += 1;
+    }
+
+    #[inline(never)]
+    fn push_wrapped(&mut self, key: K) {
+        self.complete_index();
         if self.len == self.window {
             self.remove(self.first);
             self.first = self.place(1);
         }
-        self.put(key, true);
-    }
-
-    #[inline]
-    fn put(&mut self, key: EventKey, is_new: bool) -> bool {
         let place = self.place(self.len);
         let Self { keys, places, .. } = self;
-        let is_it = |place: u32| !is_new && keys[place as usize] == key;
-        let hash_of = |place: u32| keys[place as usize].hash();
-        let was_there = places.add((key.hash(), narrow(place)), is_it, hash_of).is_some();
-        if !was_there {
-            *keys.covered(place) = key;
-            self.len += 1;
-        }
-        !was_there
+        places.insert(key.index_hash(), narrow(place), &|place| keys[place as usize].index_hash());
+        *keys.covered(place) = key;
+        self.len += 1;
     }
 
-    pub(crate) fn remove_last(&mut self) {
-        if let Some(last) = self.len.checked_sub(1) {
+    /// Counts a lookup, and takes the next step towards a complete index if it is due.
+    pub(super) fn note_lookup(&mut self) {
+        self.scans = self.scans.saturating_add(1);
+        if SCANS_BEFORE_INDEXING < self.scans {
+            self.extend_index(MIN_STEP.max(self.lag / STEP_SHARE));
+        }
+    }
+
+    pub(super) fn complete_index(&mut self) {
+        self.extend_index(self.lag);
+    }
+
+    fn extend_index(&mut self, count: usize) {
+        if self.lag == 0 {
+            return;
+        }
+        self.reserve(self.len);
+        let count = count.min(self.lag);
+        self.places.extend(count, &|place| self.keys[place as usize].index_hash());
+        self.lag -= count;
+    }
+
+    pub(super) fn remove_last(&mut self) {
+        if self.lag != 0 {
+            self.lag -= 1;
+            self.len -= 1;
+        } else if let Some(last) = self.len.checked_sub(1) {
             self.remove(self.place(last));
         }
     }
 
     fn remove(&mut self, place: usize) {
-        let hash_of = |place: u32| self.keys[place as usize].hash();
+        let hash_of = |place: u32| self.keys[place as usize].index_hash();
         let place = narrow(place);
         self.places.remove((hash_of(place), place), hash_of);
         self.len -= 1;
@@ -168,19 +239,14 @@ impl Seen {
         if place < self.window { place } else { place - self.window }
     }
 
-    pub(crate) fn memory(&self) -> usize {
+    pub(super) fn memory(&self) -> usize {
         self.keys.memory() + self.places.memory()
     }
 
     /// Returns the keys, the oldest first.
-    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = EventKey> {
+    pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = K> {
         (0..self.len).map(|index| self.keys[self.place(index)])
     }
-}
-
-/// A place is within a window, which is far smaller than 2^32.
-fn narrow(place: usize) -> u32 {
-    u32::try_from(place).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
@@ -198,13 +264,20 @@ mod tests {
             for _ in 0..5_000 {
                 let key = EventKey::of(rng.below(window as u64 * 2).into());
                 let known = model.iter().rev().position(|known| *known == key);
-                assert_eq!((seen.contains(key), seen.back(key)), (known.is_some(), known));
-                if rng.below(4) == 0 {
-                    seen.remove_last();
-                    model.pop();
-                    continue;
+                assert_eq!(seen.find(key, &|_| true), known);
+                match rng.below(40) {
+                    0..10 => {
+                        seen.remove_last();
+                        model.pop();
+                        continue;
+                    }
+                    10 => {
+                        seen = seen.without_index();
+                        continue;
+                    }
+                    11..20 if known.is_none() => seen.push(key),
+                    _ => assert_eq!(seen.add(key), known.is_none()),
                 }
-                assert_eq!(seen.add(key), known.is_none());
                 if known.is_none() {
                     model.push(key);
                     model.drain(..model.len().saturating_sub(window));

@@ -1,20 +1,17 @@
 //! Stored events: events in Everview's own format, to keep elsewhere and to read back quickly.
 //!
-//! The magic and the version are followed by the names of types and sources, the kinds of records
-//! with their shapes, the names of streams, the epochs, the sequence numbers, and then by blocks of
-//! events as the log stores them. The last 16 bytes are the digest of everything before them.
-//! Numbers are packed, and a list begins with its length.
+//! The magic and the version are followed by the names of types and sources, the kinds of records, the epochs and
+//! the sequence numbers. Then come the blocks as a log has them in memory, each after the edges that it is the first
+//! to use. The last 16 bytes are the digest of everything before them. `docs/formats.md` has every field.
 //!
-//! A shape is stored as an example, from which it is learned again. The values in its holes are
-//! checked before anything is accepted: a checksum is no protection against an attacker.
+//! Each edge is parsed and each block is checked before anything is accepted: a checksum is no protection against
+//! an attacker. Versions 1 and 2 had packed values in place of blocks, and are [converted](legacy) when they are read.
 
 mod blob;
-mod events;
+mod legacy;
 mod merge;
 mod read;
 mod write;
-
-use alloc::string::String;
 
 use crate::AppendError;
 use crate::cold::ColdError;
@@ -23,10 +20,12 @@ use crate::version::unread;
 /// The first bytes of all stored events.
 const MAGIC: &[u8; 8] = b"evstored";
 
-/// The first version of the format. It is still written if version 2 adds nothing to the events.
+/// The first version of the format, and the one that is written.
 const FIRST_VERSION: u64 = 1;
-/// The newest version: inputs may say how their times are written.
-const VERSION: u64 = 2;
+const VERSION: u64 = 3;
+
+/// The most kinds of records in stored events.
+const MAX_KINDS: usize = 1 << 14;
 
 /// The size of the magic and the version.
 const HEAD_BYTES: usize = 16;
@@ -83,9 +82,6 @@ pub(crate) struct Taken {
     pub(crate) duplicates: u64,
     pub(crate) gaps: alloc::vec::Vec<super::Gap>,
 }
-
-/// The path of a field in a record, if there is one.
-type Path = Option<alloc::vec::Vec<String>>;
 
 #[cfg(test)]
 mod tests;

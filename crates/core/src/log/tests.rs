@@ -2,7 +2,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::segment::{SEGMENT_BYTES, SEGMENT_EVENTS};
+use super::block::{BLOCK_BYTES, BLOCK_EVENTS};
 use super::{AppendError, Log, MOST_EVENTS, Seen};
 use crate::{Epoch, NewEvent, Position};
 
@@ -107,7 +107,7 @@ fn every_event_keeps_its_own_epoch() {
 #[test]
 fn a_segment_ends_when_it_has_many_events_or_many_bytes() {
     let mut log = Log::new();
-    let text = "x".repeat(SEGMENT_BYTES / 4);
+    let text = "x".repeat(BLOCK_BYTES / 4);
     let lens = [[text.len(); 9], [0; 9], [0; 9]].concat();
     let data =
         |id: u64| format!("{{\"text\":\"{}\"}}", &text[..lens[usize::try_from(id).unwrap() - 1]]);
@@ -115,11 +115,11 @@ fn a_segment_ends_when_it_has_many_events_or_many_bytes() {
         log.append(Epoch::new(1), &NewEvent { data: data(id), ..event(id, "a") }).unwrap();
     }
     let firsts: Vec<usize> = log.parts.iter().map(|part| part.first).collect();
-    assert_eq!(firsts, [0, 4, 8, 8 + SEGMENT_EVENTS]);
+    assert_eq!(firsts, [0, 4, 8, 8 + BLOCK_EVENTS]);
 
     let mut back = Log::new();
     back.read_stored(&log.store(Position::START), u64::MAX).unwrap();
-    assert!(back.parts.len() > lens.len().div_ceil(SEGMENT_EVENTS), "a block of many bytes is cut");
+    assert!(back.parts.len() > lens.len().div_ceil(BLOCK_EVENTS), "a block of many bytes is cut");
     for log in [&log, &back] {
         assert!(log.after(Position::START).map(|event| event.data).eq((1..=27).map(data)));
         assert_eq!(log.stream("a").count(), lens.len());

@@ -6,11 +6,12 @@
 
 use alloc::rc::Rc;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::parts::SegmentLocation;
-use super::segment::{Entry, Kept, Segment};
-use super::{Chronology, Log, NameTable, Recognition, Shape, Shapes};
+use super::segment::{OwnedSegment, Segment};
+use super::{Automaton, Chronology, Layout, Log, NameTable, RecordKinds};
 use crate::hashed::Hashed;
 
 /// The number of first segments that are never dropped. Most inputs show by then whether they repeat
@@ -22,29 +23,22 @@ const ALWAYS_KEPT: usize = 16;
 #[derive(Debug)]
 pub struct Stretch {
     first: usize,
-    segment: LooseSegment,
+    segment: OwnedSegment,
     /// The new types, sources and subjects.
     names: [NewNames; 3],
-    shapes: Vec<Shape>,
-}
-
-#[derive(Debug)]
-struct LooseSegment {
-    bytes: Vec<u8>,
-    entries: Vec<Entry>,
-    base: i64,
+    automaton: Arc<Automaton>,
 }
 
 /// Names in one text, with their lengths.
 #[derive(Debug)]
 struct NewNames(String, Vec<usize>);
 
-/// The numbers of the segments, shapes and names that the other thread has.
+/// The numbers of the segments and names that the other thread has.
 #[derive(Debug, Default)]
 pub(crate) struct Transferred {
     segments: usize,
-    shapes: usize,
     names: [usize; 3],
+    edges: usize,
     /// True if only the other thread had some segment.
     pub(crate) has_dropped: bool,
 }
@@ -53,31 +47,23 @@ pub(crate) struct Transferred {
 #[derive(Debug)]
 pub(crate) struct LogRemains {
     stretches: Vec<Stretch>,
-    segments: Vec<LooseSegment>,
-    shapes: Shapes,
+    segments: Vec<OwnedSegment>,
+    automaton: Arc<Automaton>,
+    kinds: RecordKinds,
     streams: Hashed,
-    /// The numbers of events of each type, and of each source.
-    counts: [Vec<(String, u64)>; 2],
+    hashes: Vec<u64>,
+    /// The types with the numbers of their events.
+    types: Vec<(String, u64)>,
+    sources: Vec<String>,
     sequences: Vec<Option<u64>>,
     sequenced: Vec<(usize, u32, Option<u64>)>,
     chronology: Chronology,
 }
 
-impl LooseSegment {
-    /// Takes a segment, which is copied if it is shared.
-    fn of(segment: Rc<Segment>) -> Self {
-        let Segment { bytes, entries, base, .. } = Rc::unwrap_or_clone(segment);
-        Self { bytes: Rc::unwrap_or_clone(bytes), entries, base }
-    }
-
-    fn into_segment(self) -> Segment {
-        Segment {
-            bytes: self.bytes.into(),
-            entries: self.entries,
-            base: self.base,
-            ..Segment::default()
-        }
-    }
+/// Takes a segment, which is copied if it is shared.
+fn owned(segment: Rc<Segment>) -> OwnedSegment {
+    let Segment { block, entries, types, .. } = Rc::unwrap_or_clone(segment);
+    OwnedSegment { block: Rc::unwrap_or_clone(block), entries, types }
 }
 
 impl NewNames {
@@ -115,45 +101,47 @@ impl Log {
         let part = self.parts.get_mut(sent.segments)?;
         let segment = part.place.read()?;
         sent.segments += 1;
-        // The search for misspelt fields reads records without a shape.
-        let is_shaped = |index| matches!(segment.open(index), Some((_, Kept::Shaped(..))));
-        if drops && ALWAYS_KEPT < sent.segments && (0..segment.len()).all(is_shaped) {
+        // The search for misspelt fields reads whole records, and an example of each layout.
+        let is_known =
+            |layout: &Layout| !layout.is_whole() && sent.edges == self.automaton.edge_count();
+        let may_drop =
+            drops && ALWAYS_KEPT < sent.segments && segment.block.layouts().iter().all(is_known);
+        sent.edges = self.automaton.edge_count();
+        if may_drop {
             part.place = SegmentLocation::Here(Rc::default());
             sent.has_dropped = true;
         }
         let tables = [&self.types, &self.sources, &self.subjects];
         Some(Stretch {
             first: part.first,
-            segment: LooseSegment::of(segment),
+            segment: owned(segment),
             names: core::array::from_fn(|at| NewNames::of(tables[at], &mut sent.names[at])),
-            shapes: self.shapes.since(core::mem::replace(&mut sent.shapes, self.shapes.count())),
+            automaton: Arc::clone(&self.automaton),
         })
     }
 
     pub(crate) fn into_remains(mut self, mut sent: Transferred) -> LogRemains {
         let stretches = core::iter::from_fn(|| self.stretch(&mut sent, false)).collect();
-        let Self { parts, shapes, types, sources, sequences, sequenced, chronology, .. } = self;
-        let streams = self.subjects.into_index();
-        let segments =
-            parts.into_iter().filter_map(|part| part.place.read()).map(LooseSegment::of).collect();
-        let counts = [types, sources]
-            .map(|table| table.iter().map(|(name, count)| (name.into(), count)).collect());
+        let segments = self.parts.into_iter().filter_map(|part| part.place.read());
         LogRemains {
             stretches,
-            segments,
-            shapes,
-            streams,
-            counts,
-            sequences,
-            sequenced,
-            chronology,
+            segments: segments.map(owned).collect(),
+            automaton: self.automaton,
+            kinds: self.kinds,
+            streams: self.subjects.into_index(),
+            hashes: self.seen.iter().collect(),
+            types: self.types.iter().map(|(name, count)| (name.into(), count)).collect(),
+            sources: self.sources.iter().map(|(name, _)| name.into()).collect(),
+            sequences: self.sequences,
+            sequenced: self.sequenced,
+            chronology: self.chronology,
         }
     }
 
     /// Appends a stretch. Until [`Log::take_remains`], the events before it cannot be read, and
     /// streams are not found by their names.
     pub(crate) fn take_stretch(&mut self, stretch: Stretch) {
-        let Stretch { first, segment, names: [types, sources, subjects], shapes } = stretch;
+        let Stretch { first, segment, names: [types, sources, subjects], automaton } = stretch;
         assert_eq!(first, self.len, "the stretches of one log are folded in their order");
         for name in types.iter() {
             self.types.add(name, 0);
@@ -164,32 +152,36 @@ impl Log {
         for name in subjects.iter() {
             self.subjects.push(name);
         }
-        self.shapes.extend(shapes);
+        self.automaton = automaton;
         for entry in &segment.entries {
             self.next_of(entry.subject);
         }
         if let Some(last) = self.parts.last_mut() {
             last.place = SegmentLocation::Here(Rc::default());
         }
-        self.push_segment(first, segment.into_segment());
+        self.push_part(first, SegmentLocation::Here(Rc::new(segment.into())));
     }
 
     pub(crate) fn take_remains(&mut self, remains: LogRemains) {
-        let LogRemains { segments, counts: [types, sources], .. } = remains;
+        let LogRemains { segments, types, sources, .. } = remains;
         assert_eq!(segments.len(), self.parts.len(), "all stretches are folded before the join");
         for (part, segment) in self.parts.iter_mut().zip(segments) {
-            part.place = SegmentLocation::Here(segment.into_segment().into());
+            part.place = SegmentLocation::Here(Rc::new(segment.into()));
         }
         for (name, count) in types {
             self.types.add(&name, count);
         }
-        for (name, count) in sources {
-            let code = self.source(&name);
-            self.sources.add_count(code, count);
+        for name in sources {
+            self.source(&name);
+        }
+        for hash in remains.hashes {
+            self.seen.push(hash);
         }
         self.subjects.put_index(remains.streams);
-        (self.shapes, self.chronology) = (remains.shapes, remains.chronology);
-        (self.sequences, self.sequenced) = (remains.sequences, remains.sequenced);
-        self.recognition = Recognition::Later;
+        self.automaton = remains.automaton;
+        self.kinds = remains.kinds;
+        self.chronology = remains.chronology;
+        self.sequences = remains.sequences;
+        self.sequenced = remains.sequenced;
     }
 }

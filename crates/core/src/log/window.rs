@@ -4,10 +4,15 @@ use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
+use core::ops::Range;
 
+use super::kinds::split_input;
 use super::parts::SegmentLocation;
 use super::past::TimeBlocks;
-use super::{EnvelopePaths, Kept, Log, NameTable, Seen, index_of, version_bits};
+use super::{
+    EnvelopePaths, Example, Log, NameTable, Role, Seen, index_of, input_with, version_bits,
+};
+use crate::json::Json;
 use crate::pages::List;
 use crate::{ColdStorage, Epoch, Position, Timestamp};
 
@@ -20,9 +25,9 @@ pub(crate) struct LogImage {
     pub(crate) time: Option<Timestamp>,
     pub(crate) types: Vec<(String, u64)>,
     pub(crate) kinds: Vec<(EnvelopePaths, String)>,
-    /// For each shape its kind, and its type, its source and an example. They tell which fields and
-    /// attributes there have been. A kind beyond `kinds` marks a type that also had events without a shape.
-    pub(crate) shapes: Vec<(usize, [String; 3])>,
+    /// For each example its kind, and its type, its source and its record. They tell which fields and
+    /// attributes there have been. A kind beyond `kinds` marks a type that also had events without an example.
+    pub(crate) examples: Vec<(usize, [String; 3])>,
 }
 
 impl Log {
@@ -54,7 +59,10 @@ impl Log {
     /// except for `kept`. Returns the new code of each stream that stays, by its old one.
     pub(crate) fn forget_up_to(&mut self, cut: Position, kept: &[u32]) -> Vec<Option<u32>> {
         let count = self.index(cut).map_or(0, |index| index + 1);
-        self.forgot_shapeless = self.shapeless_types(count);
+        (self.forgotten, self.forgot_unknown) = self.examples_before(count);
+        self.forget_hashes(count);
+        // The streams get other codes.
+        self.writer.streams.clear();
         self.base_epoch = self.epoch_at(cut);
         self.epochs.retain(|(first, _)| count <= *first);
         self.epochs.iter_mut().for_each(|(first, _)| *first -= count);
@@ -83,25 +91,6 @@ impl Log {
         }
         self.latest = latest;
         codes
-    }
-
-    /// Returns true for the code of each type that has an event without a shape, such as a large one,
-    /// among the forgotten events and the first `count` kept ones. `count` ends a segment.
-    fn shapeless_types(&self, count: usize) -> Vec<bool> {
-        let mut shapeless = self.forgot_shapeless.clone();
-        shapeless.resize(self.types.len(), false);
-        for part in self.parts.iter().take_while(|part| part.first < count) {
-            let SegmentLocation::Here(segment) = &part.place else { continue };
-            for within in 0..segment.entries.len() {
-                // The first event of each shape is kept whole too.
-                if let Some((_, Kept::Whole(whole))) = segment.open(within)
-                    && let Some(is_marked @ false) = shapeless.get_mut(whole.event_type as usize)
-                {
-                    *is_marked = !self.shapes.has_shape_of(whole.raw);
-                }
-            }
-        }
-        shapeless
     }
 
     /// Gives the events after a position their versions, up to the last one.
@@ -144,25 +133,28 @@ impl Log {
     }
 
     pub(crate) fn image(&self) -> LogImage {
-        let shape = |(kind, shape): (usize, &super::Shape)| {
-            let names = (self.type_name(shape.event_type), self.source_name(shape.source));
-            (kind, [names.0.to_string(), names.1.to_string(), shape.example()])
-        };
-        let shapeless = self.types().zip(self.shapeless_types(self.len));
-        let marks = shapeless.filter(|(_, is_marked)| *is_marked).map(|((name, _), _)| {
-            (self.shapes.kinds().count(), [name.to_string(), String::new(), "null".to_string()])
-        });
+        let formats = self.automaton.formats();
+        let (examples, unknown) = self.examples_before(self.len);
+        let examples =
+            examples.into_iter().map(|Example { event_type, source, format, record, .. }| {
+                (
+                    format.map_or(usize::MAX, usize::from),
+                    [self.type_name(event_type).into(), source, record],
+                )
+            });
+        let marks = self.types().zip(unknown).filter(|(_, is_unknown)| *is_unknown);
+        let marks =
+            marks.map(|((name, _), _)| (formats.len(), [name, "", "null"].map(String::from)));
         LogImage {
             head: self.head(),
             epoch: self.epoch(),
             time: self.chronology.last,
             types: self.types().map(|(name, count)| (name.to_string(), count)).collect(),
-            kinds: self
-                .shapes
-                .kinds()
-                .map(|(paths, input)| (paths.clone(), input.into()))
+            kinds: formats
+                .iter()
+                .map(|it| (it.paths.clone(), input_with("", it.times).into()))
                 .collect(),
-            shapes: self.shapes.iter().map(shape).chain(marks).collect(),
+            examples: examples.chain(marks).collect(),
         }
     }
 
@@ -173,18 +165,34 @@ impl Log {
         for (name, count) in &image.types {
             log.types.add(name, *count);
         }
-        let kinds: Vec<_> =
-            image.kinds.iter().map(|(paths, input)| log.shapes.kind(paths, input)).collect();
-        for (kind, [event_type, source, example]) in &image.shapes {
-            let code = log.types.add(event_type, 0);
-            if let Some(kind) = kinds.get(*kind) {
-                let names = ((code, &**event_type), (log.source(source), &**source));
-                log.shapes.learn_example(*kind, example, names);
+        for (kind, [event_type, source, record]) in &image.examples {
+            let event_type = log.types.add(event_type, 0);
+            if let Some((paths, input)) = image.kinds.get(*kind) {
+                log.source(source);
+                let format = log.format(paths, split_input(input).1);
+                let data =
+                    range_at(record, paths[Role::Data as usize].as_deref().unwrap_or_default());
+                log.forgotten.push(Example {
+                    event_type,
+                    source: source.clone(),
+                    format,
+                    record: record.clone(),
+                    data,
+                });
             } else {
-                log.forgot_shapeless.resize(log.types.len(), false);
-                log.forgot_shapeless[code as usize] = true;
+                log.forgot_unknown.resize(log.types.len(), false);
+                log.forgot_unknown[event_type as usize] = true;
             }
         }
         log
     }
+}
+
+/// Returns the range of the value at a path in a valid record. It is empty if there is no such value.
+pub(super) fn range_at(record: &str, path: &[String]) -> Range<usize> {
+    let value = path.iter().try_fold(Json::from_checked(record), |json, name| json.get(name));
+    value.map_or(0..0, |value| {
+        let start = value.text().as_ptr().addr() - record.as_ptr().addr();
+        start..start + value.text().len()
+    })
 }

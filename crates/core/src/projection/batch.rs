@@ -1,49 +1,42 @@
-//! Reads events in batches, as the columns that views use.
+//! Lists the events that are folded together, and says where their values lie in their block.
 //!
-//! The values that views use are read from the log once for all views. A plan for each shape says
-//! where they are.
+//! A batch never spans two blocks. For each layout of its block, a plan has the offset of every path that a view
+//! reads, so a value is read only when a clause asks for it. A text is looked up in the dictionary once for a block.
+//! Only an event that is upcast or kept whole, or in which a path ends at an object or leads into a value, is
+//! searched as text.
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 
-use super::field::{Paths, number_error};
-use super::scope::{EventNames, NameCells};
+use super::field::Paths;
+use super::scope::{EventNames, StreamCells};
 use crate::cell::{Cell, Dictionary};
-use crate::json::{Json, unescape};
-use crate::log::{
-    EventText, Finding, HoleKind, HoleValue, Holes, Kept, Segment, Shape, json, text,
-};
-use crate::sql::EvaluateError;
+use crate::json::Json;
+use crate::log::{Block, EdgeId, EventText, FieldValue, PackedValue, TextMemo, json, narrow};
 use crate::upcast::{Lifted, Upcasters};
-use crate::{Log, Position, TimeFormat, Timestamp, UpcastError, Value};
+use crate::{Log, Position, Timestamp, UpcastError, Value};
 
-/// The number of events in a batch.
+/// The most events in a batch.
 pub(crate) const BATCH_EVENTS: u64 = 512;
 
-/// A batch of consecutive events. It usually lacks those that no view uses.
+/// Consecutive events of one block. It usually lacks those that no view uses.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct EventBatch {
-    columns: BatchColumns,
-    /// The plan for each shape.
-    plans: Vec<Option<ShapePlan>>,
-    /// The events that could not be upcast, with their types.
-    unlifted: Vec<(String, Position, UpcastError)>,
-    text: EventText,
-}
-
-/// The events of a batch with their values.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct BatchColumns {
     pub(crate) events: Vec<BatchEvent>,
-    /// The values at the paths in use, one event after the other.
-    cells: Vec<Cell>,
-    /// The texts of the values that are read as JSON. The cell of such a value is the number of its
-    /// text, from 1.
-    json: String,
-    /// The end of each text in `json`.
-    json_ends: Vec<usize>,
-    /// The numbers that are too large, each with the index of its cell.
-    unreadable: Vec<(usize, EvaluateError)>,
+    values: ValuePlaces,
+    /// The cells of the block's texts, as far as views have read them.
+    cells: TextMemo<Cell>,
+    /// The events that could not be upcast, with their types.
+    pub(crate) unlifted: Vec<(String, Position, UpcastError)>,
+    /// The position before the block and the last one that was read, as long as the plans are for that block.
+    progress: Option<(u64, Position)>,
+    /// The plans by the codes of the block's layouts.
+    plans: Vec<Option<LayoutPlan>>,
+    /// By the codes of the log: the properties of types, and the use of edges.
+    types: Vec<Option<(KindOf, Cell)>>,
+    edges: Vec<Option<EdgeUse>>,
+    text: EventText,
 }
 
 /// An event of a batch.
@@ -56,6 +49,13 @@ pub(crate) struct BatchEvent {
     pub(crate) kind: u32,
     /// The number of its stream in the log.
     pub(crate) stream: u32,
+    #[cfg_attr(not(feature = "serde"), expect(dead_code, reason = "only typed views read it"))]
+    pub(crate) may_be_upcast: bool,
+    /// Its index in the block, and that of its first value.
+    pub(crate) index: usize,
+    first_value: usize,
+    /// The index of its place for the first slot.
+    first_place: usize,
 }
 
 /// The properties of an event type.
@@ -73,48 +73,48 @@ impl KindOf {
     const NONE: Self = Self { number: u32::MAX, is_read: false, is_lifted: false };
 }
 
-/// The plan for reading events of one shape.
-#[derive(Debug, Clone, Default)]
-struct ShapePlan {
-    kind: KindOf,
-    /// True if a value is not in a hole, so that the text must be searched.
-    is_text: bool,
-    /// The holes up to the last one that is needed.
-    holes: Vec<HolePlan>,
-    times: TimeFormat,
-    /// The values that all events of the shape share, by slot.
-    shared: Vec<(usize, Cell)>,
-    event_type: Cell,
-    source: Cell,
-}
-
-/// The use of a hole.
-#[derive(Debug, Clone)]
-struct HolePlan {
-    kind: HoleKind,
-    is_time: bool,
-    /// The slots that get its value.
-    slots: Vec<usize>,
-    usual: UsualHole,
-}
-
-/// The use of a hole, if its usual values can be read in a quicker way.
+/// The plan for reading the events of one layout.
 #[derive(Debug, Clone, Copy)]
-enum UsualHole {
-    UnusedText,
-    Moment,
-    /// A text for this slot.
-    Text(usize),
-    /// An integer for this slot.
-    Integer(usize),
-    Other,
+struct LayoutPlan {
+    kind: KindOf,
+    event_type: Cell,
+    time_offset: Option<usize>,
+    /// None if their text must be searched.
+    first_place: Option<usize>,
+}
+
+/// The meaning of an edge for the views.
+#[derive(Debug, Clone, Default)]
+struct EdgeUse {
+    /// The slots that read its value.
+    slots: Vec<usize>,
+    needs_search: bool,
+}
+
+/// Finds the values of a batch's events by slot.
+#[derive(Debug, Clone, Default)]
+struct ValuePlaces {
+    /// A place for each slot: for each plan, and for each event that was searched.
+    places: Vec<ValuePlace>,
+    /// The JSON values that searches have found in this batch, and their ranges in that text.
+    found: String,
+    found_ranges: Vec<Range<usize>>,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum ValuePlace {
+    Absent,
+    /// The offset among the values of the event.
+    InBlock(u16),
+    /// The index among the values that searches have found.
+    Found(u32),
 }
 
 /// The sources from which a batch is read.
 pub(crate) struct BatchSource<'a> {
     pub(crate) log: &'a Log,
     pub(crate) paths: &'a Paths,
-    pub(crate) names: &'a mut NameCells,
+    pub(crate) streams: &'a mut StreamCells,
     pub(crate) dictionary: &'a mut Dictionary,
     pub(crate) upcasters: &'a Upcasters,
     /// True to include events that no view uses.
@@ -124,308 +124,254 @@ pub(crate) struct BatchSource<'a> {
 }
 
 impl EventBatch {
-    pub(crate) fn columns(&self) -> &BatchColumns {
-        &self.columns
+    /// Returns the events, and the reader of their values in their block.
+    pub(crate) fn open<'a>(&'a mut self, block: &'a Block) -> (&'a [BatchEvent], BatchValues<'a>) {
+        (&self.events, BatchValues { block, places: &self.values, cells: &mut self.cells })
     }
 
-    /// Returns the events that could not be upcast, with their types.
-    pub(crate) fn unlifted(&self) -> &[(String, Position, UpcastError)] {
-        &self.unlifted
+    /// Drops what it knows of its block, because events of that block may be replaced.
+    pub(crate) const fn forget_block(&mut self) {
+        self.progress = None;
     }
 
-    /// Reads the events after a position, up to and including `last`.
-    pub(crate) fn read(&mut self, from: &mut BatchSource<'_>, after: Position, last: Position) {
-        let events = usize::try_from(last.get().saturating_sub(after.get())).unwrap_or_default();
-        self.columns.clear(events * from.paths.len());
-        self.unlifted.clear();
-        let (log, mut position) = (from.log, after);
-        while position < last
-            && let Some((segment, first)) = log.segment_of(position.next())
-            && first < segment.len()
-        {
-            let segment = &*segment;
-            for (index, number) in (first..segment.len()).zip(position.get()..last.get()) {
-                position = Position::new(number + 1);
-                self.read_event(from, position, (segment, index));
-            }
-        }
-    }
-
-    #[inline]
-    fn read_event(
+    /// Reads the events after a position, up to `last` or the end of their block. Returns the last position read.
+    #[inline(never)]
+    pub(crate) fn read(
         &mut self,
         from: &mut BatchSource<'_>,
-        position: Position,
-        (segment, index): (&Segment, usize),
-    ) -> Option<()> {
+        after: Position,
+        last: Position,
+    ) -> Position {
+        self.events.clear();
+        self.unlifted.clear();
+        self.values.found.clear();
+        self.values.found_ranges.clear();
         let log = from.log;
-        let (entry, kept) = segment.open(index)?;
-        let Kept::Shaped(number, holes) = kept else {
-            return self.read_text(from, position);
-        };
-        if self.plans.get(number).is_none_or(Option::is_none) {
-            self.plans.resize(self.plans.len().max(number + 1), None);
-            self.plans[number] = Some(ShapePlan::new(log.shape(number)?, from));
+        let Some((segment, first)) = log.segment_of(after.next()) else { return last };
+        let segment = &*segment;
+        let before = after.get() - first as u64;
+        let end = segment.len().min(usize::try_from(last.get() - before).unwrap_or(usize::MAX));
+        let last = if first < end { Position::new(before + end as u64) } else { last };
+        if self.progress.replace((before, last)) != Some((before, after)) {
+            self.plans.clear();
+            self.values.places.clear();
+            self.cells.clear();
         }
-        let plan = self.plans[number].as_ref()?;
-        if plan.kind.is_lifted || plan.is_text {
-            return self.read_text(from, position);
+        let block = &*segment.block;
+        for (index, entry) in segment.entries.iter().enumerate().take(end).skip(first) {
+            let (layout, first_value) = block.locate(index);
+            if !matches!(self.plans.get(layout), Some(Some(_))) {
+                self.add_plan(from, block, layout, segment.types[layout]);
+            }
+            let Some(plan) = &self.plans[layout] else { continue };
+            if !plan.kind.is_read && !plan.kind.is_lifted && !from.all {
+                continue;
+            }
+            let subject = from.streams.cell(entry.subject, log, from.dictionary);
+            let event = BatchEvent {
+                position: Position::new(before + index as u64 + 1),
+                time: plan.time_offset.and_then(|offset| {
+                    let usual = block.usual_time(block.values()[first_value + offset]);
+                    usual.or_else(|| block.event(index).time(log.automaton()))
+                }),
+                names: EventNames { event_type: plan.event_type, subject },
+                kind: plan.kind.number,
+                stream: entry.subject,
+                may_be_upcast: plan.kind.is_lifted,
+                index,
+                first_value,
+                first_place: plan.first_place.unwrap_or(0),
+            };
+            let kind = plan.kind;
+            match plan.first_place {
+                Some(_) => self.events.push(event),
+                None => drop(self.search(from, event, kind)),
+            }
         }
-        if !plan.kind.is_read && !from.all {
-            return Some(());
-        }
-        let (kind, stream) = (plan.kind.number, entry.subject);
-        let subject = from.names.subject(stream, log, from.dictionary);
-        let names = EventNames { event_type: plan.event_type, subject, source: plan.source };
-        let time = self.columns.take(plan, holes, subject, from);
-        self.columns.events.push(BatchEvent { position, time, names, kind, stream });
-        Some(())
+        last
     }
 
-    /// Reads an event by searching its text.
-    #[cold]
     #[inline(never)]
-    fn read_text(&mut self, from: &mut BatchSource<'_>, position: Position) -> Option<()> {
-        let codes = from.log.glance(position)?;
-        let event = from.log.read(position, &mut self.text)?;
-        let mut kind = (from.kind_of)(event.event_type);
-        let mut names = from.names.of(codes, &event, from.dictionary);
-        let (time, stream) = (event.time, codes.subject);
-        let lifted = if kind.is_lifted { from.upcasters.lift(&event) } else { Ok(None) };
-        match lifted {
-            Ok(None) if !kind.is_read && !from.all => return Some(()),
-            Ok(None) => self.columns.look(&event.data, from),
-            Ok(Some(Lifted { event_type, data })) => {
-                kind = (from.kind_of)(&event_type);
-                if !kind.is_read && !from.all {
-                    return Some(());
+    fn add_plan(
+        &mut self,
+        from: &mut BatchSource<'_>,
+        block: &Block,
+        code: usize,
+        event_type: u32,
+    ) {
+        let layout = &block.layouts()[code];
+        let edges = block.edges_of(layout);
+        let (kind, event_type) =
+            *covered(&mut self.types, event_type as usize).get_or_insert_with(|| {
+                let name = from.log.type_name(event_type);
+                ((from.kind_of)(name), from.dictionary.text(name))
+            });
+        let places = &mut self.values.places;
+        let first_place = places.len();
+        let mut needs_search = kind.is_lifted || edges.is_empty() && 0 < from.paths.len();
+        if kind.is_read || from.all {
+            places.resize(first_place + from.paths.len(), ValuePlace::Absent);
+            for (offset, edge) in (0..).zip(edges) {
+                let edge = covered(&mut self.edges, usize::from(*edge))
+                    .get_or_insert_with(|| EdgeUse::of(*edge, from));
+                needs_search |= edge.needs_search;
+                for slot in &edge.slots {
+                    places[first_place + slot] = ValuePlace::InBlock(offset);
                 }
-                names.event_type = from.dictionary.text(&event_type);
-                self.columns.look(&data, from);
+            }
+            // The data itself is always there, if only as NULL.
+            let is_absent = |slot: usize| matches!(places[first_place + slot], ValuePlace::Absent);
+            needs_search |= from.paths.slots_of_data().any(is_absent);
+        }
+        let first_place = (!needs_search).then_some(first_place);
+        *covered(&mut self.plans, code) =
+            Some(LayoutPlan { kind, event_type, time_offset: layout.time_offset(), first_place });
+    }
+
+    /// Adds an event whose values have to be searched in its text, unless no view uses it.
+    #[inline(never)]
+    fn search(
+        &mut self,
+        from: &mut BatchSource<'_>,
+        mut event: BatchEvent,
+        mut kind: KindOf,
+    ) -> Option<()> {
+        let recorded = from.log.read(event.position, &mut self.text)?;
+        let lifted = if kind.is_lifted { from.upcasters.lift(&recorded) } else { Ok(None) };
+        let data = match &lifted {
+            Ok(None) => &*recorded.data,
+            Ok(Some(Lifted { event_type, data })) => {
+                kind = (from.kind_of)(event_type);
+                event.names.event_type = from.dictionary.text(event_type);
+                data
             }
             Err(error) => {
-                self.unlifted.push((event.event_type.into(), position, error));
-                if !from.all {
-                    return Some(());
-                }
+                self.unlifted.push((recorded.event_type.into(), event.position, error.clone()));
                 kind = KindOf::NONE;
+                Json::NULL.text()
             }
+        };
+        if kind.is_read || from.all {
+            event.kind = kind.number;
+            event.first_place = self.values.search(from.paths, Json::from_checked(data));
+            self.events.push(event);
         }
-        let kind = kind.number;
-        self.columns.events.push(BatchEvent { position, time, names, kind, stream });
         Some(())
     }
 }
 
-impl ShapePlan {
+/// Returns an item, after lengthening the list if it is too short.
+fn covered<T: Clone>(items: &mut Vec<Option<T>>, index: usize) -> &mut Option<T> {
+    if items.len() <= index {
+        items.resize(index + 1, None);
+    }
+    &mut items[index]
+}
+
+impl EdgeUse {
     #[cold]
-    #[inline(never)]
-    fn new(shape: &Shape, from: &mut BatchSource<'_>) -> Self {
-        let hole = |(number, kind)| HolePlan {
-            kind,
-            is_time: shape.time == Some(number),
-            slots: Vec::new(),
-            usual: UsualHole::Other,
-        };
-        let mut plan = Self {
-            kind: (from.kind_of)(from.log.type_name(shape.event_type)),
-            holes: shape.hole_kinds().enumerate().map(hole).collect(),
-            times: shape.times,
-            event_type: from.dictionary.text(from.log.type_name(shape.event_type)),
-            source: from.dictionary.text(from.log.source_name(shape.source)),
-            ..Self::default()
-        };
-        for (slot, (name, is_json)) in from.paths.iter().enumerate() {
-            match shape.find(&name.steps[1..]) {
-                Finding::Nothing | Finding::BehindEmpty => {}
-                Finding::Hole(hole) => plan.holes[hole].slots.push(slot),
-                Finding::Constant(json) if !is_json => {
-                    match Value::from_json(Json::from_checked(json)) {
-                        Some(value) => plan.shared.push((slot, from.dictionary.cell(&value))),
-                        None => plan.is_text = true,
-                    }
-                }
-                Finding::Constant(_) | Finding::Inside => plan.is_text = true,
+    fn of(edge: EdgeId, from: &BatchSource<'_>) -> Self {
+        let mut edge_use = Self::default();
+        for (path, has_value) in from.log.automaton().data_paths(edge) {
+            let Some((slots, is_entered)) = from.paths.slots_at(&path) else { continue };
+            if has_value {
+                edge_use.slots.extend(slots.iter().flatten());
+                edge_use.needs_search |= is_entered;
+            } else {
+                edge_use.needs_search |= slots.iter().any(Option::is_some);
             }
         }
-        while plan.holes.pop_if(|hole| !hole.is_time && hole.slots.is_empty()).is_some() {}
-        // The name of the stream is not among the stored values.
-        plan.holes.retain(|hole| {
-            hole.kind != HoleKind::Subject || hole.is_time || !hole.slots.is_empty()
-        });
-        for hole in &mut plan.holes {
-            hole.usual = match (hole.kind, hole.is_time, &hole.slots[..]) {
-                (_, _, [slot]) if from.paths.is_json(*slot) => UsualHole::Other,
-                (HoleKind::Text, false, []) => UsualHole::UnusedText,
-                (HoleKind::Time, true, []) => UsualHole::Moment,
-                (HoleKind::Text, false, [slot]) => UsualHole::Text(*slot),
-                (HoleKind::Scalar, false, [slot]) => UsualHole::Integer(*slot),
-                _ => UsualHole::Other,
-            };
-        }
-        plan
+        edge_use
     }
 }
 
-impl BatchColumns {
-    /// Returns the value of an event in a slot. It is NULL if the event has none.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the value is a number that is too large to be kept.
-    #[inline]
-    pub(crate) fn value(
-        &self,
-        event: usize,
-        slot: usize,
-        paths: &Paths,
-    ) -> Result<Cell, EvaluateError> {
-        let at = event * paths.len() + slot;
-        match self.cells[at] {
-            Cell::UNREADABLE => Err(self.unreadable(at)),
-            cell => Ok(cell),
-        }
-    }
-
-    /// Returns the values of an event by slot. Some may be [`Cell::UNREADABLE`].
-    #[inline]
-    pub(crate) fn values(&self, event: usize, paths: &Paths) -> &[Cell] {
-        &self.cells[event * paths.len()..]
-    }
-
-    #[cold]
-    fn unreadable(&self, at: usize) -> EvaluateError {
-        let found = self.unreadable.iter().find(|(place, _)| *place == at);
-        found.map_or(EvaluateError::Overflow { operation: "number" }, |(_, error)| error.clone())
-    }
-
-    /// Returns the JSON of an event in a slot that is read as JSON.
-    pub(crate) fn json(&self, event: usize, slot: usize, paths: &Paths) -> Option<Json<'_>> {
-        let number = self.cells[event * paths.len() + slot].small_integer()?;
-        let number = usize::try_from(number).ok()?;
-        let start = number.checked_sub(2).map_or(0, |before| self.json_ends[before]);
-        Some(Json::from_checked(&self.json[start..self.json_ends[number - 1]]))
-    }
-
-    fn clear(&mut self, cells: usize) {
-        self.events.clear();
-        self.cells.clear();
-        self.cells.resize(cells, Cell::NULL);
-        self.json.clear();
-        self.json_ends.clear();
-        self.unreadable.clear();
-    }
-
-    /// Returns the index of the first cell of the next event.
-    fn next_cell(&self, paths: &Paths) -> usize {
-        self.events.len() * paths.len()
-    }
-
-    /// Reads the values in the holes of an event. Returns its time.
-    #[inline]
-    fn take(
-        &mut self,
-        plan: &ShapePlan,
-        mut holes: Holes<'_>,
-        subject: Cell,
-        from: &mut BatchSource<'_>,
-    ) -> Option<Timestamp> {
-        let start = self.next_cell(from.paths);
-        for (slot, cell) in &plan.shared {
-            self.cells[start + slot] = *cell;
-        }
-        let mut time = None;
-        for hole in &plan.holes {
-            let is_read = match hole.usual {
-                UsualHole::UnusedText => holes.short_text().map(drop),
-                UsualHole::Moment => holes.short_moment().map(|moment| time = Some(moment)),
-                UsualHole::Text(slot) => holes
-                    .short_text()
-                    .map(|text| self.cells[start + slot] = from.dictionary.text_bytes(text)),
-                UsualHole::Integer(slot) => holes
-                    .short_integer()
-                    .and_then(Cell::of_small_integer)
-                    .map(|cell| self.cells[start + slot] = cell),
-                UsualHole::Other => None,
-            };
-            if is_read.is_none() {
-                let held;
-                (held, holes) = self.take_any(hole, holes, subject, from);
-                if hole.is_time {
-                    time = held.time(plan.times);
-                }
-            }
-        }
-        time
-    }
-
-    /// Reads any value in a hole into its slots. Returns it, and the holes after it.
-    #[inline(never)]
-    fn take_any<'h>(
-        &mut self,
-        hole: &HolePlan,
-        mut holes: Holes<'h>,
-        subject: Cell,
-        from: &mut BatchSource<'_>,
-    ) -> (HoleValue<'h>, Holes<'h>) {
-        let (held, start) = (holes.next_of(hole.kind), self.next_cell(from.paths));
-        for &slot in &hole.slots {
-            self.cells[start + slot] = match held {
-                _ if from.paths.is_json(slot) => self.keep_json(held),
-                HoleValue::Text(bytes, false) => from.dictionary.text_bytes(bytes),
-                HoleValue::Text(bytes, true) => from.dictionary.text(&unescape(text(bytes))),
-                HoleValue::Moment(time) => Dictionary::moment(time),
-                HoleValue::Integer(number) => from.dictionary.integer(number),
-                HoleValue::Subject => subject,
-                HoleValue::Json(bytes) => self.value_of(json(bytes), (start + slot, slot), from),
-            };
-        }
-        (held, holes)
-    }
-
-    /// Returns the cell of a JSON value for a place in the columns.
-    fn value_of(
-        &mut self,
-        json: Json<'_>,
-        (at, slot): (usize, usize),
-        from: &mut BatchSource<'_>,
-    ) -> Cell {
-        if let Some(value) = Value::from_json(json) {
-            return from.dictionary.cell(&value);
-        }
-        self.unreadable.push((at, number_error(json, from.paths.name(slot))));
-        Cell::UNREADABLE
-    }
-
-    fn keep_json(&mut self, held: HoleValue<'_>) -> Cell {
-        match held {
-            HoleValue::Json(bytes) => self.push_json(json(bytes).text()),
-            HoleValue::Integer(_) => self.push_json("0"),
-            HoleValue::Text(..) | HoleValue::Moment(_) | HoleValue::Subject => {
-                self.push_json("\"\"")
-            }
-        }
-    }
-
-    /// Stores the text of a JSON value and returns its cell.
-    fn push_json(&mut self, json: &str) -> Cell {
-        self.json.push_str(json);
-        self.json_ends.push(self.json.len());
-        Cell::of_count(self.json_ends.len())
-    }
-
-    /// Finds the values in the data of an event.
-    fn look(&mut self, data: &str, from: &mut BatchSource<'_>) {
-        let start = self.next_cell(from.paths);
-        let paths = from.paths;
-        paths.find(Json::from_checked(data), &mut |slot, json| {
-            self.cells[start + slot] = if paths.is_json(slot) {
-                self.push_json(json.text())
-            } else {
-                self.value_of(json, (start + slot, slot), from)
-            };
+impl ValuePlaces {
+    /// Finds the paths in the data of an event. Returns the index of the place for the first slot.
+    fn search(&mut self, paths: &Paths, data: Json<'_>) -> usize {
+        let first_place = self.places.len();
+        self.places.resize(first_place + paths.len(), ValuePlace::Absent);
+        paths.find(data, &mut |slot, json| {
+            self.places[first_place + slot] = ValuePlace::Found(narrow(self.found_ranges.len()));
+            self.found_ranges.push(self.found.len()..self.found.len() + json.text().len());
+            self.found.push_str(json.text());
         });
+        first_place
     }
+
+    fn found(&self, index: u32) -> Json<'_> {
+        Json::from_checked(&self.found[self.found_ranges[index as usize].clone()])
+    }
+}
+
+/// Reads the values of a batch's events where they lie.
+#[derive(Debug)]
+pub(crate) struct BatchValues<'a> {
+    pub(crate) block: &'a Block,
+    places: &'a ValuePlaces,
+    cells: &'a mut TextMemo<Cell>,
+}
+
+impl<'a> BatchValues<'a> {
+    /// Returns the value of an event in a slot. It is NULL if the event has none, and [`Cell::UNREADABLE`] for a
+    /// number that is too large.
+    #[expect(
+        clippy::inline_always,
+        reason = "in WebAssembly, the call costs as much as the lookup"
+    )]
+    #[inline(always)]
+    pub(crate) fn cell(
+        &mut self,
+        event: &BatchEvent,
+        slot: usize,
+        dictionary: &mut Dictionary,
+    ) -> Cell {
+        match self.places.places[event.first_place + slot] {
+            ValuePlace::InBlock(offset) => {
+                let value = self.block.values()[event.first_value + usize::from(offset)];
+                let known = value
+                    .small_integer()
+                    .and_then(Cell::of_small_integer)
+                    .or_else(|| self.cells.get(value));
+                known.unwrap_or_else(|| self.new_cell(value, dictionary))
+            }
+            ValuePlace::Absent => Cell::NULL,
+            ValuePlace::Found(index) => cell_of_json(self.places.found(index), dictionary),
+        }
+    }
+
+    #[inline(never)]
+    fn new_cell(&mut self, value: PackedValue, dictionary: &mut Dictionary) -> Cell {
+        let cell = dictionary.uncounted(|dictionary| match self.block.read(value) {
+            FieldValue::Text(text) => dictionary.text_bytes(text),
+            FieldValue::Integer(number) => dictionary.integer(number),
+            FieldValue::Moment(time) => Dictionary::moment(time),
+            FieldValue::Json(bytes) => cell_of_json(json(bytes), dictionary),
+            uuid @ FieldValue::Uuid(_) => dictionary.text(&uuid.name()),
+        });
+        self.cells.insert(value, cell)
+    }
+
+    /// Returns the JSON of an event in a slot. Of an integer or a plain text, it shows only the kind.
+    pub(crate) fn json(&self, event: &BatchEvent, slot: usize) -> Option<Json<'a>> {
+        let offset = match self.places.places[event.first_place + slot] {
+            ValuePlace::Absent => return None,
+            ValuePlace::Found(index) => return Some(self.places.found(index)),
+            ValuePlace::InBlock(offset) => usize::from(offset),
+        };
+        Some(match self.block.read(self.block.values()[event.first_value + offset]) {
+            FieldValue::Json(bytes) => json(bytes),
+            FieldValue::Integer(_) => Json::from_checked("0"),
+            FieldValue::Text(_) | FieldValue::Uuid(_) | FieldValue::Moment(_) => {
+                Json::from_checked("\"\"")
+            }
+        })
+    }
+}
+
+#[inline(never)]
+fn cell_of_json(json: Json<'_>, dictionary: &mut Dictionary) -> Cell {
+    Value::from_json(json)
+        .map_or(Cell::UNREADABLE, |value| dictionary.uncounted(|it| it.cell(&value)))
 }
 
 #[cfg(test)]

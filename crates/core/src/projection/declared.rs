@@ -20,6 +20,7 @@ use crate::ColumnType;
 use crate::cell::Cell;
 use crate::sql::{Name, Nesting};
 use crate::table::{Recorder, Table};
+pub(crate) use flat::FlatData;
 use flat::FlatPlan;
 pub(crate) use holding::HeldEvent;
 use item::ArrayItem;

@@ -12,8 +12,8 @@ use crate::sql::{EvaluateError, Name, PathStep};
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Paths {
     root: Node,
-    /// The path of each slot. The flag is true if the value is read as JSON.
-    slots: Vec<(Name, bool)>,
+    /// The path of each slot.
+    slots: Vec<Name>,
     /// The attributes in use that not all events have, such as the extensions of `CloudEvents`.
     attributes: Vec<String>,
     /// The attributes that the events have. If this is set, other names are refused.
@@ -49,7 +49,7 @@ impl Paths {
             node = &mut node.children[index].1;
         }
         *node.slots[usize::from(is_json)].get_or_insert_with(|| {
-            self.slots.push((name.clone(), is_json));
+            self.slots.push(name.clone());
             self.slots.len() - 1
         })
     }
@@ -73,17 +73,22 @@ impl Paths {
         self.slots.len()
     }
 
-    /// Returns the paths of all slots, in order.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Name, bool)> {
-        self.slots.iter()
+    /// Returns the slots of the path with these names, and true if other paths lead on from there. Returns none if
+    /// no path begins with the names.
+    pub(super) fn slots_at(&self, names: &[&str]) -> Option<([Option<usize>; 2], bool)> {
+        let node = names.iter().try_fold(&self.root, |node, name| {
+            node.children.iter().find(|(step, _)| step.is_field(name)).map(|(_, child)| child)
+        })?;
+        Some((node.slots, !node.children.is_empty()))
+    }
+
+    /// Returns the slots that read the data as a whole.
+    pub(super) fn slots_of_data(&self) -> impl Iterator<Item = usize> {
+        self.root.slots.into_iter().flatten()
     }
 
     pub(crate) fn name(&self, slot: usize) -> &Name {
-        &self.slots[slot].0
-    }
-
-    pub(crate) fn is_json(&self, slot: usize) -> bool {
-        self.slots[slot].1
+        &self.slots[slot]
     }
 
     /// Finds the paths in the data of an event, and calls `found` with each slot and its value.

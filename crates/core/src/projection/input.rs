@@ -3,13 +3,15 @@
 use core::cell::Cell;
 
 use super::BatchEvent;
-use crate::log::EventText;
+use crate::log::{Block, EventText};
 use crate::upcast::Upcasters;
 use crate::{Event, Log};
 
 /// An event where it lies in the log. Its JSON text is assembled only for those who ask.
 pub(crate) struct ProjectorInput<'a> {
     pub(crate) log: &'a Log,
+    #[cfg_attr(not(feature = "serde"), expect(dead_code, reason = "only typed views read it"))]
+    pub(crate) block: &'a Block,
     pub(crate) event: &'a BatchEvent,
     /// Present if there are any upcasters.
     pub(crate) upcasters: Option<&'a Upcasters>,

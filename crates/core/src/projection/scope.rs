@@ -1,23 +1,21 @@
 //! Gives table views access to the parts of an event.
 
-use super::batch::{BatchColumns, BatchEvent};
-use super::field::{Paths, cell as cell_of};
+use super::batch::{BatchEvent, BatchValues};
+use super::field::{Paths, cell as cell_of, number_error};
+use crate::Log;
 use crate::cell::{Cell, Dictionary};
 use crate::event::{EventField, whole};
 use crate::hashed::TOUCHED_TOGETHER;
 use crate::json::Json;
-use crate::log::{EventText, Glance};
+use crate::log::{EventText, Role};
 use crate::pages::List;
 use crate::sql::{EvaluateError, Name, PathStep};
-use crate::{Event, Log};
 
 /// An event of a batch with its values.
 #[derive(Debug)]
 pub(crate) struct EventScope<'a> {
     pub(crate) event: &'a BatchEvent,
-    /// Its index in the columns.
-    pub(crate) number: usize,
-    pub(crate) columns: &'a BatchColumns,
+    pub(crate) values: BatchValues<'a>,
     pub(crate) paths: &'a Paths,
     pub(crate) log: &'a Log,
     pub(crate) dictionary: &'a mut Dictionary,
@@ -26,13 +24,18 @@ pub(crate) struct EventScope<'a> {
 impl<'a> EventScope<'a> {
     /// Returns the value in a slot.
     #[inline]
-    pub(super) fn data(&self, slot: usize) -> Result<Cell, EvaluateError> {
-        self.columns.value(self.number, slot, self.paths)
+    pub(super) fn data(&mut self, slot: usize) -> Result<Cell, EvaluateError> {
+        match self.values.cell(self.event, slot, self.dictionary) {
+            Cell::UNREADABLE => {
+                Err(number_error(self.json(slot).unwrap_or(Json::NULL), self.paths.name(slot)))
+            }
+            cell => Ok(cell),
+        }
     }
 
     /// Returns the JSON in a slot that is read as JSON.
     pub(super) fn json(&self, slot: usize) -> Option<Json<'a>> {
-        self.columns.json(self.number, slot, self.paths)
+        self.values.json(self.event, slot)
     }
 
     /// Returns a field of the event that is not in its data.
@@ -42,9 +45,9 @@ impl<'a> EventScope<'a> {
         let count = match field {
             EventField::Subject => return names.subject,
             EventField::Type => return names.event_type,
-            EventField::Source => return names.source,
+            EventField::Source => return self.name(Role::Source),
             EventField::Time => return time.map_or(Cell::NULL, Dictionary::moment),
-            EventField::Id => return self.id(),
+            EventField::Id => return self.name(Role::Id),
             EventField::Position => position.get(),
             EventField::Epoch => self.log.epoch_at(*position).get(),
             EventField::StreamVersion => self.log.version_at(*position),
@@ -53,7 +56,7 @@ impl<'a> EventScope<'a> {
     }
 
     /// Returns an attribute that not all events have, such as an extension of `CloudEvents`. Few
-    /// views use any, so they are not in the columns.
+    /// views use any, so they are searched in the text.
     pub(super) fn attribute(&mut self, number: usize) -> Result<Cell, EvaluateError> {
         let name = self.paths.attribute_name(number);
         let mut text = EventText::default();
@@ -64,11 +67,13 @@ impl<'a> EventScope<'a> {
         cell_of(json, &Name { steps, offset: 0 }, self.dictionary)
     }
 
-    /// Returns the id of the event. Few views use it, so it is not in the columns.
-    fn id(&mut self) -> Cell {
-        let mut text = EventText::default();
-        let event = self.log.read(self.event.position, &mut text);
-        event.map_or(Cell::NULL, |event| self.dictionary.text(&event.id))
+    /// Returns the id or the source of the event.
+    fn name(&mut self, role: Role) -> Cell {
+        let name = self.values.block.event(self.event.index).name(role).name();
+        match role {
+            Role::Id => self.dictionary.text(&name),
+            _ => self.dictionary.uncounted(|dictionary| dictionary.text(&name)),
+        }
     }
 }
 
@@ -77,56 +82,27 @@ impl<'a> EventScope<'a> {
 pub(crate) struct EventNames {
     pub(super) event_type: Cell,
     pub(crate) subject: Cell,
-    pub(super) source: Cell,
 }
 
-/// The cells of the names in a log, by their codes.
+/// The cells of the names of a log's streams, by their codes.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct NameCells {
-    types: List<Cell>,
-    subjects: List<Cell>,
-    sources: List<Cell>,
-}
+pub(crate) struct StreamCells(List<Cell>);
 
-impl NameCells {
-    pub(crate) fn of(
-        &mut self,
-        codes: Glance,
-        event: &Event<'_>,
-        dictionary: &mut Dictionary,
-    ) -> EventNames {
-        EventNames {
-            event_type: cell(&mut self.types, codes.event_type, || {
-                dictionary.text(event.event_type)
-            }),
-            subject: cell(&mut self.subjects, codes.subject, || dictionary.text(event.subject)),
-            source: cell(&mut self.sources, codes.source, || dictionary.text(event.source)),
-        }
-    }
-
-    /// Returns the cell of a stream's name.
+impl StreamCells {
     #[inline]
-    pub(crate) fn subject(&mut self, code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
-        cell(&mut self.subjects, code, || new_subject(code, log, dictionary))
+    pub(super) fn cell(&mut self, code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
+        let known = self.0.get(code as usize).filter(|cell| !cell.is_null());
+        known.unwrap_or_else(|| self.add(code, log, dictionary))
     }
-}
 
-#[inline(never)]
-fn new_subject(code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
-    // New streams come in the order of their codes.
-    if (code as usize).is_multiple_of(TOUCHED_TOGETHER) {
-        dictionary.expect(log.subject_names(code));
-    }
-    dictionary.text(log.subject_name(code))
-}
-
-#[inline]
-fn cell(cells: &mut List<Cell>, code: u32, make: impl FnOnce() -> Cell) -> Cell {
-    let code = code as usize;
-    let known = cells.get(code).filter(|cell| !cell.is_null());
-    known.unwrap_or_else(|| {
-        let cell = make();
-        *cells.covered(code) = cell;
+    #[inline(never)]
+    fn add(&mut self, code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
+        // New streams come in the order of their codes.
+        if (code as usize).is_multiple_of(TOUCHED_TOGETHER) {
+            dictionary.expect(log.subject_names(code));
+        }
+        let cell = dictionary.text(log.subject_name(code));
+        *self.0.covered(code as usize) = cell;
         cell
-    })
+    }
 }

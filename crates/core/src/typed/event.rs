@@ -10,7 +10,7 @@ use super::field_buffer::FieldBuffer;
 use super::message;
 use crate::command::{Message, MessageError};
 use crate::json::Json;
-use crate::log::{HoleValue, Kept, json, text};
+use crate::log::{FieldValue, json, text};
 use crate::projection::ProjectorInput;
 use crate::{Event, ProjectError, Timestamp};
 
@@ -69,33 +69,23 @@ impl EventData<'_> {
     }
 
     /// Reads the values where the log has them. Returns none if the event needs its text: it is upcast, has an
-    /// object or an escape in its data, or does not fit the type at the first attempt.
+    /// object in its data, or does not fit the type at the first attempt.
     #[inline]
     fn read_in_place<T>(self, decode: impl FnOnce(DatumReader<'_>) -> Option<T>) -> Option<T> {
-        let Self::InLog(ProjectorInput { log, event, upcasters, .. }) = self else { return None };
-        let (segment, index) = log.segment_of(event.position)?;
-        let Kept::Shaped(number, holes) = segment.open(index)?.1 else { return None };
-        let shape = log.shape(number)?;
-        if upcasters.is_some_and(|all| all.concern(log.type_name(shape.event_type))) {
-            return None;
-        }
+        let Self::InLog(ProjectorInput { log, block, event, .. }) = self else { return None };
+        let in_block = Some(block.event(event.index)).filter(|_| !event.may_be_upcast)?;
         let mut buffer = FieldBuffer::default();
-        let fields = buffer.take(shape.field_count());
-        let mut count = 0;
-        shape.read_flat_data(holes, |name, value| {
+        let fields = buffer.take(in_block.data_width());
+        for (field, (name, value)) in fields.iter_mut().zip(in_block.flat_data(log.automaton())?) {
             let datum = match value {
-                HoleValue::Integer(number) => Datum::Int(number),
-                HoleValue::Text(bytes, false) => Datum::Text(text(bytes)),
-                HoleValue::Json(bytes) => json(bytes).into(),
-                HoleValue::Text(_, true) | HoleValue::Moment(_) | HoleValue::Subject => {
-                    return None;
-                }
+                FieldValue::Integer(number) => Datum::Int(number),
+                FieldValue::Text(bytes) => Datum::Text(text(bytes)),
+                FieldValue::Json(bytes) => json(bytes).into(),
+                FieldValue::Uuid(_) | FieldValue::Moment(_) => return None,
             };
-            fields[count] = (name, datum);
-            count += 1;
-            Some(())
-        })?;
-        decode(Datum::Fields(&fields[..count]).into())
+            *field = (name, datum);
+        }
+        decode(Datum::Fields(fields).into())
     }
 
     #[cold]

@@ -6,27 +6,35 @@ use alloc::vec::Vec;
 use crate::cell::{Cell, Dictionary};
 use crate::engine::snapshot::blob::{Blob, Writer};
 use crate::engine::{Fold, Interpreter, RestoreError, ViewState, Views};
+use crate::log::Block;
 use crate::projection::{EventScope, HeldEvent};
 use crate::table::{Held, HeldEffect};
 use crate::{Log, Position};
 
 impl Views {
     /// Notes an event of the present batch that a view has set aside.
-    pub(in crate::engine) fn hold(&mut self, index: usize, position: Position, log: &Log) {
+    pub(in crate::engine) fn hold(
+        &mut self,
+        index: usize,
+        position: Position,
+        log: &Log,
+        block: &Block,
+    ) {
         let Self { all, kinds, upcasters, paths, dictionary, batch, .. } = self;
         let view = &mut all[index];
         let stream = stream_cell(log.stream_at(position), dictionary);
         let held = |plan| HeldEvent { position, stream, plan };
-        let columns = batch.columns();
-        let number = columns.events.partition_point(|event| event.position < position);
-        if let Some((event_type, ..)) = batch.unlifted().iter().find(|(_, at, _)| *at == position) {
+        let number = batch.events.partition_point(|event| event.position < position);
+        if let Some((event_type, ..)) = batch.unlifted.iter().find(|(_, at, _)| *at == position) {
             for end in upcasters.ends(event_type) {
                 if let Some(plan) = view.clauses(end) {
                     view.hold(self.interpreter, held(Some(plan)), None);
                 }
             }
-        } else if let Some(event) = columns.events.get(number) {
-            let mut values = EventScope { event, number, columns, paths, log, dictionary };
+        } else if let (events, values) = batch.open(block)
+            && let Some(event) = events.get(number)
+        {
+            let mut values = EventScope { event, values, paths, log, dictionary };
             view.hold(self.interpreter, held(kinds.clauses(event.kind, index)), Some(&mut values));
         }
     }

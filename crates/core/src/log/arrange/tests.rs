@@ -8,7 +8,7 @@ use proptest::sample::Index;
 
 use super::{EventRun, SegmentLocation};
 use crate::cold::tests::MemoryFile;
-use crate::log::segment::SEGMENT_EVENTS;
+use crate::log::block::BLOCK_EVENTS;
 use crate::log::{AppendError, Log};
 use crate::{ColdStorage, Epoch, NewEvent, Position};
 
@@ -36,10 +36,10 @@ enum LogStep {
 }
 
 fn step() -> impl Strategy<Value = LogStep> {
-    let streams = || prop::collection::vec(0..5_u64, 0..3 * SEGMENT_EVENTS);
+    let streams = || prop::collection::vec(0..5_u64, 0..3 * BLOCK_EVENTS);
     prop_oneof![
         3 => (streams(), 0..3_u64).prop_map(|(streams, epoch)| LogStep::Append(streams, epoch)),
-        6 => (any::<Index>(), 0..2 * SEGMENT_EVENTS, streams())
+        6 => (any::<Index>(), 0..2 * BLOCK_EVENTS, streams())
             .prop_map(|(place, dropped, streams)| LogStep::Splice(place, dropped, streams)),
         4 => (any::<Index>(), 0..2_usize, prop::collection::vec(0..5_u64, 0..2))
             .prop_map(|(place, dropped, streams)| LogStep::Splice(place, dropped, streams)),
@@ -197,7 +197,7 @@ proptest! {
 fn segments_behind_an_edit_are_shared_and_so_are_the_bytes_of_those_that_change() {
     let mut edited = ModelledLog { log: Log::new(), events: Events::new() };
     let mut next = 0;
-    let total = SEGMENT_EVENTS as u64 * 20;
+    let total = BLOCK_EVENTS as u64 * 20;
     // Stream 0 is in every segment, any other stream in at most two neighbouring ones.
     for number in 0..total {
         let stream = if number % 16 == 0 { 0 } else { 1 + number / 24 };
@@ -208,7 +208,7 @@ fn segments_behind_an_edit_are_shared_and_so_are_the_bytes_of_those_that_change(
             .iter()
             .map(|part| match &part.place {
                 SegmentLocation::Here(segment) => alloc::rc::Rc::clone(segment),
-                SegmentLocation::Away(_) => unreachable!("nothing is spilled"),
+                SegmentLocation::Away(..) => unreachable!("nothing is spilled"),
             })
             .collect()
     };
@@ -220,10 +220,10 @@ fn segments_behind_an_edit_are_shared_and_so_are_the_bytes_of_those_that_change(
         };
         let whole = count(&|at, other| alloc::rc::Rc::ptr_eq(&mine[at], &theirs[other]));
         let bytes =
-            count(&|at, other| alloc::rc::Rc::ptr_eq(&mine[at].bytes, &theirs[other].bytes));
+            count(&|at, other| alloc::rc::Rc::ptr_eq(&mine[at].block, &theirs[other].block));
         (whole, bytes)
     };
-    let place = SEGMENT_EVENTS * 10 + 3;
+    let place = BLOCK_EVENTS * 10 + 3;
     let mut without = edited.clone();
     without.splice(place, 1, &[], &mut next);
     without.require_whole();

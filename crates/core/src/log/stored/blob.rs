@@ -1,10 +1,10 @@
 //! Reads the parts of stored events, and never past the end.
 
-use alloc::string::{String, ToString};
-use alloc::vec::Vec;
+use alloc::string::ToString;
 
 use super::{CHECKSUM_BYTES, FIRST_VERSION, HEAD_BYTES, MAGIC, StoredError, VERSION};
 use crate::Digest;
+use crate::log::EnvelopePaths;
 use crate::pack::Unpacker;
 
 /// A reader of stored events.
@@ -13,6 +13,7 @@ pub(super) struct StoredReader<'a> {
     /// The content without the checksum.
     bytes: &'a [u8],
     unpacker: Unpacker<'a>,
+    pub(super) version: u64,
 }
 
 impl<'a> StoredReader<'a> {
@@ -35,7 +36,7 @@ impl<'a> StoredReader<'a> {
             let offset = content.len();
             return Err(StoredError::Damaged { offset, detail: "another checksum" });
         }
-        Ok(Self { bytes: content, unpacker: Unpacker::new(content, HEAD_BYTES) })
+        Ok(Self { bytes: content, unpacker: Unpacker::new(content, HEAD_BYTES), version })
     }
 
     pub(super) fn damaged(&self, detail: &'static str) -> StoredError {
@@ -88,15 +89,34 @@ impl<'a> StoredReader<'a> {
     }
 
     pub(super) fn text(&mut self) -> Result<&'a str, StoredError> {
-        let (bytes, _) = self.bytes()?;
-        core::str::from_utf8(bytes).map_err(|_| self.damaged("a text that is not UTF-8"))
+        let len = self.number()?;
+        self.text_of(len)
     }
 
-    pub(super) fn path(&mut self) -> Result<super::Path, StoredError> {
-        let Some(count) = self.count()?.checked_sub(1) else { return Ok(None) };
-        let names: Result<Vec<String>, _> =
-            (0..count).map(|_| self.text().map(ToString::to_string)).collect();
-        names.map(Some)
+    /// Reads a text that comes after twice its length.
+    pub(super) fn doubled_text(&mut self) -> Result<&'a str, StoredError> {
+        let len = self.number()? >> 1;
+        self.text_of(len)
+    }
+
+    pub(super) fn text_of(&mut self, len: u64) -> Result<&'a str, StoredError> {
+        let len = usize::try_from(len).ok().filter(|len| *len <= self.left());
+        let len = len.ok_or_else(|| self.damaged("a count of more than there is"))?;
+        core::str::from_utf8(self.unpacker.bytes(len))
+            .map_err(|_| self.damaged("a text that is not UTF-8"))
+    }
+
+    /// Reads the paths of a kind of records, and its input.
+    pub(super) fn kind(&mut self) -> Result<(EnvelopePaths, &'a str), StoredError> {
+        let mut paths = EnvelopePaths::default();
+        for path in &mut paths {
+            if let Some(count) = self.count()?.checked_sub(1) {
+                self.require(0 < count, "an empty path")?;
+                let names = (0..count).map(|_| self.text().map(ToString::to_string));
+                *path = Some(names.collect::<Result<_, _>>()?);
+            }
+        }
+        Ok((paths, self.text()?))
     }
 
     pub(super) fn end(&self) -> Result<(), StoredError> {

@@ -1,17 +1,16 @@
 //! Adds stored events to a log.
 
 use alloc::rc::Rc;
-use alloc::string::{String, ToString as _};
+use alloc::string::ToString as _;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::{StoredError, Taken};
-use crate::log::parts::{LogPart, SegmentLocation};
+use crate::Position;
+use crate::log::automaton::{EdgeId, FormatId};
+use crate::log::parts::SegmentLocation;
 use crate::log::read::EventText;
-use crate::log::segment::Entry;
-use crate::log::{
-    AppendError, EventKey, Gap, Log, NameTable, Recognition, Record, Seen, Unnamed, sequence_after,
-};
-use crate::{Event, Position};
+use crate::log::{AppendError, Gap, Log, Record, Segment, sequence_after};
 
 impl Log {
     /// Appends stored events, except those that the log already has. Segments are adopted as they
@@ -21,22 +20,28 @@ impl Log {
     ///
     /// Returns an error if the events are not accepted. The log is then unchanged.
     pub(crate) fn read_stored(&mut self, bytes: &[u8], limit: u64) -> Result<Taken, StoredError> {
-        self.take_stored(Self::from_stored(bytes, limit)?)
+        self.take_stored(Self::from_stored(bytes, limit, self.seen.window())?)
     }
 
     pub(in crate::log) fn take_stored(&mut self, stored: Self) -> Result<Taken, StoredError> {
         let accepted = stored.len as u64;
         if self.is_untouched() {
-            let (seen, origin) = (core::mem::take(&mut self.seen), Rc::clone(&self.origin));
-            let (storage, receipts) = (self.storage.take(), Rc::clone(&self.receipts));
-            *self = Self { origin, storage, seen, receipts, ..stored };
+            let origin = Rc::clone(&self.origin);
+            let receipts = Rc::clone(&self.receipts);
+            *self = Self { origin, storage: self.storage.take(), receipts, ..stored };
             self.chronology.is_broken = true;
             return Ok(Taken { accepted, gaps: self.stored_gaps(), ..Taken::default() });
         }
-        self.recognise();
         self.check()?;
-        if self.fits(&stored) && self.learn_from(&stored) && self.recognise_all(&stored) {
-            self.adopt(stored);
+        for kind in stored.kinds.with_events() {
+            let kind = self.kind_with(&kind.paths, &kind.input);
+            self.kinds.get_mut(kind).has_events = true;
+        }
+        if self.fits(&stored)
+            && let Some((edges, formats)) =
+                Arc::make_mut(&mut self.automaton).import(&stored.automaton)
+        {
+            self.adopt(stored, &edges, &formats);
             self.chronology.is_broken = true;
             return Ok(Taken { accepted, ..Taken::default() });
         }
@@ -47,7 +52,7 @@ impl Log {
         let names = [&self.types, &self.sources, &self.subjects];
         self.base == Position::START
             && names.iter().all(|names| names.len() == 0)
-            && self.shapes.iter().len() == 0
+            && self.automaton.edge_count() == 0
     }
 
     /// Returns the gaps in the sequence numbers of a log whose events were all stored together.
@@ -68,153 +73,50 @@ impl Log {
         gaps
     }
 
-    /// Returns true if stored segments can follow as they are, provided that their events are new.
-    fn fits(&self, stored: &Self) -> bool {
-        let same_code = |mine: &NameTable, theirs: &NameTable| {
-            let is_same = |(code, (name, _)): (usize, (&str, u64))| match mine.code(name) {
-                Some(known) => known as usize == code,
-                None => code >= mine.len(),
-            };
-            theirs.iter().enumerate().all(is_same)
-        };
-        self.room() == 0
-            && self.check_room(stored.len).is_ok()
-            && stored.sequenced.is_empty()
-            && stored.epoch_of(0) >= self.epoch()
-            && same_code(&self.types, &stored.types)
-            && same_code(&self.sources, &stored.sources)
-            && self.shapes.iter().zip(stored.shapes.iter()).all(|(mine, their)| mine.1 == their.1)
-    }
-
-    /// Learns the names and shapes of a stored log. Returns true if the shapes get the same numbers
-    /// here.
-    fn learn_from(&mut self, stored: &Self) -> bool {
-        for (name, _) in stored.types.iter() {
-            self.types.add(name, 0);
+    /// Returns true if stored segments can follow as they are, and none of their events can be a repeated one.
+    fn fits(&mut self, stored: &Self) -> bool {
+        let has_room = self.room() == 0 && self.check_room(stored.len).is_ok();
+        let has_all_hashes = stored.seen.len() == stored.len;
+        if !has_room
+            || !has_all_hashes
+            || !stored.sequenced.is_empty()
+            || stored.epoch_of(0) < self.epoch()
+        {
+            return false;
         }
-        for (name, _) in stored.sources.iter() {
-            self.source(name);
-        }
-        let known = self.shapes.iter().len();
-        let kinds: Vec<_> =
-            stored.shapes.kinds().map(|(paths, input)| self.shapes.kind(paths, input)).collect();
-        stored.shapes.iter().enumerate().skip(known).all(|(number, (kind, shape))| {
-            let (event_type, source) = (shape.event_type, shape.source);
-            let names =
-                ((event_type, self.types.name(event_type)), (source, self.sources.name(source)));
-            let found = self.shapes.learn_example(kinds[kind], &shape.example(), names);
-            found == Some(number)
-        })
-    }
-
-    /// Adds the keys of the stored events, if all of them are new. Returns true if they are.
-    fn recognise_all(&mut self, stored: &Self) -> bool {
-        self.recognise();
-        let keys: Vec<_> = stored.keys(0).collect();
-        let is_new = !keys.iter().any(|key| self.seen.contains(*key));
-        if is_new {
-            for key in keys {
-                self.seen.insert(key);
-            }
+        self.seen.complete_index();
+        let mut is_new = stored.seen.iter().all(|hash| self.seen.find(hash, &|_| true).is_none());
+        if self.has_earlier_keys() {
+            stored.for_each_id(0, stored.len, &mut |seed, id| {
+                is_new &= !self.was_before_base(seed, id);
+            });
         }
         is_new
     }
 
-    /// Adds the keys of the log's own events, if they are still missing.
-    #[cold]
-    pub(crate) fn recognise(&mut self) {
-        if core::mem::take(&mut self.recognition) != Recognition::Done {
-            let mut seen = core::mem::take(&mut self.seen);
-            let first = self.len.saturating_sub(seen.window());
-            self.keys(first).for_each(|key| seen.insert(key));
-            self.seen = seen;
-        }
-    }
-
-    /// Returns a copy that shares the events. The keys of its events are computed only when they
-    /// are needed.
-    pub(crate) fn fork(&mut self) -> Self {
-        self.subjects.share();
-        if self.base > Position::START {
-            // The keys of the events before `base` cannot be computed again.
-            return self.clone();
-        }
-        let seen = core::mem::take(&mut self.seen);
-        let window = seen.window();
-        let fork = self.clone();
-        self.seen = seen;
-        Self { seen: Seen::new(window), recognition: Recognition::Later, ..fork }
-    }
-
-    /// Calls `append` for events that the caller knows to be new. They are not compared with
-    /// earlier ones.
-    pub(crate) fn vouch<T>(&mut self, append: impl FnOnce(&mut Self) -> T) -> T {
-        let is_later = self.recognition == Recognition::Later;
-        if is_later {
-            self.recognition = Recognition::Vouched;
-        }
-        let result = append(self);
-        if is_later {
-            self.recognition = Recognition::Later;
-        }
-        result
-    }
-
-    /// Returns the position of the event with this source and id. For an event from before the log,
-    /// returns [`Log::base`].
-    pub(crate) fn recognised(&mut self, source: &str, id: &str) -> Option<Position> {
-        self.recognise();
-        self.find_event(source, id)
-    }
-
-    /// Returns the position of an event like [`Log::recognised`], but does not store missing keys.
-    /// In that case it reads the whole log.
-    pub(crate) fn find_event(&self, source: &str, id: &str) -> Option<Position> {
-        let code = self.sources.code(source)?;
-        let key = Seen::key(self.seeds[code as usize], id.as_bytes());
-        let back = match self.recognition {
-            Recognition::Done => self.seen.back(key)?,
-            Recognition::Later | Recognition::Vouched => {
-                self.len - 1 - self.keys(0).position(|known| known == key)?
-            }
-        };
-        let position = self.head().get().saturating_sub(back as u64);
-        Some(Position::new(position.max(self.base.get())))
-    }
-
-    /// Returns the keys of the events from an index on.
-    pub(in crate::log) fn keys(&self, first: usize) -> impl Iterator<Item = EventKey> {
-        let mut id = String::new();
-        (first..self.len).map(move |index| {
-            let source = self.identity(index, &mut id).unwrap_or_default();
-            Seen::key(self.seeds.get(source as usize).copied().unwrap_or_default(), id.as_bytes())
-        })
-    }
-
-    /// Takes over the segments of another log. Its names and shapes must have the same numbers
-    /// here.
-    fn adopt(&mut self, stored: Self) {
+    /// Takes over the segments of another log, whose edges and formats have these numbers here.
+    fn adopt(&mut self, stored: Self, edges: &[EdgeId], formats: &[FormatId]) {
         let begin = self.len;
-        let mut subjects = Vec::with_capacity(stored.subjects.len());
-        for (name, _) in stored.subjects.iter() {
-            subjects.push(self.subjects.add(name, 0));
+        for (name, _) in stored.sources.iter() {
+            self.source(name);
         }
+        let types: Vec<_> =
+            stored.types.iter().map(|(name, count)| self.types.add(name, count)).collect();
+        let subjects: Vec<_> =
+            stored.subjects.iter().map(|(name, _)| self.subjects.add(name, 0)).collect();
+        stored.seen.iter().for_each(|hash| self.seen.push(hash));
         for part in stored.parts {
-            let Some(mut segment) = part.place.read() else { continue };
-            for entry in &mut Rc::make_mut(&mut segment).entries {
-                let start = entry.start;
-                *entry = Entry { start, ..self.next_of(subjects[entry.subject as usize]) };
+            let SegmentLocation::Here(mut segment) = part.place else { continue };
+            let first = self.len;
+            let Segment { block, entries, types: own_types, .. } = Rc::make_mut(&mut segment);
+            Rc::make_mut(block).renumber(edges, formats);
+            for code in own_types {
+                *code = types[*code as usize];
             }
-            self.parts.push(LogPart {
-                first: self.len - segment.entries.len(),
-                place: SegmentLocation::Here(segment),
-            });
-        }
-        for (code, (_, count)) in (0..).zip(stored.types.iter()) {
-            self.types.add_count(code, count);
-        }
-        for (code, (_, count)) in (0..).zip(stored.sources.iter()) {
-            self.sources.add_count(code, count);
+            for entry in entries {
+                *entry = self.next_of(subjects[entry.subject as usize]);
+            }
+            self.push_part(first, SegmentLocation::Here(segment));
         }
         for (index, epoch) in stored.epochs {
             if epoch > self.epoch() {
@@ -225,7 +127,6 @@ impl Log {
 
     /// Appends the events of another log one by one.
     fn merge(&mut self, stored: &Self) -> Result<Taken, StoredError> {
-        self.recognise();
         let head = self.head();
         let mut taken = Taken::default();
         let mut text = EventText::default();
@@ -233,7 +134,7 @@ impl Log {
         for number in 1..=stored.len as u64 {
             let sequence = sequences.next_if(|(index, ..)| index + 1 == number);
             let sequence = sequence.map(|(_, _, sequence)| sequence);
-            match self.take(stored, (Position::new(number), sequence), &mut text) {
+            match self.take(stored, Position::new(number), sequence, &mut text) {
                 Ok(gap) => {
                     taken.accepted += 1;
                     taken.gaps.extend(gap);
@@ -251,28 +152,21 @@ impl Log {
     fn take(
         &mut self,
         stored: &Self,
-        (position, sequence): (Position, Option<u64>),
+        position: Position,
+        sequence: Option<u64>,
         text: &mut EventText,
     ) -> Result<Option<Gap>, AppendError> {
-        let shape = stored.kind_of(position);
+        let layout =
+            stored.segment_of(position).map(|(segment, index)| *segment.block.event(index).layout);
+        let format = layout.and_then(|layout| stored.automaton.format(layout.envelope.format));
+        let format = format.and_then(|format| self.format(&format.paths, format.times));
         let Some(event) = stored.read(position, text) else { return Ok(None) };
-        let source = self.source(event.source);
-        if self.seen.contains(Seen::key(self.seeds[source as usize], event.id.as_bytes())) {
-            let (source_name, id) = (event.source.to_string(), event.id.to_string());
-            return Err(AppendError::Duplicate { source_name, id });
-        }
-        let kind = shape.map(|(paths, input)| self.shapes.kind(paths, input));
-        self.ahead.clear();
-        if let Some(kind) = kind
-            && let Some(found) = self.find(kind, event.raw.as_bytes())
-            && found.len == event.raw.len()
-            && self.fits_shape(found.shape, &event)
-        {
-            let unnamed = Unnamed { prefix: &event.id, number: None };
-            let bytes = event.raw.as_bytes();
-            if let Some(result) = self.append_found(event.epoch, &found, (bytes, unnamed)) {
-                return result;
-            }
+        // A repeated event is dropped whatever its epoch is.
+        if event.epoch < self.epoch() && self.recognised(event.source, &event.id).is_some() {
+            return Err(AppendError::Duplicate {
+                source_name: event.source.into(),
+                id: event.id.into(),
+            });
         }
         // If the data is not a part of the record, the record has none.
         let start = event.data.as_ptr().addr().wrapping_sub(event.raw.as_ptr().addr());
@@ -287,14 +181,6 @@ impl Log {
             raw: &event.raw,
             data,
         };
-        self.append_record(event.epoch, kind, &record)
-    }
-
-    /// Returns true if the shape has the type and the source of the event.
-    fn fits_shape(&self, shape: usize, event: &Event<'_>) -> bool {
-        self.shape(shape).is_some_and(|shape| {
-            self.types.name(shape.event_type) == event.event_type
-                && self.sources.name(shape.source) == event.source
-        })
+        self.append_in_format(event.epoch, format, &record)
     }
 }

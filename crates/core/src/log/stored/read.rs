@@ -1,36 +1,53 @@
 //! Reads stored events into a log of their own.
 
+use alloc::rc::Rc;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::StoredError;
 use super::blob::StoredReader;
-use super::events::{Checks, is_plain};
-use crate::hashed::TOUCHED_TOGETHER;
-use crate::json::Json;
-use crate::log::names::NameTable;
-use crate::log::segment::{SEGMENT_EVENTS, Segment};
-use crate::log::shape::{EnvelopePaths, MOST_SHAPES};
-use crate::log::{Log, MOST_EVENTS, Recognition, sequence_after};
-use crate::{Epoch, Timestamp};
+use super::{MAX_KINDS, StoredError, VERSION};
+use crate::Epoch;
+use crate::log::automaton::EdgeId;
+use crate::log::duplicates::id_hash;
+use crate::log::kinds::split_input;
+use crate::log::parts::SegmentLocation;
+use crate::log::segment::OwnedSegment;
+use crate::log::{Block, KindCode, Log, Role, sequence_after};
+
+/// The epochs and sequence numbers of stored events, by the indexes of the events.
+pub(super) struct Counters {
+    epochs: Vec<(usize, Epoch)>,
+    sequences: Vec<(usize, u32, u64)>,
+}
 
 impl Log {
-    /// Returns a log with these stored events alone. It does not recognise repeated events yet.
-    pub(in crate::log) fn from_stored(bytes: &[u8], limit: u64) -> Result<Self, StoredError> {
-        // Version 2 has the same layout. Only the names of inputs say more.
+    /// Returns a log with these stored events alone. It recognises repeated events among the latest `window` ones.
+    pub(in crate::log) fn from_stored(
+        bytes: &[u8],
+        limit: u64,
+        window: usize,
+    ) -> Result<Self, StoredError> {
         let mut blob = StoredReader::open(bytes, limit)?;
-        let mut log = Self { recognition: Recognition::Later, ..Self::default() };
-        read_names(&mut blob, &mut log.types)?;
-        let sources = blob.count()?;
-        for code in 0..sources {
+        let mut log = Self::with_window(window);
+        for code in 0..blob.count()? {
+            let name = blob.text()?;
+            blob.require(log.types.add(name, 0) as usize == code, "a name that was there")?;
+        }
+        for code in 0..blob.count()? {
             let name = blob.text()?;
             blob.require(log.source(name) as usize == code, "a name that was there")?;
         }
-        log.read_shapes(&mut blob)?;
-        let plain = read_names(&mut blob, &mut log.subjects)?;
-        log.latest.cover(plain.len());
-        let epochs = read_epochs(&mut blob)?;
-        let sequences = read_sequences(&mut blob, sources)?;
-        log.read_events(&mut blob, &plain)?;
+        let kinds = log.read_kinds(&mut blob)?;
+        let Counters { epochs, sequences } = if blob.version < VERSION {
+            log.read_legacy(&mut blob, &kinds)?
+        } else {
+            let counters = Counters::read(&mut blob, log.sources.len())?;
+            while 0 < blob.left() {
+                log.read_edges(&mut blob)?;
+                log.read_block(&mut blob)?;
+            }
+            counters
+        };
         blob.end()?;
         for (index, epoch) in epochs {
             blob.require(index < log.len, "an epoch without an event")?;
@@ -48,166 +65,82 @@ impl Log {
         Ok(log)
     }
 
-    fn read_shapes(&mut self, blob: &mut StoredReader<'_>) -> Result<(), StoredError> {
-        let sources = self.sources.len();
-        let kinds = blob.count()?;
-        blob.require(kinds <= MOST_SHAPES, "more kinds of records than there may be")?;
-        let mut codes = Vec::new();
-        for _ in 0..kinds {
-            let mut paths = EnvelopePaths::default();
-            for path in &mut paths {
-                *path = blob.path()?;
-                blob.require(path.as_ref().is_none_or(|path| !path.is_empty()), "an empty path")?;
-            }
-            codes.push(self.shapes.kind(&paths, blob.text()?));
-        }
-        let shapes = blob.count()?;
-        blob.require(shapes <= MOST_SHAPES, "more shapes than there may be")?;
-        for number in 0..shapes {
-            let kind = codes[blob.code(kinds)? as usize];
-            let (event_type, source) = (blob.code(self.types.len())?, blob.code(sources)?);
-            let names = [self.types.name(event_type), self.sources.name(source)];
-            let example = blob.text()?;
-            let json = Json::parse(example).ok();
-            let is_whole = json.is_some_and(|json| json.text() == example);
-            blob.require(is_whole, "an example that is not JSON")?;
-            let names = ((event_type, names[0]), (source, names[1]));
-            let found = self.shapes.learn_example(kind, example, names);
-            blob.require(found == Some(number), "an example of no new shape")?;
-        }
-        Ok(())
-    }
-
-    fn read_events(
-        &mut self,
-        blob: &mut StoredReader<'_>,
-        plain: &[bool],
-    ) -> Result<(), StoredError> {
-        let total = blob.number()?;
-        blob.require(total <= MOST_EVENTS as u64, "more events than a log may have")?;
-        let mut left = usize::try_from(total).unwrap_or(usize::MAX);
-        let shapes = core::mem::take(&mut self.shapes);
-        let mut checks = Checks::new(&shapes, (self.types.len(), self.sources.len()));
-        let mut next = 0;
-        while left > 0 {
-            let count = left.min(SEGMENT_EVENTS);
-            left -= count;
-            self.read_block(blob, count, &mut next, (&mut checks, plain))?;
-        }
-        for (shape, count) in checks.counts() {
-            self.types.add_count(shape.event_type, count);
-            self.sources.add_count(shape.source, count);
-        }
-        for (event_type, source) in checks.whole() {
-            self.types.add_count(*event_type, 1);
-            self.sources.add_count(*source, 1);
-        }
-        self.shapes = shapes;
-        Ok(())
-    }
-
-    /// Reads `count` events, into one segment or as many as their bytes need. `next` is the number
-    /// of the first stream that had no events yet.
-    ///
-    /// It must not be inlined. In WebAssembly, a loop runs to its end in the slow code that it
-    /// began in, and only new calls use the fast code that was compiled meanwhile.
-    #[inline(never)]
-    fn read_block(
-        &mut self,
-        blob: &mut StoredReader<'_>,
-        count: usize,
-        next: &mut u32,
-        (checks, plain): (&mut Checks<'_>, &[bool]),
-    ) -> Result<(), StoredError> {
-        let mut first = self.len;
-        let base = blob.signed()?;
-        let is_moment = Timestamp::from_millis(base).millis() == base;
-        blob.require(is_moment, "a moment out of range")?;
-        let mut entries = Vec::with_capacity(count);
+    fn read_kinds(&mut self, blob: &mut StoredReader<'_>) -> Result<Vec<KindCode>, StoredError> {
+        let count = blob.count()?;
+        blob.require(count <= MAX_KINDS, "more kinds of records than there may be")?;
+        let mut kinds = Vec::new();
         for _ in 0..count {
-            let before = blob.number()?;
-            let subject = u64::from(*next).checked_sub(before);
-            let subject = subject.and_then(|subject| u32::try_from(subject).ok());
-            let known = subject.filter(|subject| (*subject as usize) < plain.len());
-            let subject = known.ok_or_else(|| blob.damaged("a stream without a name"))?;
-            *next += u32::from(before == 0);
-            entries.push(self.next_of(subject));
+            let (paths, input) = blob.kind()?;
+            let kind = self.kind_with(&paths, input);
+            self.kinds.get_mut(kind).has_events = true;
+            kinds.push(kind);
         }
-        let (mut bytes, mut at) = blob.bytes()?;
-        let damaged = |offset, detail| StoredError::Damaged { offset, detail };
-        while !entries.is_empty() {
-            let (count, end) = checks
-                .events(bytes, &mut entries, plain)
-                .map_err(|(offset, detail)| damaged(at + offset, detail))?;
-            let later = entries.split_off(count);
-            let (of_these, rest) = bytes.split_at(end);
-            let bytes_of = of_these.to_vec().into();
-            self.push_segment(
-                first,
-                Segment { bytes: bytes_of, entries, base, ..Segment::default() },
-            );
-            (entries, bytes, at, first) = (later, rest, at + end, first + count);
+        Ok(kinds)
+    }
+
+    /// Reads the edges before a block. They get the next numbers in the automaton.
+    fn read_edges(&mut self, blob: &mut StoredReader<'_>) -> Result<(), StoredError> {
+        for _ in 0..blob.count()? {
+            let automaton = Arc::make_mut(&mut self.automaton);
+            let state = if let Some(before) = blob.index()?.checked_sub(1) {
+                EdgeId::try_from(before).ok().and_then(|before| automaton.state_after(before))
+            } else {
+                let (paths, input) = blob.kind()?;
+                let format = automaton.add_format(&paths, split_input(input).1);
+                format.and_then(|format| Some(automaton.format(format)?.start))
+            };
+            let state = state.ok_or_else(|| blob.damaged("an edge after nothing"))?;
+            let next = automaton.edge_count();
+            let edge = automaton.add_edge(state, blob.text()?);
+            blob.require(edge.map(usize::from) == Some(next), "a text that is no new edge")?;
         }
-        if bytes.is_empty() { Ok(()) } else { Err(damaged(at, "bytes after the last event")) }
+        Ok(())
+    }
+
+    /// Like [`Block::read_checked`], it must not be inlined.
+    #[inline(never)]
+    fn read_block(&mut self, blob: &mut StoredReader<'_>) -> Result<(), StoredError> {
+        let (mut bytes, offset) = blob.bytes()?;
+        let len = bytes.len();
+        let block = Block::read_checked(&mut bytes, &self.automaton);
+        let block = block.map_err(|detail| StoredError::Damaged {
+            offset: offset + len - bytes.len(),
+            detail,
+        })?;
+        blob.require(bytes.is_empty(), "bytes after a block")?;
+        blob.require(self.check_room(block.len()).is_ok(), "more events than a log may have")?;
+        let first = self.len;
+        let mut segment =
+            OwnedSegment { entries: Vec::with_capacity(block.len()), block, types: Vec::new() };
+        for index in 0..segment.block.len() {
+            let event = segment.block.event(index);
+            let source = self.source_code(&segment.block, event.name_value(Role::Source));
+            self.seen.push(id_hash(self.seeds[source as usize], event.name(Role::Id)));
+            let subject = event.name_value(Role::Subject);
+            self.accept_in_stream(&mut segment, subject);
+        }
+        self.writer.note_use();
+        self.push_part(first, SegmentLocation::Here(Rc::new(segment.into())));
+        Ok(())
     }
 }
 
-/// Reads names that must all be different. Returns for each if it may stand in a string as it is.
-fn read_names(
-    blob: &mut StoredReader<'_>,
-    names: &mut NameTable,
-) -> Result<Vec<bool>, StoredError> {
-    let count = blob.count()?;
-    // Reserve no more than the bytes left have room for, whatever the count says.
-    names.reserve(count.min(blob.left() / 8));
-    let mut plain = Vec::with_capacity(count);
-    while plain.len() < count {
-        let some = count.min(plain.len() + TOUCHED_TOGETHER);
-        read_some_names(blob, names, &mut plain, some)?;
+impl Counters {
+    pub(super) fn read(blob: &mut StoredReader<'_>, sources: usize) -> Result<Self, StoredError> {
+        let mut epochs: Vec<(usize, Epoch)> = Vec::new();
+        for _ in 0..blob.count()? {
+            let (index, epoch) = (blob.index()?, Epoch::new(blob.number()?));
+            let is_next = epochs.last().is_none_or(|last| last.0 < index && last.1 < epoch);
+            blob.require(is_next && (!epochs.is_empty() || index == 0), "an epoch out of order")?;
+            epochs.push((index, epoch));
+        }
+        let mut sequences: Vec<(usize, u32, u64)> = Vec::new();
+        for _ in 0..blob.count()? {
+            let sequence = (blob.index()?, blob.code(sources)?, blob.number()?);
+            let is_next = sequences.last().is_none_or(|last| last.0 < sequence.0);
+            blob.require(is_next, "a sequence number out of order")?;
+            sequences.push(sequence);
+        }
+        Ok(Self { epochs, sequences })
     }
-    Ok(plain)
-}
-
-/// Reads names up to a count. Like [`Log::read_block`], it must not be inlined.
-#[inline(never)]
-fn read_some_names(
-    blob: &mut StoredReader<'_>,
-    names: &mut NameTable,
-    plain: &mut Vec<bool>,
-    count: usize,
-) -> Result<(), StoredError> {
-    let mut ahead = *blob;
-    names.expect((plain.len()..count).map_while(|_| Some(ahead.bytes().ok()?.0)));
-    for code in plain.len()..count {
-        let name = blob.text()?;
-        blob.require(names.add(name, 0) as usize == code, "a name that was there")?;
-        plain.push(is_plain(name.as_bytes()));
-    }
-    Ok(())
-}
-
-fn read_epochs(blob: &mut StoredReader<'_>) -> Result<Vec<(usize, Epoch)>, StoredError> {
-    let mut epochs: Vec<(usize, Epoch)> = Vec::new();
-    for _ in 0..blob.count()? {
-        let (index, epoch) = (blob.index()?, Epoch::new(blob.number()?));
-        let is_next = epochs.last().is_none_or(|last| last.0 < index && last.1 < epoch);
-        blob.require(is_next && (!epochs.is_empty() || index == 0), "an epoch out of order")?;
-        epochs.push((index, epoch));
-    }
-    Ok(epochs)
-}
-
-/// Reads the sequence numbers: the event's index, its source and the number.
-fn read_sequences(
-    blob: &mut StoredReader<'_>,
-    sources: usize,
-) -> Result<Vec<(usize, u32, u64)>, StoredError> {
-    let mut sequences: Vec<(usize, u32, u64)> = Vec::new();
-    for _ in 0..blob.count()? {
-        let sequence = (blob.index()?, blob.code(sources)?, blob.number()?);
-        let is_next = sequences.last().is_none_or(|last| last.0 < sequence.0);
-        blob.require(is_next, "a sequence number out of order")?;
-        sequences.push(sequence);
-    }
-    Ok(sequences)
 }

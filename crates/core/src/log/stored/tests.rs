@@ -8,8 +8,7 @@ use proptest::prelude::*;
 use super::StoredError;
 use crate::json::MAX_DEPTH;
 use crate::log::Log;
-use crate::log::segment::SEGMENT_EVENTS;
-use crate::log::shape::{EnvelopePaths, MOST_SHAPES};
+use crate::log::block::BLOCK_EVENTS;
 use crate::{
     AppendError, Digest, Engine, Epoch, Format, Limits, Mapping, NewEvent, Position, Reader,
     Timestamp,
@@ -176,6 +175,8 @@ fn a_damaged_piece_is_refused_and_nothing_changes() {
         let refused = other.read_stored(&changed, u64::MAX).unwrap_err();
         let is_named = match bit / 8 {
             0..8 => refused == StoredError::Foreign,
+            // These two bits turn the version into an earlier one.
+            8 if bit % 8 < 2 => matches!(refused, StoredError::Damaged { .. }),
             8..16 => matches!(refused, StoredError::Version { .. }),
             _ => matches!(refused, StoredError::Damaged { .. }),
         };
@@ -216,12 +217,12 @@ fn changed_bytes_with_a_correct_checksum_break_nothing() {
 #[test]
 fn full_segments_are_taken_as_they_are() {
     let mut log = Log::new();
-    let total = SEGMENT_EVENTS as u64 * 2 + 10;
+    let total = BLOCK_EVENTS as u64 * 2 + 10;
     for id in 1..=total {
         let event = event(id, &format!("s{}", id % 50), "{\"x\":1}");
         log.append(Epoch::new(1 + id / 20), &event).unwrap();
     }
-    let first = SEGMENT_EVENTS as u64;
+    let first = BLOCK_EVENTS as u64;
     let mut head = log.clone();
     head.truncate(Position::new(first));
     let mut back = read_back(&[head.store(Position::START), log.store(Position::new(first))]);
@@ -279,8 +280,8 @@ fn a_source_that_has_come_to_the_last_number_is_read_back() {
 #[test]
 fn a_log_that_read_very_many_inputs_is_read_back() {
     let mut log = Log::new();
-    for number in 0..=MOST_SHAPES {
-        log.shapes.kind(&EnvelopePaths::default(), &format!("/{number}"));
+    for number in 0..=super::MAX_KINDS {
+        log.kind_with(&crate::log::EnvelopePaths::default(), &format!("/{number}"));
     }
     log.append(Epoch::new(1), &event(1, "a", "{}")).unwrap();
     log.append(Epoch::new(1), &event(2, "a", "{}")).unwrap();

@@ -1,12 +1,16 @@
 //! Writes events of a log as bytes.
 
+use alloc::vec;
 use alloc::vec::Vec;
 
-use super::{FIRST_VERSION, MAGIC, VERSION};
-use crate::log::Log;
-use crate::log::segment::{SEGMENT_EVENTS, Segment};
-use crate::pack::{put, put_signed};
+use super::{MAGIC, MAX_KINDS, VERSION};
+use crate::log::block::BlockWriter;
+use crate::log::{Automaton, Block, EdgeId, EnvelopePaths, Log, input_with};
+use crate::pack::put;
 use crate::{Digest, Position};
+
+/// The bytes that stored events take beside their blocks, names and edges, generously.
+const HEADER_BYTES: usize = 1 << 10;
 
 impl Log {
     /// Returns the events after a position in Everview's own format, to be read by
@@ -15,19 +19,15 @@ impl Log {
     /// cannot be read back ([`Log::failure`]).
     pub fn store(&self, after: Position) -> Vec<u8> {
         let first = self.index(after.max(self.base).next()).unwrap_or(self.len);
-        let mut out = Vec::new();
+        // A growing list would need three times the memory for a moment.
+        let mut out = Vec::with_capacity(self.bytes_from(first));
         out.extend_from_slice(MAGIC);
-        let version = if self.shapes.have_time_formats() { VERSION } else { FIRST_VERSION };
-        out.extend_from_slice(&version.to_le_bytes());
+        out.extend_from_slice(&VERSION.to_le_bytes());
         for names in [&self.types, &self.sources] {
             list(&mut out, names.iter(), |out, (name, _)| put_text(out, name));
         }
-        self.store_shapes(&mut out);
-        let (subjects, codes) = self.subjects_after(first);
-        // A growing list would need three times the memory for a moment.
-        let names = subjects.iter().map(|code| self.subjects.name(*code));
-        out.reserve(bytes_of(names) + self.event_bytes(first));
-        list(&mut out, subjects.iter(), |out, code| put_text(out, self.subjects.name(*code)));
+        let kinds: Vec<_> = self.kinds.with_events().take(MAX_KINDS).collect();
+        list(&mut out, kinds.into_iter(), |out, kind| put_kind(out, &kind.paths, &kind.input));
         let epochs: Vec<_> = self.epochs_after(first);
         list(&mut out, epochs.into_iter(), |out, (index, epoch)| {
             put(out, index);
@@ -39,20 +39,7 @@ impl Log {
             put(out, source.into());
             put(out, sequence);
         });
-        put(&mut out, (self.len - first) as u64);
-        let mut next = 0;
-        self.blocks_after(first, |segment| {
-            put_signed(&mut out, segment.base);
-            // A new stream is 0. Any other is given by the number of streams that were new since
-            // then, itself included.
-            for entry in &segment.entries {
-                let code = codes[entry.subject as usize];
-                put(&mut out, u64::from(next - code));
-                next += u32::from(code == next);
-            }
-            put(&mut out, segment.bytes.len() as u64);
-            out.extend_from_slice(&segment.bytes);
-        });
+        self.put_blocks(&mut out, first);
         if self.failure().is_some() {
             return Vec::new();
         }
@@ -63,84 +50,47 @@ impl Log {
 
     /// Returns about how many bytes [`Log::store`] makes of all events, and hardly ever fewer.
     pub fn stored_bytes(&self) -> usize {
-        bytes_of(self.subjects.iter().map(|(name, _)| name)) + self.event_bytes(0)
+        self.bytes_from(0)
     }
 
-    fn event_bytes(&self, first: usize) -> usize {
+    fn bytes_from(&self, first: usize) -> usize {
         let begin = self.locate(first).map_or(self.parts.len(), |(number, _)| number);
         let parts = self.parts.get(begin..).unwrap_or_default();
-        let bytes = parts.iter().map(|part| part.place.bytes()).sum::<usize>();
-        // Each event also has the number of its stream.
-        bytes + (self.len - first) * 4
+        let blocks = parts.iter().map(|part| part.place.bytes()).sum::<usize>();
+        let names = self.types.iter().chain(self.sources.iter()).map(|(name, _)| name.len() + 2);
+        // A block that is written anew may have some texts more often.
+        blocks
+            + blocks / 32
+            + names.sum::<usize>()
+            + 2 * self.automaton.text_bytes()
+            + self.sequenced.len() * 8
+            + HEADER_BYTES
     }
 
-    /// Calls `write` with the events from an index on, in segments that are full except for the
-    /// last.
-    fn blocks_after(&self, first: usize, mut write: impl FnMut(&Segment)) {
-        let mut block = Segment::default();
-        let mut index = first;
-        while index < self.len {
-            let Some((from, within)) = self.segment_at(index) else { break };
-            let count = from.entries.len() - within;
-            index += count;
-            if block.entries.is_empty()
-                && (count == SEGMENT_EVENTS || index == self.len && within == 0)
-            {
-                write(&from);
-                continue;
-            }
-            for (within, place) in from.entries.iter().enumerate().skip(within) {
-                block.copy((&from, within), *place, |shape| self.shapes.get(shape));
-                if block.entries.len() == SEGMENT_EVENTS {
-                    write(&block);
-                    block = Segment::default();
+    /// Writes the events from an index on, in blocks that are full except for the last. The blocks are made anew,
+    /// so they have nothing of other events, and do not depend on how the events were read or taken back.
+    fn put_blocks(&self, out: &mut Vec<u8>, first: usize) {
+        let mut edges = StoredEdges::new(&self.automaton);
+        let mut writer = BlockWriter::default();
+        let mut block = Block::default();
+        let mut next = first;
+        while let Some((segment, within)) =
+            self.segment_at(next).filter(|(segment, within)| *within < segment.len())
+        {
+            for event in (within..segment.len()).map(|index| segment.block.event(index)) {
+                writer.copy(&mut block, event, edges.renumbered(event.edges()));
+                next += 1;
+                if block.room() == 0 || next == self.len {
+                    edges.put_new(out);
+                    let mut bytes = Vec::with_capacity(block.written_bytes());
+                    block.write(&mut bytes);
+                    put(out, bytes.len() as u64);
+                    out.extend_from_slice(&bytes);
+                    block = block.successor();
+                    writer = BlockWriter::default();
                 }
             }
         }
-        if !block.entries.is_empty() {
-            write(&block);
-        }
-    }
-
-    /// Writes the kinds of records, and each shape with an example.
-    fn store_shapes(&self, out: &mut Vec<u8>) {
-        // A log has a kind for each input that it ever read, and most kinds have no shapes.
-        let mut kinds: Vec<usize> = self.shapes.iter().map(|(kind, _)| kind).collect();
-        crate::order::sort(&mut kinds, Ord::cmp);
-        kinds.dedup();
-        list(out, kinds.iter(), |out, kind| {
-            let (paths, input) = self.shapes.kind_of(*kind);
-            for path in paths {
-                put(out, path.as_ref().map_or(0, |path| path.len() as u64 + 1));
-                path.iter().flatten().for_each(|name| put_text(out, name));
-            }
-            put_text(out, input);
-        });
-        list(out, self.shapes.iter(), |out, (kind, shape)| {
-            put(out, kinds.partition_point(|other| *other < kind) as u64);
-            put(out, shape.event_type.into());
-            put(out, shape.source.into());
-            put_text(out, &shape.example());
-        });
-    }
-
-    /// Returns the streams of the events from an index on, in the order of their first appearance
-    /// there, and the place of each stream in that order.
-    fn subjects_after(&self, first: usize) -> (Vec<u32>, Vec<u32>) {
-        let mut subjects = Vec::new();
-        let mut codes = Vec::new();
-        for index in first..self.len {
-            let Some(entry) = self.entry(index) else { break };
-            let subject = entry.subject as usize;
-            if codes.len() <= subject {
-                codes.resize(subject + 1, u32::MAX);
-            }
-            if codes[subject] == u32::MAX {
-                codes[subject] = u32::try_from(subjects.len()).unwrap_or(u32::MAX);
-                subjects.push(entry.subject);
-            }
-        }
-        (subjects, codes)
     }
 
     /// Returns the start of each epoch among the events from an index on.
@@ -166,9 +116,57 @@ impl Log {
     }
 }
 
-/// Returns the size of names with their lengths.
-fn bytes_of<'a>(names: impl Iterator<Item = &'a str>) -> usize {
-    names.map(|name| name.len() + 2).sum()
+/// Numbers the edges in the order in which the stored events use them.
+struct StoredEdges<'a> {
+    automaton: &'a Automaton,
+    numbers: Vec<Option<EdgeId>>,
+    count: EdgeId,
+    /// The number of edges that are written, and the bytes of the others.
+    written: EdgeId,
+    unwritten: Vec<u8>,
+    walk: Vec<EdgeId>,
+}
+
+impl<'a> StoredEdges<'a> {
+    fn new(automaton: &'a Automaton) -> Self {
+        let numbers = vec![None; automaton.edge_count()];
+        Self { automaton, numbers, count: 0, written: 0, unwritten: Vec::new(), walk: Vec::new() }
+    }
+
+    /// Returns the stored numbers of an event's edges.
+    fn renumbered(&mut self, edges: &[EdgeId]) -> &[EdgeId] {
+        self.walk.clear();
+        for edge in edges {
+            let number = self.numbers[usize::from(*edge)].unwrap_or_else(|| self.add(*edge));
+            self.walk.push(number);
+        }
+        &self.walk
+    }
+
+    fn add(&mut self, edge: EdgeId) -> EdgeId {
+        put(&mut self.unwritten, self.walk.last().map_or(0, |before| u64::from(*before) + 1));
+        if let Some(format) = self.automaton.format_started_by(edge) {
+            put_kind(&mut self.unwritten, &format.paths, &input_with("", format.times));
+        }
+        put_text(&mut self.unwritten, self.automaton.edge_text(edge));
+        self.count += 1;
+        *self.numbers[usize::from(edge)].insert(self.count - 1)
+    }
+
+    /// Writes the list of the edges that are new since the last call.
+    fn put_new(&mut self, out: &mut Vec<u8>) {
+        put(out, (self.count - self.written).into());
+        out.append(&mut self.unwritten);
+        self.written = self.count;
+    }
+}
+
+fn put_kind(out: &mut Vec<u8>, paths: &EnvelopePaths, input: &str) {
+    for path in paths {
+        put(out, path.as_ref().map_or(0, |path| path.len() as u64 + 1));
+        path.iter().flatten().for_each(|name| put_text(out, name));
+    }
+    put_text(out, input);
 }
 
 fn put_text(out: &mut Vec<u8>, text: &str) {

@@ -9,9 +9,9 @@ use super::Declared;
 use super::plan::{Action, ClauseOperand, ColumnStep, Compute};
 use crate::cell::{Cell, Dictionary};
 use crate::event::EventField;
-use crate::projection::BatchEvent;
+use crate::projection::{BatchEvent, BatchValues};
 use crate::sql::Operator;
-use crate::table::{CellChange, Table};
+use crate::table::{CellChange, Recorder};
 
 /// The steps for the events of one type, in the order of their columns.
 #[derive(Debug, Clone)]
@@ -20,6 +20,13 @@ pub(super) struct FlatPlan {
     steps: Vec<(usize, FlatStep)>,
     /// The steps for a new row, which has one for every column.
     first_steps: Vec<(usize, FlatStep)>,
+}
+
+/// The values of a batch, and the dictionary for their cells.
+#[derive(Debug)]
+pub(crate) struct FlatData<'a> {
+    pub(crate) values: BatchValues<'a>,
+    pub(crate) dictionary: &'a mut Dictionary,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -50,11 +57,12 @@ impl FlatValue {
         })
     }
 
-    #[inline]
-    fn read(&self, event: &BatchEvent, data: &[Cell]) -> Cell {
+    #[expect(clippy::inline_always, reason = "a call would take longer than most values")]
+    #[inline(always)]
+    fn read(&self, event: &BatchEvent, data: &mut FlatData<'_>) -> Cell {
         match *self {
             Self::Constant(cell) => cell,
-            Self::Data(slot) => data[slot],
+            Self::Data(slot) => data.values.cell(event, slot, data.dictionary),
             Self::Subject => event.names.subject,
             Self::Type => event.names.event_type,
             Self::Time => event.time.map_or(Cell::NULL, Dictionary::moment),
@@ -76,7 +84,7 @@ impl FlatStep {
     }
 
     #[inline]
-    fn result(&self, before: Cell, event: &BatchEvent, data: &[Cell]) -> Option<Cell> {
+    fn result(&self, before: Cell, event: &BatchEvent, data: &mut FlatData<'_>) -> Option<Cell> {
         // Checking a product of 64 bits is a call in WebAssembly.
         let half = |cell: Cell| i32::try_from(cell.small_integer()?).ok().map(i64::from);
         match self {
@@ -134,9 +142,9 @@ impl Declared {
     pub(crate) fn fold_flat(
         &self,
         plan: usize,
-        (event, data): (&BatchEvent, &[Cell]),
-        table: &mut Table,
-        changes: &mut Vec<CellChange>,
+        event: &BatchEvent,
+        data: &mut FlatData<'_>,
+        Recorder { table, changes }: Recorder<'_>,
     ) -> Option<()> {
         let plan = self.flat[plan].as_ref()?;
         let key = plan.key.read(event, data);

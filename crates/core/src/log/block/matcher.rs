@@ -1,0 +1,364 @@
+//! Walks the automaton over a record, and writes the values into a block as it passes them.
+//!
+//! This is the hot loop of reading. [`BlockWriter::take_usual_steps`] compares the text of an edge 16 bytes at a time,
+//! and reads a short text, a small integer, a UUID or a time behind it. It stops at anything else, so it keeps few
+//! variables and these stay in registers. [`BlockWriter::take_any_step`] then passes one edge and value of any kind.
+
+use alloc::vec::Vec;
+
+use super::uuid::UUID_BYTES;
+use super::value::{SMALL_INTEGER, TEXT};
+use super::{Block, BlockWriter, FieldValue, PackedValue, Uuid, parse_integer};
+use crate::Timestamp;
+use crate::json::{plain_ascii, string_len, value_len};
+use crate::log::automaton::{Automaton, EdgeId, FormatId, HEAD_BYTES, Hole, MAX_VALUE_DEPTH};
+use crate::log::{Role, Unnamed};
+use crate::simd::{self, LANES};
+
+/// The bytes at the start of a value. A UUID and its quote fit.
+type ValueWindow = [u8; VALUE_BYTES];
+const VALUE_BYTES: usize = 3 * LANES;
+
+/// A usual step reads an edge and its value after one check of bounds.
+const WINDOW_BYTES: usize = HEAD_BYTES + VALUE_BYTES;
+
+/// A value, and the number of bytes that it takes in its record. A string's quotes belong to the edges.
+type MatchedValue = (PackedValue, usize);
+
+/// The length of a time such as `2026-11-22T10:00:00.000Z`.
+const MOMENT_BYTES: usize = 24;
+
+/// Says how records are read, and has the names for which their format has no field.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::log) struct RecordInput<'a> {
+    pub(in crate::log) format: FormatId,
+    pub(in crate::log) id: Unnamed<'a>,
+    pub(in crate::log) source: &'a str,
+    pub(in crate::log) event_type: &'a str,
+    /// True if no value may have a line break.
+    pub(in crate::log) is_line: bool,
+}
+
+/// The progress through a record.
+struct Walk<'a> {
+    rest: &'a [u8],
+    /// The edge to try next.
+    candidate: EdgeId,
+    has_ended: bool,
+}
+
+/// The edges and values of the latest usual steps, before they go to the block together.
+#[derive(Debug, Default)]
+pub(super) struct StepBuffer {
+    edges: [EdgeId; BUFFERED_STEPS],
+    values: [PackedValue; BUFFERED_STEPS],
+    /// The end of an input, followed by zeros so that every step has a whole window.
+    padded: Vec<u8>,
+}
+
+const BUFFERED_STEPS: usize = 32;
+
+impl BlockWriter {
+    /// Adds the record at the start of `bytes` as an event, and returns its length. Returns none if the automaton
+    /// lacks an edge or the record is no valid JSON; the caller then has to roll the block back.
+    #[inline]
+    pub(in crate::log) fn push_record(
+        &mut self,
+        block: &mut Block,
+        automaton: &Automaton,
+        input: &RecordInput<'_>,
+        bytes: &[u8],
+    ) -> Option<usize> {
+        let format = automaton.format(input.format)?;
+        let first_value = block.values.len();
+        let mut walk =
+            Walk { rest: bytes, candidate: automaton.first_edge(format.start), has_ended: false };
+        self.take_usual_steps(block, automaton, &mut walk);
+        let left = if walk.has_ended {
+            walk.rest.len()
+        } else {
+            self.finish_walk(block, automaton, input, walk)?
+        };
+        if format.has_implicit_names {
+            self.push_implicit_names(block, automaton, input);
+        }
+        self.end_event(block, first_value, |edges, members| automaton.analyse(edges, members))?;
+        Some(bytes.len() - left)
+    }
+
+    /// Goes on to the end of a record that has an unusual step. Returns the number of bytes after it.
+    #[inline(never)]
+    fn finish_walk(
+        &mut self,
+        block: &mut Block,
+        automaton: &Automaton,
+        input: &RecordInput<'_>,
+        mut walk: Walk<'_>,
+    ) -> Option<usize> {
+        if self.walk_while_long(block, automaton, input, &mut walk)? {
+            return Some(walk.rest.len());
+        }
+        // No edge and no value has a zero byte, so no step goes into the padding.
+        let mut padded = core::mem::take(&mut self.steps.padded);
+        padded.clear();
+        padded.extend_from_slice(walk.rest);
+        padded.resize(walk.rest.len() + WINDOW_BYTES, 0);
+        let mut walk = Walk { rest: &padded, ..walk };
+        self.take_usual_steps(block, automaton, &mut walk);
+        let has_ended = self.walk_while_long(block, automaton, input, &mut walk);
+        let left = walk.rest.len().checked_sub(WINDOW_BYTES).filter(|_| has_ended == Some(true));
+        self.steps.padded = padded;
+        left
+    }
+
+    /// Takes steps while a whole window is left. Returns true if the record has ended.
+    fn walk_while_long(
+        &mut self,
+        block: &mut Block,
+        automaton: &Automaton,
+        input: &RecordInput<'_>,
+        walk: &mut Walk<'_>,
+    ) -> Option<bool> {
+        while !walk.has_ended && WINDOW_BYTES <= walk.rest.len() {
+            self.take_any_step(block, automaton, input, walk)?;
+            if !walk.has_ended {
+                self.take_usual_steps(block, automaton, walk);
+            }
+        }
+        Some(walk.has_ended)
+    }
+
+    #[inline(never)]
+    fn take_usual_steps(&mut self, block: &mut Block, automaton: &Automaton, walk: &mut Walk<'_>) {
+        let Walk { mut rest, mut candidate, .. } = *walk;
+        let mut count = 0;
+        while count < BUFFERED_STEPS
+            && let Some(window) = rest.first_chunk::<WINDOW_BYTES>()
+            && let Some(edge) = automaton.find_short_edge(&mut candidate, window)
+            && let Some(value) = window.get(usize::from(edge.len)..).and_then(<[u8]>::first_chunk)
+        {
+            self.steps.edges[count] = candidate;
+            let found = match edge.hole {
+                Hole::Text => self.short_text(block, value),
+                Hole::Other => small_integer(value),
+                Hole::IdText => uuid(block, value),
+                Hole::TimeText => self.moment(block, value),
+                Hole::Opaque => break,
+                Hole::End => {
+                    walk.has_ended = true;
+                    rest = &rest[edge.len.into()..];
+                    break;
+                }
+            };
+            let Some((packed, len)) = found else { break };
+            self.steps.values[count] = packed;
+            count += 1;
+            rest = &rest[usize::from(edge.len) + len..];
+            candidate = edge.next;
+        }
+        block.values.extend_from_slice(&self.steps.values[..count]);
+        block.edges.extend_from_slice(&self.steps.edges[..count + usize::from(walk.has_ended)]);
+        walk.rest = rest;
+        walk.candidate = candidate;
+    }
+
+    /// Takes one step, or moves on to the next candidate. Returns none if there is no edge for the next bytes.
+    fn take_any_step(
+        &mut self,
+        block: &mut Block,
+        automaton: &Automaton,
+        input: &RecordInput<'_>,
+        walk: &mut Walk<'_>,
+    ) -> Option<()> {
+        let last = block.edges[block.end_of_layouts()..].last().copied();
+        let (number, edge, other) =
+            automaton.find_edge(input.format, last, walk.candidate, walk.rest)?;
+        let after = &walk.rest[edge.len.into()..];
+        let found = match edge.hole {
+            Hole::Text => self.any_string(block, walk.rest, after, true),
+            Hole::IdText => {
+                let text = after.first_chunk().filter(|_| after.get(UUID_BYTES) == Some(&b'"'));
+                let uuid = text.and_then(Uuid::parse).map(|uuid| (block.uuid(uuid), UUID_BYTES));
+                uuid.or_else(|| self.any_string(block, walk.rest, after, false))
+            }
+            Hole::TimeText => self
+                .any_moment(block, after)
+                .or_else(|| self.any_string(block, walk.rest, after, false)),
+            Hole::Other | Hole::Opaque => {
+                self.other(block, after, input.is_line, edge.hole == Hole::Opaque)
+            }
+            Hole::End => {
+                block.edges.push(number);
+                *walk = Walk { rest: after, candidate: number, has_ended: true };
+                return Some(());
+            }
+        };
+        walk.candidate = other;
+        if let Some((packed, len)) = found {
+            block.values.push(packed);
+            block.edges.push(number);
+            *walk = Walk { rest: &after[len..], candidate: edge.next, has_ended: false };
+        }
+        Some(())
+    }
+
+    /// Appends the id, the source and the type, as far as the format has no fields for them.
+    #[inline(never)]
+    fn push_implicit_names(
+        &mut self,
+        block: &mut Block,
+        automaton: &Automaton,
+        input: &RecordInput<'_>,
+    ) {
+        let Some(format) = automaton.format(input.format) else { return };
+        let lacks = |role: Role| format.paths[role as usize].is_none();
+        match input.id {
+            _ if !lacks(Role::Id) => {}
+            Unnamed { prefix: "", number: Some(number) } => {
+                self.push(block, FieldValue::Integer(number.cast_signed()));
+            }
+            id => self.push_name(block, &id.id()),
+        }
+        for (role, name) in [(Role::Source, input.source), (Role::Type, input.event_type)] {
+            if lacks(role) {
+                self.push_name(block, name);
+            }
+        }
+    }
+
+    /// Reads a string of up to 16 plain ASCII characters.
+    #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
+    #[inline(always)]
+    fn short_text(&mut self, block: &mut Block, window: &ValueWindow) -> Option<MatchedValue> {
+        let lanes = &window.as_chunks().0[0];
+        let len = simd::plain(lanes, true).min(LANES);
+        if window[len] != b'"' {
+            return None;
+        }
+        let code = self.texts.intern_short(&mut block.texts, lanes, len);
+        Some((PackedValue::of_index(TEXT, code), len))
+    }
+
+    /// Reads any string. `inside` is the end of `edge`, and begins after the quote.
+    #[inline(never)]
+    fn any_string(
+        &mut self,
+        block: &mut Block,
+        edge: &[u8],
+        inside: &[u8],
+        may_recur: bool,
+    ) -> Option<MatchedValue> {
+        let mut len = plain_ascii(inside);
+        if inside.get(len) != Some(&b'"') {
+            let quoted = edge.get(edge.len().checked_sub(inside.len() + 1)?..)?;
+            let (quoted_len, is_plain) = string_len(quoted)?;
+            len = quoted_len - 2;
+            if !is_plain {
+                return Some((self.pack(block, FieldValue::Json(&quoted[..quoted_len])), len));
+            }
+        }
+        let text = &inside[..len];
+        Some((
+            if may_recur {
+                self.pack(block, FieldValue::Text(text))
+            } else {
+                block.unique_text(text)
+            },
+            len,
+        ))
+    }
+
+    /// Reads a number, a literal or an array. Strings have edges of their own, and so have most objects.
+    #[inline(never)]
+    fn other(
+        &mut self,
+        block: &mut Block,
+        bytes: &[u8],
+        is_line: bool,
+        takes_objects: bool,
+    ) -> Option<MatchedValue> {
+        let len = match bytes {
+            [b'n', b'u', b'l', b'l', ..] | [b't', b'r', b'u', b'e', ..] => 4,
+            [b'{', ..] if !takes_objects => return None,
+            [b'"' | ..=b' ', ..] => return None,
+            _ => value_len(bytes, MAX_VALUE_DEPTH)?,
+        };
+        let json = &bytes[..len];
+        if is_line && matches!(json, [b'[' | b'{', ..]) && memchr::memchr(b'\n', json).is_some() {
+            return None;
+        }
+        let value = parse_integer(json).map_or(FieldValue::Json(json), FieldValue::Integer);
+        Some((self.pack(block, value), len))
+    }
+
+    #[inline(never)]
+    fn any_moment(&mut self, block: &mut Block, bytes: &[u8]) -> Option<MatchedValue> {
+        let mut window = [0; VALUE_BYTES];
+        window[..=MOMENT_BYTES].copy_from_slice(bytes.get(..=MOMENT_BYTES)?);
+        self.moment(block, &window)
+    }
+
+    /// Reads a time that is written as [`Timestamp`] prints milliseconds. Most have the minute of the one before.
+    #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
+    #[inline(always)]
+    fn moment(&mut self, block: &mut Block, window: &ValueWindow) -> Option<MatchedValue> {
+        let digits = u64::from_le_bytes(window.as_chunks().0[2]) ^ u64::from_le_bytes(*b":00.000Z");
+        // Without setting a byte's highest bit, 9 may be added to 0x76, 5 to 0x7a, and nothing to 0x7f.
+        let is_usual =
+            (digits.wrapping_add(0x7f76_7676_7f76_7a7f) | digits) & 0x8080_8080_8080_8080 == 0;
+        if !is_usual || window[MOMENT_BYTES] != b'"' {
+            return None;
+        }
+        let minute = match &self.minute {
+            Some((known, millis)) if simd::equal(&window.as_chunks().0[0], known) == 0xffff => {
+                *millis
+            }
+            _ => self.read_minute(window)?,
+        };
+        // Each byte is now its digit times ten, plus the next digit.
+        let [_, seconds, _, _, hundredths, _, last_times_ten, _] =
+            (digits * 10 + (digits >> 8)).to_le_bytes();
+        let millis = i64::from(seconds) * 1_000
+            + i64::from(hundredths) * 10
+            + i64::from(last_times_ten / 10);
+        Some((block.moment(minute + millis), MOMENT_BYTES))
+    }
+
+    #[inline(never)]
+    fn read_minute(&mut self, window: &ValueWindow) -> Option<i64> {
+        let lanes = window.as_chunks().0[0];
+        let mut text = *b"0000-00-00T00:00:00.000Z";
+        let is_as_printed =
+            |(found, usual): (&u8, &u8)| found == usual || *usual == b'0' && found.is_ascii_digit();
+        if !lanes.iter().zip(&text).all(is_as_printed) {
+            return None;
+        }
+        text[..LANES].copy_from_slice(&lanes);
+        let millis = Timestamp::from_plain(&text)?.millis();
+        self.minute = Some((lanes, millis));
+        Some(millis)
+    }
+}
+
+/// Reads an integer of up to eight digits without a sign.
+#[inline]
+fn small_integer(window: &ValueWindow) -> Option<MatchedValue> {
+    let mut number = 0;
+    for (len, byte) in window[..9].iter().enumerate() {
+        if !byte.is_ascii_digit() {
+            let is_whole =
+                matches!(byte, b',' | b'}') && (len == 1 || 1 < len && window[0] != b'0');
+            return is_whole.then_some((PackedValue::of_index(SMALL_INTEGER, number), len));
+        }
+        number = number * 10 + usize::from(byte - b'0');
+    }
+    None
+}
+
+#[inline]
+fn uuid(block: &mut Block, window: &ValueWindow) -> Option<MatchedValue> {
+    if window[UUID_BYTES] != b'"' {
+        return None;
+    }
+    Some((block.uuid(Uuid::parse(window.first_chunk()?)?), UUID_BYTES))
+}

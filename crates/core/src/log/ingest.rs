@@ -1,0 +1,219 @@
+//! Appends the records of an input without the parser, as far as the automaton knows their edges.
+//!
+//! Records are first *staged*: the matcher writes them into the last block, where they do not count yet. Their
+//! entries in the index of duplicates are then fetched together, since they are spread over memory, and the
+//! events are accepted in order. At the first record that needs more care, the block is rolled back to that record,
+//! and the reader hands it to the parser. So all refusals and notices come from one place.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::hint::black_box;
+
+use super::block::{Block, BlockEvent, EnvelopeValues, FieldValue, RecordInput};
+use super::duplicates::id_hash;
+use super::segment::OwnedSegment;
+use super::{Automaton, Gap, KindCode, Log, MOST_EVENTS, Role, Unnamed};
+use crate::hashed::TOUCHED_TOGETHER;
+use crate::input::{DEFAULT_TYPE, may_hold_json};
+use crate::{Epoch, Timestamp};
+
+/// Where the next records come from, and how they end.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RecordOrigin<'a> {
+    pub(crate) kind: KindCode,
+    pub(crate) epoch: Epoch,
+    /// The id of the first record, if its mapping has none. The next records have the next numbers.
+    pub(crate) id: Unnamed<'a>,
+    /// The most bytes in a line. None if the bytes are exactly one record.
+    pub(crate) max_line: Option<usize>,
+}
+
+/// The outcome of [`Log::ingest`].
+#[derive(Debug, Default)]
+pub(crate) struct Ingested {
+    pub(crate) records: u64,
+    /// The bytes of these records, with the ends of their lines.
+    pub(crate) bytes: usize,
+    pub(crate) gaps: Vec<Gap>,
+    /// The source and the id of the next record, if the log probably has an event with these.
+    pub(crate) repeated: Option<[String; 2]>,
+}
+
+/// The records that are staged.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Staging {
+    records: Vec<StagedRecord>,
+    /// The number of records that the last batch accepted. The next batch is at most twice as
+    /// long. So an input with many repeated events does not stage the same records again and again.
+    accepted_in_last: usize,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct StagedRecord {
+    /// Its bytes, with the end of its line.
+    len: usize,
+    hash: u64,
+    source: u32,
+    envelope: EnvelopeValues,
+}
+
+impl Log {
+    /// Appends some records at the start of `bytes`. It stops before a record that is unknown to the automaton,
+    /// repeated or unusual in any way, and may stop earlier.
+    #[inline(never)]
+    pub(crate) fn ingest(&mut self, origin: &RecordOrigin<'_>, bytes: &[u8]) -> Ingested {
+        let mut ingested = Ingested::default();
+        let kind = self.kinds.get(origin.kind);
+        let Some(format) = kind.format.filter(|_| kind.parsed_roles != 0) else { return ingested };
+        let source = &Arc::clone(&kind.name);
+        if self.check_next(origin.epoch).is_err() {
+            return ingested;
+        }
+        let is_line = origin.max_line.is_some();
+        let input =
+            RecordInput { format, id: origin.id, source, event_type: DEFAULT_TYPE, is_line };
+        self.with_last_segment(&mut |log, segment| {
+            let first = segment.entries.len();
+            let mark = segment.block.mark();
+            let is_clean = log.stage(&mut segment.block, origin, input, bytes);
+            let mut staged = core::mem::take(&mut log.staging.records);
+            // None of these lookups waits for another one.
+            black_box(
+                staged.iter().fold(0, |touched, record| touched ^ log.seen.touch(record.hash)),
+            );
+            log.accept_staged(segment, origin.epoch, &staged, &mut ingested);
+            if is_clean && ingested.repeated.is_none() {
+                log.staging.accepted_in_last = staged.len().max(log.staging.accepted_in_last);
+            } else {
+                let mark = segment.block.mark_after(segment.entries.len(), mark);
+                log.writer.roll_back(&mut segment.block, mark);
+                log.staging.accepted_in_last = segment.entries.len() - first;
+            }
+            staged.clear();
+            log.staging.records = staged;
+        });
+        ingested
+    }
+
+    /// Stages the next records. Returns false if the block has a part of one more, which could not be staged.
+    #[inline(never)]
+    fn stage(
+        &mut self,
+        block: &mut Block,
+        origin: &RecordOrigin<'_>,
+        mut input: RecordInput<'_>,
+        mut bytes: &[u8],
+    ) -> bool {
+        let count = (2 * self.staging.accepted_in_last)
+            .clamp(1, TOUCHED_TOGETHER)
+            .min(MOST_EVENTS - self.len);
+        let parsed_roles = self.kinds.get(origin.kind).parsed_roles;
+        while self.staging.records.len() < count && !bytes.is_empty() && 0 < block.room() {
+            let Some(len) = self.writer.push_record(block, &self.automaton, &input, bytes) else {
+                return false;
+            };
+            let event = block.event(block.len() - 1);
+            let (true, Some(len), Some(envelope)) = (
+                parsed_roles >> event.layout.envelope.roles & 1 == 1,
+                with_line_end(event, &bytes[len..], len, origin.max_line),
+                event.usual_envelope().or_else(|| checked_envelope(event, &self.automaton)),
+            ) else {
+                return false;
+            };
+            let source = self.source_code(block, envelope.source);
+            let hash = id_hash(self.seeds[source as usize], block.read(envelope.id));
+            self.staging.records.push(StagedRecord { len, hash, source, envelope });
+            bytes = &bytes[len..];
+            input.id.number = input.id.number.map(|number| number + 1);
+        }
+        true
+    }
+
+    /// Accepts staged records, up to one that is probably repeated.
+    #[inline(never)]
+    fn accept_staged(
+        &mut self,
+        segment: &mut OwnedSegment,
+        epoch: Epoch,
+        staged: &[StagedRecord],
+        ingested: &mut Ingested,
+    ) {
+        let has_earlier_keys = self.has_earlier_keys();
+        for StagedRecord { len, hash, source, envelope } in staged {
+            let block = &segment.block;
+            let was_before_base = has_earlier_keys
+                && self.was_before_base(self.seeds[*source as usize], block.read(envelope.id));
+            if was_before_base || !self.seen.add(*hash) {
+                ingested.repeated =
+                    Some([envelope.source, envelope.id].map(|name| block.read(name).name().into()));
+                return;
+            }
+            if let Some(number) = envelope.sequence {
+                ingested.gaps.extend(self.note_sequence(*source, number));
+            }
+            if ingested.records == 0 {
+                self.note_epoch(epoch);
+            }
+            self.chronology.note(envelope.time);
+            self.accept_in_stream(segment, envelope.subject);
+            ingested.records += 1;
+            ingested.bytes += len;
+        }
+    }
+}
+
+/// Returns the length of a record with the end of its line, if the record ends where it has to.
+#[inline]
+fn with_line_end(
+    event: BlockEvent<'_>,
+    rest: &[u8],
+    len: usize,
+    max_line: Option<usize>,
+) -> Option<usize> {
+    match (max_line, rest) {
+        (None, []) => Some(len),
+        (Some(max_line), _) if max_line < len || !event.layout.envelope.is_line => None,
+        (Some(_), [b'\n', ..]) => Some(len + 1),
+        (Some(_), [b'\r', b'\n', ..]) => Some(len + 2),
+        _ => None,
+    }
+}
+
+/// Returns any envelope that the parser would read in the same way, and without a refusal or a notice.
+#[inline(never)]
+fn checked_envelope(event: BlockEvent<'_>, automaton: &Automaton) -> Option<EnvelopeValues> {
+    let given = |role| event.field(role).filter(|value| !value.is_null());
+    let is_wrapped = |value: FieldValue<'_>| may_hold_json(value.name().as_bytes());
+    if ![Role::Id, Role::Source, Role::Type].into_iter().all(|role| event.name(role).is_name())
+        || !given(Role::Subject).is_none_or(FieldValue::is_name)
+        || event.wrapped().is_some_and(is_wrapped)
+    {
+        return None;
+    }
+    let times = event.time_format(automaton);
+    let time = match given(Role::Time) {
+        None => None,
+        Some(FieldValue::Moment(time)) => Some(time),
+        Some(FieldValue::Integer(number)) if times.suits(number) => {
+            Some(times.read_integer(number)?)
+        }
+        Some(text @ (FieldValue::Text(_) | FieldValue::Json([b'"', ..]))) => {
+            let text = text.name();
+            Some(
+                Timestamp::from_plain(text.as_bytes())
+                    .or_else(|| times.read_written(text.as_bytes()).ok())?,
+            )
+        }
+        Some(_) => return None,
+    };
+    let sequence = match given(Role::Sequence) {
+        None => None,
+        Some(FieldValue::Integer(number)) => number.try_into().ok(),
+        Some(value) if value.is_name() => value.name().parse().ok(),
+        Some(_) => return None,
+    };
+    let [id, source, subject] =
+        [Role::Id, Role::Source, Role::Subject].map(|role| event.name_value(role));
+    Some(EnvelopeValues { id, source, subject, time, sequence })
+}
