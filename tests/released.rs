@@ -192,6 +192,30 @@ fn times_are_read_as_they_were_when_the_events_were_stored() {
     assert_eq!(times.collect::<Vec<_>>(), expected);
 }
 
+fn in_blocks(name: &str) -> Vec<u8> {
+    fs::read(folder().join("../0f15bc5a").join(name)).unwrap()
+}
+
+#[test]
+fn events_in_blocks_give_the_same_views() {
+    let mut engine = empty(false);
+    engine.read_stored(&in_blocks("converted.evstored")).unwrap();
+    assert_eq!(shown(&engine), text("expected-head.txt"));
+}
+
+#[test]
+fn every_kind_of_value_in_a_block_is_read_as_its_record_is() {
+    let mut expected = with_dates();
+    let reader = Reader::new(Format::Ndjson, &Mapping::cloud_events(), "in", Limits::default());
+    expected.read(&mut reader.unwrap(), &in_blocks("untidy.ndjson"));
+
+    let mut engine = Engine::default();
+    engine.read_stored(&in_blocks("untidy.evstored")).unwrap();
+
+    assert_eq!(engine.head(), Position::new(7));
+    assert!(engine.log().after(Position::START).eq(expected.log().after(Position::START)));
+}
+
 /// Returns the version of a file, which follows the 8 bytes for its type.
 fn version(bytes: &[u8]) -> u64 {
     u64::from_le_bytes(bytes[8..16].try_into().unwrap())
