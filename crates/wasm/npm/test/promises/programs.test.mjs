@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { before, test } from "node:test";
 
@@ -25,7 +25,7 @@ function programsOf(release) {
   });
 }
 
-const releases = readdirSync(RELEASES).filter((name) => name !== "README.md");
+const releases = readdirSync(RELEASES).filter((name) => existsSync(join(RELEASES, name, "programs.md")));
 const programs = releases.flatMap(programsOf);
 
 /** Runs a script with the program `everview` on the PATH, and returns its output. */
