@@ -8,7 +8,9 @@ mod records;
 
 use std::fmt::Write as _;
 
-use everview_core::{Digest, Engine, Epoch, Format, Limits, NewEvent, Position, Reader, Rng};
+use everview_core::{
+    Digest, Engine, Epoch, Format, Limits, Mapping, NewEvent, Position, Reader, Rng,
+};
 use everview_protocol::definitions;
 
 use self::records::Generator;
@@ -134,5 +136,22 @@ fn every_transcript_is_that_of_the_earlier_engine() {
     let seeds = if std::env::var_os("EVERVIEW_FULL").is_some() { recorded.len() } else { 60 };
     for (seed, digest) in (0..).zip(&recorded[..seeds]) {
         assert_eq!(Digest::of(transcript(seed).as_bytes()).to_string(), *digest, "seed {seed}");
+    }
+}
+
+#[test]
+fn data_in_a_text_is_read_as_json_whatever_came_before() {
+    for before in ["[1]", "1", "null", r#"{"a":1}"#] {
+        let line = |id: u8, data: &str| {
+            format!("{{\"id\":\"{id}\",\"source\":\"/s\",\"type\":\"T\",\"data\":{data}}}\n")
+        };
+        let lines = line(1, before) + &line(2, r#""{\"a\":5}""#);
+        let reader = Reader::new(Format::Ndjson, &Mapping::cloud_events(), "in", Limits::default());
+        let mut engine = Engine::default();
+
+        engine.read(&mut reader.unwrap(), lines.as_bytes());
+
+        let event = engine.log().get(Position::new(2)).unwrap();
+        assert_eq!(event.data, r#"{"a":5}"#, "after {before}");
     }
 }

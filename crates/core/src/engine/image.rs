@@ -129,7 +129,7 @@ impl Engine {
 impl ImageWriter {
     /// A number that grows whenever the same events and declared table views may give another image:
     /// by other rows, or by another layout.
-    pub const FOLDING_VERSION: u32 = 2;
+    pub const FOLDING_VERSION: u32 = 3;
 
     /// Returns the next piece, or none after the last. `engine` is the one that began the image,
     /// and has not been replaced or cleared since.
