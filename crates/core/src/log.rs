@@ -168,7 +168,7 @@ struct LogIdentity;
 type EventIndex = NonZeroU32;
 
 /// The most events that a log can keep, because indexes have 32 bits.
-const MOST_EVENTS: usize = u32::MAX as usize - 1;
+const MAX_EVENTS: usize = u32::MAX as usize - 1;
 
 /// Returns the number of the last of `len` events.
 #[inline]

@@ -10,7 +10,7 @@ use super::block::{Block, FieldValue, PackedValue, RecordInput};
 use super::duplicates::id_hash;
 use super::segment::{Entry, OwnedSegment};
 use super::{
-    AppendError, EventKey, Gap, KindCode, Log, MOST_EVENTS, Record, Role, index_of, sequence_after,
+    AppendError, EventKey, Gap, KindCode, Log, MAX_EVENTS, Record, Role, index_of, sequence_after,
     version_bits,
 };
 use crate::json::{Json, quote};
@@ -205,8 +205,8 @@ impl Log {
     /// Returns an error if the log cannot keep so many more events.
     #[inline]
     pub(super) fn check_room(&self, events: usize) -> Result<(), AppendError> {
-        let has_room = events <= MOST_EVENTS - self.len;
-        if has_room { Ok(()) } else { Err(AppendError::Full { limit: MOST_EVENTS as u64 }) }
+        let has_room = events <= MAX_EVENTS - self.len;
+        if has_room { Ok(()) } else { Err(AppendError::Full { limit: MAX_EVENTS as u64 }) }
     }
 
     /// Records the epoch of the next event.

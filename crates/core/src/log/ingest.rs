@@ -13,7 +13,7 @@ use core::hint::black_box;
 use super::block::{Block, BlockEvent, EnvelopeValues, FieldValue, RecordInput};
 use super::duplicates::id_hash;
 use super::segment::OwnedSegment;
-use super::{Automaton, Gap, KindCode, Log, MOST_EVENTS, Role, Unnamed};
+use super::{Automaton, Gap, KindCode, Log, MAX_EVENTS, Role, Unnamed};
 use crate::hashed::TOUCHED_TOGETHER;
 use crate::input::{DEFAULT_TYPE, may_hold_json};
 use crate::{Epoch, Timestamp};
@@ -107,7 +107,7 @@ impl Log {
     ) -> bool {
         let count = (2 * self.staging.accepted_in_last)
             .clamp(1, TOUCHED_TOGETHER)
-            .min(MOST_EVENTS - self.len);
+            .min(MAX_EVENTS - self.len);
         let parsed_roles = self.kinds.get(origin.kind).parsed_roles;
         while self.staging.records.len() < count && !bytes.is_empty() && 0 < block.room() {
             let Some(len) = self.writer.push_record(block, &self.automaton, &input, bytes) else {

@@ -3,7 +3,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::block::{BLOCK_BYTES, BLOCK_EVENTS};
-use super::{AppendError, Log, MOST_EVENTS, Seen};
+use super::{AppendError, Log, MAX_EVENTS, Seen};
 use crate::{Epoch, NewEvent, Position};
 
 fn event(id: u64, subject: &str) -> NewEvent {
@@ -128,7 +128,7 @@ fn a_segment_ends_when_it_has_many_events_or_many_bytes() {
 
 #[test]
 fn a_log_that_is_full_refuses_what_it_could_not_find_again() {
-    let mut log = Log { len: MOST_EVENTS - 1, ..Log::new() };
+    let mut log = Log { len: MAX_EVENTS - 1, ..Log::new() };
     log.append(Epoch::new(1), &event(1, "a")).unwrap();
     let full = log.append(Epoch::new(1), &event(2, "a")).unwrap_err();
     assert_eq!(full, AppendError::Full { limit: 4_294_967_294 });

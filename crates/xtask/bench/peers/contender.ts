@@ -1,4 +1,4 @@
-// What the contenders in TypeScript share.
+// Code that the contenders in TypeScript share.
 
 // @ts-expect-error It is JavaScript.
 import { eachEvent, measure } from "../measure.mjs";

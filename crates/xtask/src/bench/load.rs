@@ -1,4 +1,4 @@
-//! What the speed of a long replay hides: a short load, and work that a load leaves for later.
+//! Measures a short load, and the work that a long load leaves for later. The speed of a replay shows neither.
 
 use std::path::Path;
 

@@ -129,7 +129,8 @@ impl Counters {
     pub(super) fn read(blob: &mut StoredReader<'_>, sources: usize) -> Result<Self, StoredError> {
         let mut epochs: Vec<(usize, Epoch)> = Vec::new();
         for _ in 0..blob.count()? {
-            let (index, epoch) = (blob.index()?, Epoch::new(blob.number()?));
+            let index = blob.index()?;
+            let epoch = Epoch::new(blob.number()?);
             let is_next = epochs.last().is_none_or(|last| last.0 < index && last.1 < epoch);
             blob.require(is_next && (!epochs.is_empty() || index == 0), "an epoch out of order")?;
             epochs.push((index, epoch));
