@@ -172,6 +172,8 @@ pub(crate) struct Dictionary {
     numbers: Vec<Value>,
     /// The last text that looked like a moment. Reading one takes long, and it often comes again.
     last_moment: Cell,
+    /// The last start of a moment that `substr` gave, after its minute and its length.
+    pub(crate) last_minute: Option<((i64, usize), Cell)>,
     number_codes: HashMap<NumberName, usize, FixedState>,
     computed: u64,
     /// The bytes by which the constants of subscriptions and lists have made it grow.
@@ -244,6 +246,7 @@ impl Dictionary {
         self.texts.truncate(mark.texts);
         self.lists.truncate(mark.lists);
         self.last_moment = Cell::NULL;
+        self.last_minute = None;
         for number in self.numbers.drain(mark.numbers..) {
             self.number_codes.remove(&number_name(&number));
         }

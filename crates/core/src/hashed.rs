@@ -4,6 +4,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::hint::black_box;
 
+use crate::pages::narrow;
+
 /// The numbers of items by their hashes, in slots of four bytes.
 ///
 /// A slot also holds some bits of the hash, so an item is hardly ever compared with a wrong one. It
@@ -186,11 +188,6 @@ const fn slot((hash, number): (u32, u32), mask: u32) -> u32 {
 /// shorter the search.
 const fn room(slots: usize) -> usize {
     slots / 4 * 3
-}
-
-/// Memory has room for far fewer than 2^32 items.
-fn narrow(number: usize) -> u32 {
-    u32::try_from(number).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]

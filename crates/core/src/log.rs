@@ -51,7 +51,7 @@ pub(crate) use arrange::EventRun;
 pub(crate) use automaton::{Automaton, EdgeId};
 #[cfg(feature = "serde")]
 pub(crate) use block::text;
-pub(crate) use block::{Block, FieldValue, PackedValue, TextMemo, json, narrow};
+pub(crate) use block::{Block, FieldValue, PackedValue, TextMemo, json};
 use block::{BlockWriter, Layout};
 use chronology::Chronology;
 pub use chronology::OutOfOrder;

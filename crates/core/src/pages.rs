@@ -6,7 +6,7 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::iter;
-use core::ops::{Index, IndexMut};
+use core::ops::{Index, IndexMut, Range};
 
 /// The number of rows in a page. In larger pages, writing to one row would copy more. With smaller
 /// ones, a copy would consist of little more than the list of its pages.
@@ -174,6 +174,17 @@ impl<T: Copy + Default> List<T> {
         (0..self.len).map(|index| self[index])
     }
 
+    /// Returns the indexes within a range at which the list has this item.
+    pub(crate) fn positions(&self, item: T, range: Range<usize>) -> impl Iterator<Item = usize>
+    where
+        T: PartialEq,
+    {
+        let pages = (range.start / PAGE..range.end.div_ceil(PAGE))
+            .filter(move |page| self.pages.get(*page).is_some_and(|page| contains(page, item)));
+        let indexes = pages.flat_map(|page| page * PAGE..(page + 1) * PAGE);
+        indexes.filter(move |index| range.contains(index) && self[*index] == item)
+    }
+
     pub(crate) fn share(&mut self, other: &Self)
     where
         T: PartialEq,
@@ -201,6 +212,23 @@ impl<T: Copy> IndexMut<usize> for List<T> {
     fn index_mut(&mut self, index: usize) -> &mut T {
         &mut own(&mut self.pages[index / PAGE])[index % PAGE]
     }
+}
+
+/// Returns an index into a list, or an offset within a block, in the four bytes in which it is stored.
+#[inline]
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "memory has room for far fewer than 2^32 items"
+)]
+pub(crate) const fn narrow(index: usize) -> u32 {
+    index as u32
+}
+
+/// WebAssembly gets the fast code for a loop only at the next call, so this is a function of its own.
+#[inline(never)]
+fn contains<T: Copy + PartialEq>(page: &[T], item: T) -> bool {
+    // Without an early return, several items are compared at once.
+    page.iter().filter(|other| **other == item).count() != 0
 }
 
 /// Returns a page that begins with `known` and is blank from there on.

@@ -8,7 +8,7 @@ use twox_hash::XxHash64;
 
 use crate::hashed::{Hashed, TOUCHED_TOGETHER, mix};
 use crate::json::starts_with;
-use crate::pages::List;
+use crate::pages::{List, narrow};
 
 /// Texts by code. Codes count from 0, in the order in which the texts were added.
 #[derive(Debug, Clone, Default)]
@@ -182,7 +182,8 @@ impl Layer {
         let Self { chunks, places, codes } = self;
         let (next, bytes) = (places.len(), |code: u32| bytes_at(chunks, places[code as usize]));
         let is_it = |code| is_same(bytes(code), text.as_bytes());
-        if let Some(known) = codes.add((hash, code(next)), is_it, |code| self::hash(bytes(code))) {
+        if let Some(known) = codes.add((hash, narrow(next)), is_it, |code| self::hash(bytes(code)))
+        {
             return known as usize;
         }
         places.push(store(chunks, text));
@@ -197,7 +198,7 @@ impl Layer {
     fn truncate(&mut self, len: usize) {
         let Self { chunks, places, codes } = self;
         while places.len() > len {
-            let last = code(places.len() - 1);
+            let last = narrow(places.len() - 1);
             let hash_of = |code: u32| hash_at(chunks, places[code as usize]);
             codes.remove((hash_of(last), last), hash_of);
             match places.pop() {
@@ -262,11 +263,6 @@ fn store(chunks: &mut Vec<String>, text: &str) -> TextSpan {
     chunk.push_str(text);
     let len = if is_whole { WHOLE } else { u16::try_from(text.len()).unwrap_or(WHOLE) };
     TextSpan { chunk: u32::try_from(index).unwrap_or(u32::MAX), start, len }
-}
-
-/// Returns a number as a code. Memory has room for far fewer than 2^32 texts.
-fn code(number: usize) -> u32 {
-    u32::try_from(number).unwrap_or(u32::MAX)
 }
 
 #[inline(never)]

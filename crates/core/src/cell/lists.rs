@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use super::pieces::{Pieces, PiecesMark};
 use crate::hashed::Hashed;
-use crate::pages::List;
+use crate::pages::{List, narrow};
 use crate::text::hash;
 
 /// A shorter text takes no more memory by itself than as a stretch.
@@ -162,9 +162,4 @@ impl Lists {
     pub(super) fn memory(&self) -> usize {
         self.bytes + self.stretches.memory() + self.codes.memory() + self.pieces.memory()
     }
-}
-
-/// Memory has room for far fewer than 2^32 lists.
-fn narrow(number: usize) -> u32 {
-    u32::try_from(number).unwrap_or(u32::MAX)
 }

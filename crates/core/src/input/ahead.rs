@@ -37,6 +37,7 @@ impl Reader {
 
     /// Detects the formats from the first records in `next`. `is_end` says that the input ends
     /// after these bytes.
+    #[inline(never)]
     pub(crate) fn look_ahead(&mut self, next: &[u8], is_end: bool) {
         let is_table = self.format == Format::Csv;
         let time = &self.roles.paths()[Role::Time as usize];

@@ -190,6 +190,7 @@ impl Framer {
     }
 
     /// Keeps the beginning of a record for the next chunk, unless it is too long already.
+    #[inline(never)]
     fn carry_over(&mut self, part: &[u8], sink: &mut impl PieceSink) {
         if self.skipping {
             return;

@@ -312,6 +312,7 @@ impl Roles {
         })
     }
 
+    #[inline(never)]
     fn record<'a>(
         &self,
         raw: &'a str,

@@ -39,12 +39,14 @@ fn structure(text: &str) -> Option<String> {
 }
 
 /// Returns true if the content type of an event is JSON or missing.
+#[inline(never)]
 fn is_json_type(event: Json<'_>) -> bool {
     let content_type = event.get("datacontenttype").and_then(Json::as_str);
     content_type.is_none_or(|name| name.to_ascii_lowercase().contains("json"))
 }
 
 /// Returns an event with its `data_base64` replaced by `data`, if it holds JSON.
+#[inline(never)]
 fn with_data(record: &str) -> Option<String> {
     let event = Json::from_checked(record);
     let mut members = event.members();
@@ -60,6 +62,7 @@ fn with_data(record: &str) -> Option<String> {
 }
 
 /// Decodes a text from base64, in the usual or the URL-safe alphabet.
+#[inline(never)]
 fn decoded(base64: &str) -> Option<String> {
     let digits = base64.trim_ascii().trim_end_matches('=').as_bytes();
     let mut out = Vec::with_capacity(digits.len() / 4 * 3 + 2);

@@ -18,6 +18,7 @@ impl Reader {
         self.look_ahead(next, is_end);
     }
 
+    #[inline(never)]
     fn complete(&mut self, next: &[u8], is_end: bool) {
         let mut first = Sampled { records: Vec::new(), count: 1 };
         let mut ahead = self.clone();

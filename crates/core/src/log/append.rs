@@ -8,7 +8,7 @@ use alloc::sync::Arc;
 use super::automaton::FormatId;
 use super::block::{Block, FieldValue, PackedValue, RecordInput};
 use super::duplicates::id_hash;
-use super::segment::{Entry, OwnedSegment};
+use super::segment::{Entry, OpenSegment};
 use super::{
     AppendError, EventKey, Gap, KindCode, Log, MAX_EVENTS, Record, Role, index_of, sequence_after,
     version_bits,
@@ -120,7 +120,7 @@ impl Log {
     pub(super) fn push_record(&mut self, format: Option<FormatId>, record: &Record<'_>) {
         self.chronology.note(record.time);
         self.with_last_segment(&mut |log, segment| {
-            let block = &mut segment.block;
+            let block = &mut *segment.block;
             let is_matched = format.is_some_and(|format| {
                 log.match_record(block, format, record) || {
                     // If a limit stops it, the edges that are there may still do.
@@ -236,14 +236,14 @@ impl Log {
     }
 
     /// Makes the first event of the writer's block that has no entry the next one of the log.
-    pub(super) fn accept_next(&mut self, segment: &mut OwnedSegment) {
+    pub(super) fn accept_next(&mut self, segment: &mut OpenSegment<'_>) {
         let subject = segment.block.event(segment.entries.len()).name_value(Role::Subject);
         self.accept_in_stream(segment, subject);
     }
 
     /// Does the same, for a caller that has the value of the event's stream.
     #[inline]
-    pub(super) fn accept_in_stream(&mut self, segment: &mut OwnedSegment, subject: PackedValue) {
+    pub(super) fn accept_in_stream(&mut self, segment: &mut OpenSegment<'_>, subject: PackedValue) {
         let (layout, _) = segment.block.locate(segment.entries.len());
         let event_type =
             segment.types.get(layout).copied().unwrap_or_else(|| self.add_layout_type(segment));
@@ -252,13 +252,13 @@ impl Log {
             .writer
             .streams
             .get(subject)
-            .unwrap_or_else(|| self.new_stream_code(&segment.block, subject));
+            .unwrap_or_else(|| self.new_stream_code(segment.block, subject));
         segment.entries.push(self.next_of(stream));
     }
 
     /// Finds the code of the type for a layout, whose first event is the next one.
     #[inline(never)]
-    fn add_layout_type(&mut self, segment: &mut OwnedSegment) -> u32 {
+    fn add_layout_type(&mut self, segment: &mut OpenSegment<'_>) -> u32 {
         let code =
             self.types.add_value(segment.block.event(segment.entries.len()).name(Role::Type));
         segment.types.push(code);

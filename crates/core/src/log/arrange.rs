@@ -79,7 +79,7 @@ impl Log {
                     for index in within {
                         self.with_last_segment(&mut |log, last| {
                             let event = segment.block.event(index);
-                            log.writer.copy(&mut last.block, event, event.edges());
+                            log.writer.copy(last.block, event, event.edges());
                             log.accept_next(last);
                         });
                     }

@@ -12,7 +12,7 @@ use core::hint::black_box;
 
 use super::block::{Block, BlockEvent, EnvelopeValues, FieldValue, RecordInput};
 use super::duplicates::id_hash;
-use super::segment::OwnedSegment;
+use super::segment::OpenSegment;
 use super::{Automaton, Gap, KindCode, Log, MAX_EVENTS, Role, Unnamed};
 use crate::hashed::TOUCHED_TOGETHER;
 use crate::input::{DEFAULT_TYPE, may_hold_json};
@@ -76,7 +76,7 @@ impl Log {
         self.with_last_segment(&mut |log, segment| {
             let first = segment.entries.len();
             let mark = segment.block.mark();
-            let is_clean = log.stage(&mut segment.block, origin, input, bytes);
+            let is_clean = log.stage(segment.block, origin, input, bytes);
             let mut staged = core::mem::take(&mut log.staging.records);
             // None of these lookups waits for another one.
             black_box(
@@ -87,7 +87,7 @@ impl Log {
                 log.staging.accepted_in_last = staged.len().max(log.staging.accepted_in_last);
             } else {
                 let mark = segment.block.mark_after(segment.entries.len(), mark);
-                log.writer.roll_back(&mut segment.block, mark);
+                log.writer.roll_back(segment.block, mark);
                 log.staging.accepted_in_last = segment.entries.len() - first;
             }
             staged.clear();
@@ -134,14 +134,14 @@ impl Log {
     #[inline(never)]
     fn accept_staged(
         &mut self,
-        segment: &mut OwnedSegment,
+        segment: &mut OpenSegment<'_>,
         epoch: Epoch,
         staged: &[StagedRecord],
         ingested: &mut Ingested,
     ) {
         let has_earlier_keys = self.has_earlier_keys();
         for StagedRecord { len, hash, source, envelope } in staged {
-            let block = &segment.block;
+            let block = &*segment.block;
             let was_before_base = has_earlier_keys
                 && self.was_before_base(self.seeds[*source as usize], block.read(envelope.id));
             if was_before_base || !self.seen.add(*hash) {

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::ops::Deref;
 
 use super::block::{BLOCK_EVENTS, BlockMark};
-use super::segment::{OwnedSegment, Segment};
+use super::segment::{OpenSegment, Segment};
 use super::{AppendError, Log};
 use crate::Position;
 use crate::cold::{ColdError, ColdStorage, Extent};
@@ -188,7 +188,10 @@ impl Log {
 
     /// Lets a function add events to the last segment, or to a new one if that is full. The segment is out of the
     /// log meanwhile, so the function must not read events from the log.
-    pub(super) fn with_last_segment(&mut self, add: &mut dyn FnMut(&mut Self, &mut OwnedSegment)) {
+    pub(super) fn with_last_segment(
+        &mut self,
+        add: &mut dyn FnMut(&mut Self, &mut OpenSegment<'_>),
+    ) {
         if self.room() == 0 {
             let segment = match self.parts.last_mut().map(|part| &mut part.place) {
                 Some(SegmentLocation::Here(last)) => Segment::after(last),
@@ -199,22 +202,16 @@ impl Log {
         self.change_last_segment(add);
     }
 
-    fn change_last_segment(&mut self, change: &mut dyn FnMut(&mut Self, &mut OwnedSegment)) {
-        let mut segment = OwnedSegment::default();
-        self.swap_last_segment(&mut segment);
-        change(self, &mut segment);
-        if segment.entries.is_empty() {
-            self.parts.pop();
-        } else {
+    fn change_last_segment(&mut self, change: &mut dyn FnMut(&mut Self, &mut OpenSegment<'_>)) {
+        let Some(mut part) = self.parts.pop() else { return };
+        if let SegmentLocation::Here(last) = &mut part.place {
+            change(self, &mut Rc::make_mut(last).open());
+            if last.len() == 0 {
+                return;
+            }
             self.writer.note_use();
-            self.swap_last_segment(&mut segment);
         }
-    }
-
-    fn swap_last_segment(&mut self, other: &mut OwnedSegment) {
-        if let Some(LogPart { place: SegmentLocation::Here(last), .. }) = self.parts.last_mut() {
-            Rc::make_mut(last).swap(other);
-        }
+        self.parts.push(part);
     }
 
     /// Adds a segment whose first event has this index.
@@ -290,7 +287,7 @@ impl Log {
             && let kept = events - first
             && kept < last.len()
         {
-            self.change_last_segment(&mut |log, OwnedSegment { block, entries, types }| {
+            self.change_last_segment(&mut |log, OpenSegment { block, entries, types }| {
                 let mark = block.mark_after(kept, BlockMark::default());
                 log.writer.roll_back(block, mark);
                 entries.truncate(kept);

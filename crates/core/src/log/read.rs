@@ -8,6 +8,9 @@ use super::{Automaton, Log, Role};
 use crate::json::Json;
 use crate::{Epoch, Event, Position, Timestamp};
 
+/// The room with which the text of a record begins. Growing to it from nothing would take longer than the writing.
+const USUAL_RECORD_BYTES: usize = 256;
+
 /// Buffers for the texts of an event. They are reused from event to event.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct EventText {
@@ -100,6 +103,7 @@ impl Log {
         let entry = *segment.entries.get(within)?;
         let event = segment.block.event(within);
         into.raw.clear();
+        into.raw.reserve(USUAL_RECORD_BYTES);
         into.data = event.write_record(&self.automaton, &mut into.raw);
         into.id.clear();
         event.name(Role::Id).write_name(&mut into.id);

@@ -6,9 +6,8 @@
 use twox_hash::XxHash64;
 
 use super::DUPLICATE_WINDOW;
-use super::block::narrow;
 use crate::hashed::Hashed;
-use crate::pages::List;
+use crate::pages::{List, narrow};
 
 /// The largest window. The numbers of more events would not fit into the index.
 const MAX_WINDOW: usize = 1 << 31;
@@ -138,7 +137,8 @@ impl<K: SeenKey> Seen<K> {
         let is_it = |place: usize| self.keys[place] == key && is_it(back(place));
         let indexed = self.places.find(key.index_hash(), |place| is_it(place as usize));
         let place = indexed.map(|place| place as usize);
-        place.or_else(|| (self.len - self.lag..self.len).find(|place| is_it(*place))).map(back)
+        let scan = || self.keys.positions(key, self.len - self.lag..self.len).find(|it| is_it(*it));
+        if self.lag == 0 { place } else { place.or_else(scan) }.map(back)
     }
 
     /// Adds a key, unless an equal one is there. Returns true if it was added.

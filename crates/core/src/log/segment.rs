@@ -30,7 +30,15 @@ pub(crate) struct Entry {
     pub(super) back: u32,
 }
 
-/// The parts of a segment, owned. So they can be changed without counting references, and go to another thread.
+/// The parts of a segment, while events are added. They are changed without counting references.
+#[derive(Debug)]
+pub(super) struct OpenSegment<'a> {
+    pub(super) block: &'a mut Block,
+    pub(super) entries: &'a mut Vec<Entry>,
+    pub(super) types: &'a mut Vec<u32>,
+}
+
+/// The parts of a segment, owned, so that they can go to another thread.
 #[derive(Debug, Default)]
 pub(super) struct OwnedSegment {
     pub(super) block: Block,
@@ -71,12 +79,11 @@ impl Segment {
         self.types[self.block.locate(index).0]
     }
 
-    /// Exchanges the content with that of an owned segment. The block is copied first if it is shared.
-    pub(super) fn swap(&mut self, other: &mut OwnedSegment) {
-        core::mem::swap(Rc::make_mut(&mut self.block), &mut other.block);
-        core::mem::swap(&mut self.entries, &mut other.entries);
-        core::mem::swap(&mut self.types, &mut other.types);
-        self.written = OnceCell::new();
+    /// Returns the parts for a change. The block is copied first if it is shared.
+    pub(super) fn open(&mut self) -> OpenSegment<'_> {
+        self.written.take();
+        let block = Rc::make_mut(&mut self.block);
+        OpenSegment { block, entries: &mut self.entries, types: &mut self.types }
     }
 
     pub(super) fn memory(&self) -> usize {

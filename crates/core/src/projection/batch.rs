@@ -13,7 +13,8 @@ use super::field::Paths;
 use super::scope::{EventNames, StreamCells};
 use crate::cell::{Cell, Dictionary};
 use crate::json::Json;
-use crate::log::{Block, EdgeId, EventText, FieldValue, PackedValue, TextMemo, json, narrow};
+use crate::log::{Block, EdgeId, EventText, FieldValue, PackedValue, TextMemo, json};
+use crate::pages::narrow;
 use crate::upcast::{Lifted, Upcasters};
 use crate::{Log, Position, Timestamp, UpcastError, Value};
 

@@ -367,6 +367,7 @@ impl Aggregates {
     }
 
     /// Appends the results of a group to `row`.
+    #[inline(never)]
     pub(super) fn results(
         &self,
         group: Slot,

@@ -123,6 +123,7 @@ impl Overs {
     }
 
     /// Replaces a row, or removes it if `after` is `None`. [`Overs::finish`] shows it.
+    #[inline(never)]
     pub(super) fn put(
         &mut self,
         slot: Slot,
@@ -163,6 +164,7 @@ impl Overs {
 
     /// Computes the values that the changes reach, and shows the rows with other values. The first
     /// `columns` cells of a row are those of the result.
+    #[inline(never)]
     pub(super) fn finish(
         &mut self,
         rows: &ResultCells,

@@ -225,6 +225,7 @@ impl ResultRows {
     }
 
     /// Adds a row to the orders or removes it, and updates the rows that are shown.
+    #[inline(never)]
     fn enter_or_leave(&mut self, branch: usize, change: Shown, context: &mut QueryContext<'_>) {
         let QueryContext { table, dictionary, .. } = context;
         let has_hidden_order = self.order.is_some() && self.terms().is_none();

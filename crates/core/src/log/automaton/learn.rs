@@ -14,8 +14,9 @@ use super::{
 };
 use crate::TimeFormat;
 use crate::json::{MAX_DEPTH, string_len, value_len};
-use crate::log::block::{json, narrow, read_time, text};
+use crate::log::block::{json, read_time, text};
 use crate::log::{EnvelopePaths, Role};
+use crate::pages::narrow;
 use crate::simd::LANES;
 
 /// The most edges, fields, and bytes of their texts. From three quarters on, every object that needs more

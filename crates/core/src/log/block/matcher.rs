@@ -156,8 +156,8 @@ impl BlockWriter {
             rest = &rest[usize::from(edge.len) + len..];
             candidate = edge.next;
         }
-        block.values.extend_from_slice(&self.steps.values[..count]);
-        block.edges.extend_from_slice(&self.steps.edges[..count + usize::from(walk.has_ended)]);
+        append_steps(&mut block.values, &self.steps.values, count);
+        append_steps(&mut block.edges, &self.steps.edges, count + usize::from(walk.has_ended));
         walk.rest = rest;
         walk.candidate = candidate;
     }
@@ -337,6 +337,22 @@ impl BlockWriter {
         let millis = Timestamp::from_plain(&text)?.millis();
         self.minute = Some((lanes, millis));
         Some(millis)
+    }
+}
+
+/// Appends the first `count` items of a buffer. In WebAssembly, a copy of a variable length is a call into the host,
+/// while one of a small fixed length takes a few instructions.
+#[expect(clippy::inline_always, reason = "it is part of the hot loop")]
+#[inline(always)]
+fn append_steps<T: Copy>(column: &mut Vec<T>, buffer: &[T; BUFFERED_STEPS], count: usize) {
+    const FEW: usize = 12;
+    match buffer.first_chunk::<FEW>() {
+        Some(few) if count <= FEW => {
+            let end = column.len() + count;
+            column.extend(*few);
+            column.truncate(end);
+        }
+        _ => column.extend_from_slice(&buffer[..count]),
     }
 }
 

@@ -3,8 +3,8 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::value::narrow;
 use crate::hashed::mix;
+use crate::pages::narrow;
 use crate::simd::{LANES, Lanes};
 use crate::text::{hash, is_same};
 
@@ -31,6 +31,14 @@ impl TextTable {
     #[inline]
     pub(super) fn get(&self, code: usize) -> &[u8] {
         &self.bytes[self.start(code)..self.ends[code] as usize]
+    }
+
+    /// Returns 16 bytes that begin with a text, and its length, if it is short and not at the very end.
+    #[inline]
+    pub(super) fn short(&self, code: usize) -> Option<(&Lanes, usize)> {
+        let start = self.start(code);
+        let len = self.ends[code] as usize - start;
+        Some((self.bytes[start..].first_chunk().filter(|_| len <= LANES)?, len))
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &[u8]> {

@@ -7,6 +7,7 @@ use core::fmt::Write as _;
 
 use super::uuid::Uuid;
 use crate::json::Json;
+use crate::pages::narrow;
 use crate::time::TEXT_BYTES;
 use crate::{TimeFormat, Timestamp};
 
@@ -66,13 +67,6 @@ impl PackedValue {
     pub(crate) fn small_integer(self) -> Option<i64> {
         (self.tag() == SMALL_INTEGER).then_some(self.number())
     }
-}
-
-/// Returns an index or an offset within a block.
-#[inline]
-#[expect(clippy::cast_possible_truncation, reason = "a block has far fewer than 2^32 of anything")]
-pub(crate) const fn narrow(index: usize) -> u32 {
-    index as u32
 }
 
 /// A value of a block, looked up in the block's tables.

@@ -11,6 +11,7 @@ use super::{
     Block, BlockEvent, EnvelopeOffsets, FieldValue, LAYOUT_BITS, Layout, PackedValue, TextMemo,
     Uuid, narrow, parse_integer,
 };
+use crate::hashed::mix;
 use crate::json::{plain_bytes, quote};
 use crate::log::automaton::{EdgeId, MemberSet};
 use crate::log::{Record, Role};
@@ -162,6 +163,7 @@ impl BlockWriter {
     }
 
     /// Adds a value to the tables, if it needs an entry there.
+    #[inline]
     pub(super) fn pack(&mut self, block: &mut Block, value: FieldValue<'_>) -> PackedValue {
         match value {
             FieldValue::Integer(number) => block.integer(number),
@@ -222,9 +224,14 @@ impl BlockWriter {
         let first_value = block.values.len();
         let id = event.layout.envelope.of(Role::Id);
         for (offset, value) in event.values.iter().enumerate() {
-            let value = match event.block.read(*value) {
-                FieldValue::Text(text) if offset == id => block.unique_text(text),
-                value => self.pack(block, value),
+            let short = (value.tag() == TEXT).then(|| event.block.texts.short(value.index()));
+            let value = match (event.block.read(*value), short.flatten()) {
+                (FieldValue::Text(text), _) if offset == id => block.unique_text(text),
+                (_, Some((lanes, len))) => PackedValue::of_index(
+                    TEXT,
+                    self.texts.intern_short(&mut block.texts, lanes, len),
+                ),
+                (value, None) => self.pack(block, value),
             };
             block.values.push(value);
         }
@@ -258,7 +265,11 @@ impl BlockWriter {
         let mut candidate =
             self.layouts.get(layout_slot(edges)).map_or(usize::MAX, |code| usize::from(*code));
         let mut same_edges = None;
-        if block.layouts.get(candidate).is_some_and(|known| block.edges_of(known) == edges) {
+        if block
+            .layouts
+            .get(candidate)
+            .is_some_and(|known| is_same_walk(block.edges_of(known), edges))
+        {
             same_edges = Some(candidate);
             while let Some(known) = block.layouts.get(candidate) {
                 if values.get(known.envelope.of(Role::Type)) == Some(&known.event_type) {
@@ -318,14 +329,28 @@ impl BlockWriter {
     }
 }
 
+/// Returns four edges as one number.
+#[inline]
+fn word(edges: [EdgeId; 4]) -> u64 {
+    let [a, b, c, d] = edges.map(u64::from);
+    a | b << 16 | c << 32 | d << 48
+}
+
+/// Compares four edges at a time. In WebAssembly, `==` would compare them byte by byte.
+#[inline]
+fn is_same_walk(a: &[EdgeId], b: &[EdgeId]) -> bool {
+    let (a_words, a_rest) = a.as_chunks();
+    let (b_words, b_rest) = b.as_chunks();
+    a.len() == b.len()
+        && a_words.iter().zip(b_words).all(|(a, b)| word(*a) == word(*b))
+        && a_rest.iter().zip(b_rest).all(|(a, b)| a == b)
+}
+
 /// Returns the place of these edges in the cache of layouts.
 #[inline]
 fn layout_slot(edges: &[EdgeId]) -> usize {
-    let mix = |hash: u32, part: u32| (hash ^ part).wrapping_mul(0x9e37_79b1);
-    let (pairs, last) = edges.as_chunks();
-    let pairs = pairs.iter().map(|[first, second]| u32::from(*first) | u32::from(*second) << 16);
-    let hash = pairs.fold(last.first().map_or(0, |edge| u32::from(*edge)), |hash, pair| {
-        mix(hash.rotate_left(15), pair)
-    });
-    (hash >> (32 - CACHED_LAYOUT_BITS)) as usize
+    let (words, rest) = edges.as_chunks();
+    let start = rest.iter().fold(0, |start, edge| start << 16 | u64::from(*edge));
+    let hash = words.iter().fold(mix(start), |hash, edges| mix(hash ^ word(*edges)));
+    (hash >> (64 - CACHED_LAYOUT_BITS)) as usize
 }

@@ -11,8 +11,7 @@ use crate::log::automaton::EdgeId;
 use crate::log::duplicates::id_hash;
 use crate::log::kinds::split_input;
 use crate::log::parts::SegmentLocation;
-use crate::log::segment::OwnedSegment;
-use crate::log::{Block, KindCode, Log, Role, sequence_after};
+use crate::log::{Block, KindCode, Log, Role, Segment, sequence_after};
 
 /// The epochs and sequence numbers of stored events, by the indexes of the events.
 pub(super) struct Counters {
@@ -110,17 +109,18 @@ impl Log {
         blob.require(bytes.is_empty(), "bytes after a block")?;
         blob.require(self.check_room(block.len()).is_ok(), "more events than a log may have")?;
         let first = self.len;
-        let mut segment =
-            OwnedSegment { entries: Vec::with_capacity(block.len()), block, types: Vec::new() };
+        let entries = Vec::with_capacity(block.len());
+        let mut whole = Segment { block: block.into(), entries, ..Segment::default() };
+        let mut segment = whole.open();
         for index in 0..segment.block.len() {
             let event = segment.block.event(index);
-            let source = self.source_code(&segment.block, event.name_value(Role::Source));
+            let source = self.source_code(segment.block, event.name_value(Role::Source));
             self.seen.push(id_hash(self.seeds[source as usize], event.name(Role::Id)));
             let subject = event.name_value(Role::Subject);
             self.accept_in_stream(&mut segment, subject);
         }
         self.writer.note_use();
-        self.push_part(first, SegmentLocation::Here(Rc::new(segment.into())));
+        self.push_part(first, SegmentLocation::Here(Rc::new(whole)));
         Ok(())
     }
 }

@@ -18,6 +18,7 @@ use columns::TableColumns;
 
 impl Declared {
     /// Compiles the definition of `view`. Its paths into the event's data get slots in `paths`.
+    #[inline(never)]
     pub(crate) fn compile(
         view: &str,
         definition: &TableDefinition,

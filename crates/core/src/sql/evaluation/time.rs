@@ -39,9 +39,17 @@ impl Function {
         else {
             return None;
         };
+        // Rows are mostly in the order of their times, so the next one often has the same minute.
+        let minute = time.micros().div_euclid(60_000_000);
+        let key = (length <= "2026-01-02T10:00".len()).then_some((minute, length));
+        if let Some((_, cell)) = dictionary.last_minute.filter(|(known, _)| Some(*known) == key) {
+            return Some(cell);
+        }
         let mut buffer = [0; TEXT_BYTES];
         let text = time.write_bytes(&mut buffer);
-        Some(dictionary.text_bytes(text.get(..length).unwrap_or(text)))
+        let cell = dictionary.text_bytes(text.get(..length).unwrap_or(text));
+        dictionary.last_minute = key.map(|key| (key, cell));
+        Some(cell)
     }
 
     /// Evaluates a function of moments. Other functions return `None`.

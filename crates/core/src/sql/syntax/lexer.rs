@@ -127,6 +127,7 @@ fn is_fraction(text: &str, at: usize) -> bool {
         && !text[..at].ends_with(|c: char| c.is_alphanumeric() || "_\"`])".contains(c))
 }
 
+#[inline(never)]
 fn number(text: &str, at: &mut usize) -> Result<String, SqlError> {
     let bytes = text.as_bytes();
     let start = *at;
