@@ -9,6 +9,7 @@ mod changeover;
 mod checkpoint;
 mod chronology;
 mod corrections;
+mod deferred;
 mod define;
 mod deriving;
 mod diff;
@@ -70,6 +71,7 @@ pub use build::{Progress, Rehearsal};
 pub use capsule::{Capsule, CapsuleError, Divergence};
 pub use changeover::Changeover;
 use checkpoint::Checkpoints;
+use deferred::DeferredPast;
 pub use diff::Diff;
 pub use doubt::Doubt;
 pub use fork::{CompareError, Edit, ForkError};
@@ -214,6 +216,10 @@ struct Views {
     upcasters: Upcasters,
     retaining: Retaining,
     checkpoints: Checkpoints,
+    /// The events of a long load that have no history yet, if there are any.
+    deferred: Option<Box<DeferredPast>>,
+    /// True once [`Engine::thin`] was called with a storage. No history is deferred then.
+    is_spilling: bool,
     /// The most refused events to keep for each view.
     kept: usize,
     budget: ViewBudget,
@@ -376,6 +382,7 @@ impl Engine {
     /// Undoes the events after a position in all views, including those that are being built and
     /// the previous ones. Returns false if the data for that could not be read back.
     fn rewind_views(&mut self, position: Position) -> bool {
+        self.require_past(position);
         if self.failure().is_some() {
             return false;
         }

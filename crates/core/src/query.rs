@@ -275,9 +275,9 @@ impl Query {
         self.errors.clone_from(&kept.errors);
     }
 
-    /// Returns true if a source has rows or changes for [`Query::take`].
-    pub(crate) const fn waits_for(&self, source: &Table) -> bool {
-        self.is_new || source.has_changes()
+    /// Returns true if the source with the number `input` has rows or changes for [`Query::take`].
+    pub(crate) fn waits_for(&self, input: usize, source: &Table) -> bool {
+        self.is_new || source.changes().any(|change| affects(self.columns_of(input), change))
     }
 
     /// Takes in the net changes of the source with the number `input`. The first time, takes all
@@ -309,12 +309,7 @@ impl Query {
         let mut context =
             QueryContext { table: output.table, dictionary: output.dictionary, errors, work: 0 };
         let reads = core::mem::take(&mut branch.reads[input]);
-        let changes = changes.filter(|(_, before, after)| match (before, after) {
-            (Some(before), Some(after)) => {
-                reads.iter().any(|column| before[*column] != after[*column])
-            }
-            _ => true,
-        });
+        let changes = changes.filter(|change| affects(&reads, *change));
         if branch.joins.is_empty() {
             for (number, (slot, before, after)) in (1_usize..).zip(changes) {
                 let change = StreamChange { slot, key: source.key(slot), before, after };
@@ -352,8 +347,8 @@ impl Query {
         Ok(())
     }
 
-    /// Updates the result with the changes that were taken in.
-    pub(crate) fn finish(&mut self, output: &mut QueryOutput<'_>) -> Result<(), OverBudget> {
+    /// Updates the result with the changes that were taken in. Returns the [bytes](Query::bytes) that it takes now.
+    pub(crate) fn finish(&mut self, output: &mut QueryOutput<'_>) -> Result<u64, OverBudget> {
         let QueryOutput { table, dictionary, budget } = output;
         let (errors, before) = (Rc::make_mut(&mut self.errors), dictionary.computed());
         let mut context = QueryContext { table, dictionary, errors, work: 0 };
@@ -364,11 +359,8 @@ impl Query {
         self.work += context.work;
         self.computed += dictionary.computed() - before;
         self.is_new = false;
-        if self.bytes(table) > *budget {
-            Err(OverBudget::Memory { bytes: *budget })
-        } else {
-            Ok(())
-        }
+        let bytes = self.bytes(table);
+        if bytes > *budget { Err(OverBudget::Memory { bytes: *budget }) } else { Ok(bytes) }
     }
 }
 
@@ -502,6 +494,14 @@ impl Branch {
             }
         }
     }
+}
+
+/// Returns true if a change adds or removes a row, or changes one of these columns.
+#[inline]
+fn affects(columns: &[usize], (_, before, after): ChangedRow<'_>) -> bool {
+    before
+        .zip(after)
+        .is_none_or(|(before, after)| columns.iter().any(|at| before[*at] != after[*at]))
 }
 
 fn apart(computed: Result<bool, EvaluateError>) -> (bool, Option<EvaluateError>) {

@@ -2,6 +2,7 @@
 
 mod aside;
 mod away;
+mod changes;
 mod cursor;
 mod digest;
 mod held;
@@ -21,6 +22,7 @@ use crate::cell::{Cell, Dictionary};
 use crate::pages::{List, Pages};
 use crate::{Digest, Key, Position, Row, Value};
 use aside::Aside;
+use changes::Changes;
 pub(crate) use cursor::{EventCursor, RowCursor};
 use digest::RowsDigest;
 pub(crate) use held::{Candidates, FROZEN, Held, HeldEffect, HeldKey, LOOSE};
@@ -102,7 +104,16 @@ pub(crate) struct TableState {
     len: usize,
     digest: Option<Digest>,
     /// The number of changes in the history that it includes.
-    applied: usize,
+    pub(crate) applied: usize,
+}
+
+/// All that folding writes to a table beside its rows and keys. A checkpoint does not have it.
+#[derive(Debug, Clone)]
+pub(crate) struct TableJournal {
+    pub(crate) history: History,
+    aside: Aside,
+    held: Held,
+    retention: Option<Retention>,
 }
 
 impl TableState {
@@ -146,58 +157,6 @@ impl FrozenRows {
     /// Returns the rows in these slots, as changes that add them.
     pub(crate) fn added(&self, slots: Range<Slot>) -> impl Iterator<Item = ChangedRow<'_>> {
         slots.filter_map(|slot| Some((slot, None, Some(self.row(slot)?))))
-    }
-}
-
-/// Rows by slot, with the cells that they had.
-#[derive(Debug, Clone, Default)]
-struct Changes {
-    slots: Vec<Slot>,
-    before: Vec<Cell>,
-}
-
-impl Changes {
-    #[inline]
-    fn iter(&self, stride: usize) -> impl Iterator<Item = (Slot, &[Cell])> {
-        self.slots.iter().copied().zip(self.before.chunks_exact(stride))
-    }
-
-    /// Adds a row as it is now, unless it was already added.
-    #[inline]
-    fn note(&mut self, slot: Slot, is_there: &mut List<bool>, cells: &Pages<Cell>) {
-        if !is_there[slot as usize] {
-            is_there[slot as usize] = true;
-            self.add(slot, cells.get(slot as usize).unwrap_or_default());
-        }
-    }
-
-    #[inline(never)]
-    fn add(&mut self, slot: Slot, before: &[Cell]) {
-        self.slots.push(slot);
-        self.before.extend_from_slice(before);
-    }
-
-    #[inline]
-    fn clear(&mut self) {
-        // Free the memory that a large change needed, because few others will need it.
-        const KEPT: usize = 1 << 12;
-        if self.slots.capacity() > KEPT {
-            *self = Self::default();
-        }
-        self.slots.clear();
-        self.before.clear();
-    }
-
-    /// Removes all rows, so that they can be noted again.
-    fn forget(&mut self, is_there: &mut List<bool>) {
-        for slot in &self.slots {
-            is_there[*slot as usize] = false;
-        }
-        self.clear();
-    }
-
-    fn memory(&self) -> usize {
-        self.slots.capacity() * size_of::<Slot>() + self.before.capacity() * size_of::<Cell>()
     }
 }
 
@@ -388,6 +347,22 @@ impl Table {
         self.digest.get_mut().set(kept.digest);
     }
 
+    pub(crate) fn journal(&self) -> TableJournal {
+        TableJournal {
+            history: self.history.clone(),
+            aside: self.aside.clone(),
+            held: self.held.clone(),
+            retention: self.retention.clone(),
+        }
+    }
+
+    pub(crate) const fn exchange_journal(&mut self, other: &mut TableJournal) {
+        core::mem::swap(&mut self.history, &mut other.history);
+        core::mem::swap(&mut self.aside, &mut other.aside);
+        core::mem::swap(&mut self.held, &mut other.held);
+        core::mem::swap(&mut self.retention, &mut other.retention);
+    }
+
     /// Shares equal data with another table, apart from the rows.
     pub(crate) fn share(&mut self, other: &Self) {
         self.history.share(&other.history);
@@ -417,18 +392,15 @@ impl Table {
             return;
         }
         let mut moved = 0;
-        for (slot, before) in touched.iter(stride) {
+        touched.retain(stride, |slot, before| {
             is_touched[slot as usize] = false;
-            let after = cells.get(slot as usize).unwrap_or_default();
-            if before == after {
-                continue;
-            }
-            settled.add(slot, before);
-            let (was, is) = (before[0] == Cell::TRUE, after[0] == Cell::TRUE);
-            *len = *len - usize::from(was) + usize::from(is);
-            moved += usize::from(was != is);
-        }
-        touched.clear();
+            let before = present(before);
+            let after = cells.get(slot as usize).and_then(present);
+            *len = *len - usize::from(before.is_some()) + usize::from(after.is_some());
+            moved += usize::from(before.is_some() != after.is_some());
+            before != after
+        });
+        core::mem::swap(touched, settled);
         self.digest.get_mut().follow(settled, stride, *len);
         if moved > 0 {
             self.settle_order(moved, dictionary);

@@ -145,6 +145,12 @@ impl<'a> Basis<'a> {
     /// Returns the streams behind the key of an error, or none if they are not known. The key of an
     /// error is made of the keys of its source rows, or of the values of its group.
     pub fn streams_of(&self, key: &[Value]) -> Option<Vec<String>> {
+        if self.engine.views.deferred.is_some() {
+            let mut whole = self.engine.clone();
+            whole.build_past(usize::MAX);
+            let basis = Basis { engine: &whole, is_in: self.is_in.clone() };
+            return whole.failure().is_none().then(|| basis.streams_of(key))?;
+        }
         let mut streams = Vec::new();
         for view in self.tables() {
             for part in key.windows(view.table.key_width().max(1)) {

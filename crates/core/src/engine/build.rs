@@ -184,6 +184,13 @@ impl Engine {
     fn build_with(&mut self, events: usize, work: u64) -> Progress {
         let target = self.timeline.folded;
         let total = target.get();
+        // The tables take their histories along, which only the present definitions can write.
+        if let Some(done) = self.building.as_ref().map(|build| build.timeline.folded.get())
+            && total <= done.saturating_add(events as u64)
+            && !self.build_past(if work == u64::MAX { usize::MAX } else { events.max(1) })
+        {
+            return Progress { done: done.min(total.saturating_sub(1)), total };
+        }
         let Some(build) = &mut self.building else { return Progress { done: total, total } };
         let events = u64::try_from(events).unwrap_or(u64::MAX);
         let done = build.timeline.folded.get().saturating_add(events).min(total);

@@ -39,6 +39,21 @@ impl Checkpoints {
         self.all.clear();
     }
 
+    /// Returns the checkpoints, and keeps only their distance.
+    pub(super) fn take(&mut self) -> Self {
+        core::mem::replace(self, Self::new(self.apart))
+    }
+
+    /// Adds later checkpoints, whose histories lacked so many earlier changes of each view.
+    pub(super) fn append(&mut self, later: Self, earlier_changes: &[usize]) {
+        for (event, mut views) in later.all {
+            for (view, changes) in views.iter_mut().zip(earlier_changes) {
+                view.table.applied += changes;
+            }
+            self.add(event, views);
+        }
+    }
+
     /// Shares equal data with the checkpoints of `others` after the same events.
     fn share(&mut self, others: &Self) {
         for (place, views) in &mut self.all {
@@ -47,7 +62,7 @@ impl Checkpoints {
         }
     }
 
-    fn add(&mut self, event: u32, views: Vec<ViewCheckpoint>) {
+    pub(super) fn add(&mut self, event: u32, views: Vec<ViewCheckpoint>) {
         self.all.insert(event, views);
         if self.all.len() > MOST {
             self.apart = self.apart.saturating_mul(2);
@@ -84,7 +99,7 @@ impl Checkpoints {
 
     /// Returns the first place on the way between two events that should have a checkpoint and has
     /// none.
-    fn missing(&self, from: u32, to: u32) -> Option<u32> {
+    pub(super) fn missing(&self, from: u32, to: u32) -> Option<u32> {
         let (first, last) = (from.min(to) / self.apart, from.max(to) / self.apart);
         let on_the_way = |place: &u32| {
             let between = if from < to { from < *place } else { *place < from };
@@ -149,6 +164,7 @@ impl Engine {
     /// Moves the views to a position. Makes the checkpoints that are missing on the way.
     pub(super) fn seek_unsettled(&mut self, position: Position) {
         let position = self.within_log(position);
+        self.require_past(position);
         if self.failure().is_some() {
             return;
         }
@@ -186,7 +202,7 @@ impl Engine {
 }
 
 impl ViewCheckpoint {
-    fn share(&mut self, other: &Self) {
+    pub(super) fn share(&mut self, other: &Self) {
         self.table.share(&other.table);
         if let (Some(query), Some(other)) = (&mut self.query, &other.query) {
             query.share(other);
@@ -206,10 +222,14 @@ impl Views {
         self.checkpoints.share(&others.checkpoints);
     }
 
-    /// Makes a checkpoint after an event. The views must be settled.
+    /// Returns all views as they are now. They must be settled.
+    pub(super) fn checkpoint(&self) -> Vec<ViewCheckpoint> {
+        self.all.iter().map(|view| view.checkpoint(&self.dictionary)).collect()
+    }
+
+    /// Makes a checkpoint after an event.
     fn keep_checkpoint(&mut self, event: u32) {
-        let views = self.all.iter().map(|view| view.checkpoint(&self.dictionary)).collect();
-        self.checkpoints.add(event, views);
+        self.checkpoints.add(event, self.checkpoint());
     }
 
     /// Takes the views to a checkpoint, and settles them.

@@ -40,6 +40,7 @@ impl Engine {
             if order[0].after == base { Position::new(base.get() + order[0].count) } else { base };
         let rest = if first == base { &order[..] } else { &order[1..] };
         let playhead = self.timeline.position;
+        self.require_past(first);
         if first < playhead {
             self.seek(first);
         }

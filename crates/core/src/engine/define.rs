@@ -158,6 +158,7 @@ impl Views {
         self.add_program(program, Upcasters::of_code(&program.upcasters))
     }
 
+    #[inline(never)]
     fn add_program(
         &mut self,
         program: &Program,
@@ -273,6 +274,7 @@ impl Views {
     }
 
     /// Adds the derived views, each after its sources.
+    #[inline(never)]
     pub(super) fn add_queries(&mut self, queries: &[(&str, &str)]) -> Result<(), DefineError> {
         self.interpreter = Some(&super::INTERPRETER);
         let mut waiting = queries

@@ -40,14 +40,14 @@ impl Deriving {
                     let before = query.work();
                     query.take_changes(input, source, &mut rows.added(slots.clone()), output)?;
                     left = left.saturating_sub(query.work() - before + 1);
-                    if slots.end == rows.slots() { query.finish(output) } else { Ok(()) }
+                    if slots.end == rows.slots() { query.finish(output).map(drop) } else { Ok(()) }
                 });
             }
         }
         for ((rows, _), &(view, input)) in self.0.iter().zip(&inputs) {
             views.update(view, input, current, &mut |query, source, output| {
                 query.take_changes(input, source, &mut source.changes_since(rows), output)?;
-                query.finish(output)
+                query.finish(output).map(drop)
             });
         }
         // The new views have all changes, so the next settling must not find them again.

@@ -99,7 +99,7 @@ impl Engine {
         let distance = |position: Position| position.get().abs_diff(playhead.get());
         let is_turned = distance(to) < distance(from);
         let (first, second) = if is_turned { (to, from) } else { (from, to) };
-        let mut deltas: Vec<Delta> = self.excursion(number, |excursion| {
+        let mut deltas: Vec<Delta> = self.excursion(number, from.min(to), |excursion| {
             excursion.seek(first);
             excursion.seek(second);
             let Views { all, dictionary, .. } = &*excursion.views;

@@ -7,8 +7,11 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::{Engine, Fold, Timeline, ViewState, Views};
+use super::checkpoint::ViewCheckpoint;
+use super::{Engine, Fold, Timeline, Views};
 use crate::Position;
+use crate::sorted::Sorted;
+use crate::table::Slot;
 
 /// A view and all that it reads, away from the playhead.
 #[derive(Debug)]
@@ -60,34 +63,60 @@ impl Excursion<'_> {
 }
 
 impl Engine {
-    /// Runs a function that moves a view and all that it reads to other positions, and puts them
-    /// back.
+    /// Runs a function that moves a view and all that it reads to positions from `earliest` on, and
+    /// puts them back.
     pub(super) fn excursion<T>(
         &mut self,
         view: usize,
+        earliest: Position,
         run: impl FnOnce(&mut Excursion<'_>) -> T,
     ) -> T {
+        self.require_past(earliest);
         let Self { views, timeline, .. } = self;
         let is_away = views.basis(view);
-        let away = |(view, state): (usize, &mut ViewState)| {
-            is_away[view]
-                .then(|| (view, state.checkpoint(&views.dictionary), state.table.take_order()))
-        };
-        let kept: Vec<_> = views.all.iter_mut().enumerate().filter_map(away).collect();
+        let present = views.leave_playhead(&|view| is_away[view]);
         let at = timeline.event(timeline.position);
         let result = run(&mut Excursion { views, timeline, view, is_away, at });
-        for (view, state, order) in kept {
-            let view = &mut views.all[view];
-            if view.failure.is_none() {
-                view.restore(&state, false);
-                view.table.put_order(order);
-            }
-        }
+        views.return_to_playhead(present);
         result
     }
 }
 
+/// A view as it was at the playhead, while it is away.
+pub(super) struct ViewAtPlayhead {
+    view: usize,
+    pub(super) rows: ViewCheckpoint,
+    order: Option<Sorted<Slot>>,
+    bytes: u64,
+}
+
 impl Views {
+    /// Returns what some views need to come back to the playhead.
+    pub(super) fn leave_playhead(
+        &mut self,
+        is_away: &dyn Fn(usize) -> bool,
+    ) -> Vec<ViewAtPlayhead> {
+        let away = self.all.iter_mut().enumerate().filter(|(view, _)| is_away(*view));
+        away.map(|(view, state)| ViewAtPlayhead {
+            view,
+            rows: state.checkpoint(&self.dictionary),
+            order: state.table.take_order(),
+            bytes: state.bytes,
+        })
+        .collect()
+    }
+
+    pub(super) fn return_to_playhead(&mut self, present: Vec<ViewAtPlayhead>) {
+        for ViewAtPlayhead { view, rows, order, bytes } in present {
+            let view = &mut self.all[view];
+            if view.failure.is_none() {
+                view.restore(&rows, false);
+                view.table.put_order(order);
+                view.bytes = bytes;
+            }
+        }
+    }
+
     /// Returns true for the view itself and for each view that it reads, directly or not.
     pub(super) fn basis(&self, view: usize) -> Vec<bool> {
         let mut is_in = vec![false; self.all.len()];

@@ -87,6 +87,9 @@ impl Views {
         }
         // They still have the rows.
         self.checkpoints.clear();
+        if let Some(deferred) = &mut self.deferred {
+            deferred.checkpoints.clear();
+        }
     }
 
     /// Makes a view fail together with the other SELECTs of its text.

@@ -67,6 +67,7 @@ impl Views {
     }
 
     /// Returns the events of the batch that could not be upcast, for each view that would read them.
+    #[inline(never)]
     fn unlifted(&self) -> Refusals {
         let mut refused = Vec::new();
         for (event_type, position, error) in &self.batch.unlifted {
@@ -82,8 +83,10 @@ impl Views {
 
     #[inline(never)]
     fn set_aside(&mut self, mut refused: Refusals, FoldSource { log, block, .. }: FoldSource<'_>) {
-        // Nobody could mend an erased event.
-        refused.retain(|(position, ..)| !log.is_erased(*position));
+        // Nobody could mend an erased event, and a view that has failed within the batch has lost its quarantine.
+        refused.retain(|(position, view, _)| {
+            !log.is_erased(*position) && self.all[*view].failure.is_none()
+        });
         order::sort(&mut refused, |(a, ..), (b, ..)| a.cmp(b));
         for (position, index, error) in refused {
             self.hold(index, position, log, block);
@@ -285,7 +288,7 @@ impl Views {
         for input in 0.. {
             let Fold::Query { sources, query, .. } = &all[index].fold else { break };
             let Some(source) = sources.get(input).copied() else { break };
-            if !query.waits_for(&all[source].table) {
+            if !query.waits_for(input, &all[source].table) {
                 continue;
             }
             let Ok([view, source]) = all.get_disjoint_mut([index, source]) else { break };
@@ -299,8 +302,7 @@ impl Views {
         else {
             return Ok(None);
         };
-        query.finish(&mut QueryOutput { table, dictionary, budget })?;
-        Ok(Some(query.bytes(table)))
+        query.finish(&mut QueryOutput { table, dictionary, budget }).map(Some)
     }
 }
 

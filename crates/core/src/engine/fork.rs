@@ -171,6 +171,8 @@ impl Engine {
 
     /// Returns a fork like [`Engine::fork`], but without the events after `last`.
     pub(super) fn fork_until(&mut self, last: Position, edits: &[Edit]) -> Result<Self, ForkError> {
+        // Otherwise the fork and the engine would each build it, and share none of it.
+        self.require_past(Position::START);
         let checked = self.check_edits(last, edits);
         self.log.check()?;
         checked?;

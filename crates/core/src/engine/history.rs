@@ -86,6 +86,7 @@ impl Engine {
     ) -> Result<RowHistory, ReadError> {
         let number = self.views.number(view)?;
         let columns = Arc::clone(&self.views.all[number].table.columns);
+        self.require_past(Position::START);
         let wanted = latest.saturating_add(1);
         let mut written = match &self.views.all[number].fold {
             Fold::Query { .. } => self.derived_history(number, key, wanted),
@@ -120,7 +121,7 @@ impl Engine {
     /// Takes the view back event by event and notes the changes of the row.
     fn derived_history(&mut self, view: usize, key: &[Value], latest: usize) -> VecDeque<Written> {
         let (mut position, base) = (self.timeline.position, self.log.base());
-        self.excursion(view, |excursion| {
+        self.excursion(view, base, |excursion| {
             let mut written = VecDeque::new();
             while position > base && written.len() < latest {
                 excursion.seek(position.previous());

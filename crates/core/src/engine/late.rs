@@ -299,6 +299,7 @@ impl Engine {
     ) -> Result<(), AppendError> {
         let Some(first) = first_of(splices) else { return Ok(()) };
         let order = Self::order(head, first, splices);
+        self.require_past(first);
         let arranged = self.log.check().map_err(AppendError::Cold);
         let arranged = arranged.and_then(|()| self.log.arrange(first, &order));
         if arranged.is_err() {

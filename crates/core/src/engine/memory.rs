@@ -1,8 +1,9 @@
 //! The memory of an engine: how much it is, and how to reduce it.
 
 use super::{Checkpoints, Engine, Views};
+use crate::Position;
 use crate::cold::{ColdError, ColdStorage};
-use crate::table::Table;
+use crate::table::{History, Table};
 
 /// The memory of an engine by purpose, in bytes, spare capacity included. It does not include the
 /// state that derived views keep beside their rows, or the checkpoints.
@@ -42,8 +43,12 @@ pub struct Checkpointed {
 impl Engine {
     /// Returns the number and the memory of its checkpoints.
     pub fn checkpointed(&self) -> Checkpointed {
-        let Views { checkpoints, all, .. } = &self.views;
-        Checkpointed { count: checkpoints.len(), rows: checkpoints.memory(all) }
+        let Views { checkpoints, all, deferred, .. } = &self.views;
+        let both = || deferred.iter().map(|deferred| &deferred.checkpoints).chain([checkpoints]);
+        Checkpointed {
+            count: both().map(Checkpoints::len).sum(),
+            rows: both().map(|checkpoints| checkpoints.memory(all)).sum(),
+        }
     }
 
     /// Sets the storage to which the engine and its forks spill data that is seldom needed, when
@@ -73,8 +78,13 @@ impl Engine {
     /// - Spill the older half of a view's history, likewise.
     /// - Drop every other checkpoint.
     ///
-    /// Returns true if there was anything to do.
+    /// Returns true if there was anything to do. With a storage, it first [builds the past](Engine::build_past)
+    /// of a long load, and later loads write theirs at once, so that it can be spilled as it grows.
     pub fn thin(&mut self) -> bool {
+        if self.storage().is_some() {
+            self.require_past(Position::START);
+            self.views.is_spilling = true;
+        }
         self.previous.take().is_some()
             || self.log.spill()
             || self.spill_histories()
@@ -109,6 +119,7 @@ impl Engine {
     #[doc(hidden)]
     pub fn keep_no_history(&mut self) {
         self.views.checkpoints = Checkpoints::new(u32::MAX);
+        self.views.deferred = None;
         for view in &mut self.views.all {
             view.table.history.is_off = true;
         }
@@ -119,12 +130,17 @@ impl Engine {
         let beside = || [&self.building, &self.previous].into_iter().flatten();
         let views = || beside().map(|build| &build.views).chain([&self.views]);
         let tables = || views().flat_map(|views| &views.all).map(|view| &view.table);
+        let deferred = self.views.deferred.iter().flat_map(|deferred| deferred.histories());
         let loaded = self.log.storage().map_or(0, ColdStorage::loaded);
         Memory {
             log: self.log.memory() + usize::try_from(loaded).unwrap_or(usize::MAX),
             duplicates: self.log.duplicates_memory(),
             rows: tables().map(Table::memory).sum::<usize>() + self.subscriptions.memory(),
-            history: tables().map(|table| table.history.memory()).sum(),
+            history: tables()
+                .map(|table| &table.history)
+                .chain(deferred)
+                .map(History::memory)
+                .sum(),
             dictionary: self.views.dictionary.memory(),
         }
     }

@@ -69,6 +69,7 @@ impl Engine {
         note(&mut self.notices, Notice { input, line: 1, count, remark }, self.limits.kept);
     }
 
+    #[inline(never)]
     pub(super) fn intake_of(&mut self, reader: &Reader) -> RecordSink<'_> {
         let (paths, input) = reader.kind();
         let kind = self.log.kind(paths, &input);
@@ -83,8 +84,10 @@ impl Engine {
         }
     }
 
-    fn follow(&mut self, follows: bool) {
+    /// Moves the playhead to the head after a load, if it was at the head before.
+    pub(super) fn follow(&mut self, follows: bool) {
         if follows {
+            self.fold_ahead();
             self.seek(Position::new(u64::MAX));
         }
     }

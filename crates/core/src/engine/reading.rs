@@ -81,7 +81,7 @@ impl Engine {
     ) -> Result<Found, ReadError> {
         let selection = &*self.resolve_cursor(selection)?;
         let mut as_of = self.as_of(now);
-        let mut source = RowSource::filled(selection, &self.views, &self.log)?;
+        let mut source = RowSource::filled(selection, &mut self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
         as_of.digest = views.digest_of(view);
         let (rows, next, since) = views.with_source(view, |source, dictionary| {
@@ -180,7 +180,7 @@ impl Engine {
         let selection = &*self.resolve_cursor(selection)?;
         let stale_rows = self.count_stale(selection);
         let mut as_of = self.as_of(now);
-        let mut source = RowSource::filled(selection, &self.views, &self.log)?;
+        let mut source = RowSource::filled(selection, &mut self.views, &self.log)?;
         let (views, view) = source.views(&mut self.views);
         as_of.digest = views.digest_of(view);
         let state = &views.all[view];

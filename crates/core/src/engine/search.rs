@@ -275,7 +275,7 @@ impl Engine {
     ) -> Result<Option<Position>, ReadError> {
         let (from, to) = (self.within_log(from), self.within_log(to));
         self.fold_up_to(from.max(to));
-        let found = self.excursion(view, |excursion| {
+        let found = self.excursion(view, from.min(to), |excursion| {
             let mut position = from;
             loop {
                 excursion.seek(position);

@@ -66,9 +66,7 @@ impl Engine {
         for gap in taken.gaps {
             self.intake.accept(Some(gap), self.limits.kept);
         }
-        if follows {
-            self.seek(Position::new(u64::MAX));
-        }
+        self.follow(follows);
         Ok(())
     }
 }

@@ -43,7 +43,7 @@ fn clause(lines: &[&str]) -> Clause {
     clause
 }
 
-fn table(key: &str, on: &[(&str, &[&str])]) -> ViewDefinition {
+pub(super) fn table(key: &str, on: &[(&str, &[&str])]) -> ViewDefinition {
     ViewDefinition::Table(TableDefinition {
         key: vec![key.to_string()],
         on: on
@@ -54,18 +54,18 @@ fn table(key: &str, on: &[(&str, &[&str])]) -> ViewDefinition {
     })
 }
 
-fn definitions(views: &[(&str, ViewDefinition)]) -> Definitions {
+pub(super) fn definitions(views: &[(&str, ViewDefinition)]) -> Definitions {
     Definitions {
         views: views.iter().map(|(name, view)| ((*name).to_string(), view.clone())).collect(),
         ..Definitions::default()
     }
 }
 
-fn query(sql: &str) -> ViewDefinition {
+pub(super) fn query(sql: &str) -> ViewDefinition {
     ViewDefinition::Query(sql.to_string())
 }
 
-fn orders() -> ViewDefinition {
+pub(super) fn orders() -> ViewDefinition {
     table(
         "subject",
         &[
@@ -80,7 +80,7 @@ fn orders() -> ViewDefinition {
     )
 }
 
-fn shop() -> Definitions {
+pub(super) fn shop() -> Definitions {
     definitions(&[
         ("top", query("SELECT region, revenue FROM revenue ORDER BY revenue DESC, region LIMIT 2")),
         (

@@ -170,6 +170,8 @@ impl Engine {
         most: usize,
     ) -> Result<Why, WhyError> {
         let number = self.views.number(view)?;
+        self.require_past(Position::START);
+        self.views.check(number)?;
         let place = self.views.locate(number, key, column, self.timeline.position)?;
         let cell = self.views.all[number].table.row(place.slot).zip(place.column);
         let value = cell.map(|(row, column)| self.views.dictionary.value(row[column]));

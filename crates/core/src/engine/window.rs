@@ -30,6 +30,7 @@ impl Engine {
         let Some(cut) = self.log.cut_near(position).filter(|cut| *cut <= reached) else {
             return false;
         };
+        self.require_past(Position::START);
         self.previous = None;
         let building = self.building.as_deref_mut().map(|it| (&mut it.views, &it.timeline));
         let mut all: Vec<_> =

@@ -103,6 +103,11 @@ struct Unpacked {
 }
 
 impl History {
+    /// Returns a history to which nothing is added.
+    pub(crate) fn off() -> Self {
+        Self { is_off: true, ..Self::default() }
+    }
+
     /// Returns the number of full blocks.
     fn full(&self) -> usize {
         self.away.len() + self.blocks.len()
@@ -116,10 +121,15 @@ impl History {
     }
 
     /// Adds the changes of an event. All earlier changes must be applied.
+    #[inline]
     pub(crate) fn push(&mut self, event: u32, changes: &[CellChange]) {
-        if self.is_off {
-            return;
+        if !self.is_off {
+            self.push_changes(event, changes);
         }
+    }
+
+    #[inline(never)]
+    fn push_changes(&mut self, event: u32, changes: &[CellChange]) {
         if self.unpacked.block == Some(self.full()) {
             self.unpacked.block = None;
         }
@@ -139,6 +149,27 @@ impl History {
             self.push_change(event, cells, others);
         }
         self.applied = self.len;
+    }
+
+    /// Adds all changes of a later history, of which nothing is spilled. The table then includes as many of them as it did there.
+    pub(crate) fn append(&mut self, later: &Self) {
+        let applied = self.len + later.applied;
+        let mut unpacked = Unpacked::default();
+        let mut changes = Vec::new();
+        for block in 0..later.starts.len() {
+            later.unpack(block, &mut unpacked);
+            for (event, slot, cells) in (0..unpacked.changes.len()).map(|at| unpacked.change(at)) {
+                changes.clear();
+                changes.extend(cells.iter().map(|&(index, difference)| CellChange {
+                    slot,
+                    index,
+                    before: Cell::NULL,
+                    after: Cell::NULL.plus(difference),
+                }));
+                self.push(event, &changes);
+            }
+        }
+        self.applied = applied;
     }
 
     #[inline]

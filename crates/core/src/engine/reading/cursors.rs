@@ -52,7 +52,7 @@ impl Engine {
             return Err(CursorError::PositionMissing { position }.into());
         }
         self.fold_up_to(position);
-        let values = self.excursion(view, |excursion| {
+        let values = self.excursion(view, position, |excursion| {
             excursion.seek(position);
             excursion.views.check(view)?;
             excursion.views.with_source(view, |source, dictionary| {

@@ -87,10 +87,14 @@ impl PrivateSelect {
     /// up to date.
     pub(super) fn step(
         &mut self,
-        engine: &Views,
+        engine: &mut Views,
         log: &Log,
         max_rows: usize,
     ) -> Result<bool, ReadError> {
+        if self.sources.iter().any(CopiedSource::reads_history) {
+            engine.build_past(log, u64::MAX);
+            log.check()?;
+        }
         self.views.left_out_of_copies =
             engine.left_out_behind(self.sources.iter().map(|source| source.view));
         let mut is_current = true;

@@ -26,7 +26,7 @@ impl RowSource {
     /// Returns the source of a selection with the rows at the playhead.
     pub(super) fn filled(
         selection: &Selection,
-        engine: &Views,
+        engine: &mut Views,
         log: &Log,
     ) -> Result<Self, ReadError> {
         let mut source = Self::of(selection, engine)?;

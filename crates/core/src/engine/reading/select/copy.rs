@@ -91,7 +91,12 @@ impl CopiedSource {
 
     /// Returns true if another value in a column changes the copy. Any change adds rows to `changes(view)`.
     pub(super) fn depends_on(&self, column: usize) -> bool {
-        self.columns.contains(&column) || matches!(self.cursor, SourceCursor::Changes(_))
+        self.columns.contains(&column) || self.reads_history()
+    }
+
+    /// Returns true if it is a copy of `changes(view)`.
+    pub(super) const fn reads_history(&self) -> bool {
+        matches!(self.cursor, SourceCursor::Changes(_))
     }
 
     pub(super) fn is_ahead_of(&self, engine: &Views) -> bool {
