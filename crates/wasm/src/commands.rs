@@ -172,8 +172,17 @@ impl Engine {
         self.ask(change)
     }
 
-    /// Runs `take` without predicted events in the log, then decides pending commands again.
+    /// Runs `take` on settled views, like [`Engine::take_confirmed`].
     pub(crate) fn take<T>(
+        &mut self,
+        take: impl FnOnce(&mut core::Engine) -> T,
+    ) -> Result<T, JsValue> {
+        self.end_load();
+        self.take_confirmed(take)
+    }
+
+    /// Runs `take` without predicted events in the log, then decides pending commands again.
+    pub(crate) fn take_confirmed<T>(
         &mut self,
         take: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {

@@ -32,6 +32,8 @@ pub struct Engine {
     /// small chunks are folded more quickly together, since log and views take turns in the
     /// processor's cache. Folding each event as it is logged takes 15 % longer.
     is_behind: bool,
+    /// True while a long load has folded events into the tables, but not into the derived views.
+    is_loading: bool,
     pub(crate) commands: Commands,
     pub(crate) budget: Budget,
     /// The live lists of an `Everview`, in the order of the numbers of its queries.
@@ -104,7 +106,7 @@ impl Engine {
     #[wasm_bindgen(js_name = readChunk)]
     pub fn read_chunk(&mut self, reader: &mut Reader, bytes: &[u8]) -> Result<(), JsValue> {
         if let Some(reader) = reader.begin(bytes)? {
-            self.receive(bytes.len(), |engine| engine.receive(reader, bytes))?;
+            self.load(reader, bytes)?;
         }
         self.check()
     }
@@ -148,10 +150,21 @@ impl Engine {
     /// beyond it. While the playhead is in the past, events are still read, but the views stay.
     pub fn seek(&mut self, position: f64) -> Result<(), JsValue> {
         self.is_behind = false;
+        self.is_loading = false;
         let from = self.inner.position();
         self.inner.seek(place(position));
         self.came(from, 0);
         self.check()
+    }
+
+    /// Builds the way back to earlier positions for this many events of a long load, or for all. Returns
+    /// true if none are left.
+    ///
+    /// A long load shows its rows first. The first call that goes back further than 4,096 events, such as
+    /// `seek` or `why`, then folds the load again. Call this while the page is idle to spare that wait.
+    #[wasm_bindgen(js_name = buildPast)]
+    pub fn build_past(&mut self, events: Option<f64>) -> Result<bool, JsValue> {
+        self.ask(|engine| engine.build_past(events.map_or(usize::MAX, argument::count)))
     }
 
     /// Removes every event after a position.
@@ -337,6 +350,7 @@ impl From<core::Engine> for Engine {
         Self {
             inner: engine,
             is_behind: false,
+            is_loading: false,
             commands,
             budget: Budget::default(),
             lists: Vec::new(),
@@ -367,6 +381,26 @@ impl Engine {
         (&mut self.inner, &mut self.commands)
     }
 
+    /// Reads a chunk of an input. In a long load, only the tables take in its events.
+    fn load(&mut self, reader: &mut core::Reader, chunk: &[u8]) -> Result<(), JsValue> {
+        self.append(chunk.len(), |engine| engine.receive(reader, chunk))?;
+        let from = self.inner.position();
+        // Within a budget, the history is spilled as it grows. Built at once, it could exceed the budget.
+        self.is_loading |= self.is_behind && !self.budget.is_set() && self.inner.fold_ahead();
+        self.came(from, 0);
+        if !self.is_loading {
+            self.fold_to_checkpoint();
+        }
+        Ok(())
+    }
+
+    /// Settles the views if a long load is under way.
+    pub(crate) fn end_load(&mut self) {
+        if self.is_loading {
+            self.follow();
+        }
+    }
+
     /// Calls `receive`, which reads this many bytes into the log. They are folded when the views
     /// are used.
     pub(crate) fn receive<T>(
@@ -374,27 +408,41 @@ impl Engine {
         bytes: usize,
         receive: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
+        let received = self.append(bytes, receive)?;
+        self.fold_to_checkpoint();
+        Ok(received)
+    }
+
+    /// Calls `append`, which adds events of this many bytes to the log.
+    fn append<T>(
+        &mut self,
+        bytes: usize,
+        append: impl FnOnce(&mut core::Engine) -> T,
+    ) -> Result<T, JsValue> {
         let (follows, from) = (self.follows(), self.inner.position());
         let has_pending = self.commands.outbox.pending().next().is_some();
-        let received = self.take(|engine| {
-            let received = receive(engine);
+        let appended = self.take_confirmed(|engine| {
+            let appended = append(engine);
             // Otherwise the outbox would fold their events, and then return to this playhead.
             if follows && has_pending {
                 engine.seek(engine.head());
             }
-            received
+            appended
         })?;
         self.came(from, bytes);
         self.is_behind = follows;
-        // Derived views are settled at a checkpoint anyway.
+        Ok(appended)
+    }
+
+    /// Folds up to the last place of a checkpoint, where derived views are settled anyway.
+    fn fold_to_checkpoint(&mut self) {
         let (head, here) = (self.inner.head().get(), self.inner.position());
         let checkpoint =
             Position::new(head - head % u64::from(self.inner.limits().checkpoint_events));
-        if follows && here < checkpoint {
+        if self.is_behind && here < checkpoint {
             self.inner.seek(checkpoint);
             self.came(here, 0);
         }
-        Ok(received)
     }
 
     fn follows(&self) -> bool {
@@ -403,6 +451,7 @@ impl Engine {
 
     pub(crate) fn follow(&mut self) {
         if std::mem::take(&mut self.is_behind) {
+            self.is_loading = false;
             let from = self.inner.position();
             self.inner.seek(self.inner.head());
             self.came(from, 0);

@@ -197,6 +197,7 @@ impl Follower {
 
     /// Brings the engine up to date.
     fn receive(&mut self, engine: &mut Engine, read: usize) -> Result<(), JsValue> {
+        engine.end_load();
         self.unread = self.unread.saturating_add(read);
         if self.identity != *self.client.identity() {
             self.identity = self.client.identity().clone();

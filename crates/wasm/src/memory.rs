@@ -63,6 +63,12 @@ pub(crate) struct Budget {
     unmeasured: u64,
 }
 
+impl Budget {
+    pub(crate) const fn is_set(self) -> bool {
+        self.bytes.is_some()
+    }
+}
+
 #[wasm_bindgen]
 impl Engine {
     /// Returns the bytes of memory that the engine takes, by purpose.

@@ -209,7 +209,8 @@ impl Opening {
         self.reading.is_none() && records().iter().any(|record| is_cloud_events(record))
     }
 
-    fn opened(&self, engine: Engine, definitions: String) -> Opened {
+    fn opened(&self, mut engine: Engine, definitions: String) -> Opened {
+        engine.seek(engine.head());
         let source = Source::File { name: self.name.clone(), url: self.url.clone() };
         Opened {
             source,
@@ -251,7 +252,18 @@ impl Opening {
             }
             return if self.start.len() < SAMPLE_BYTES { Ok(Step::Again) } else { self.begin() };
         };
-        shown.unwrap_or(&mut reading.engine).read(&mut reading.reader, &piece);
+        if let Some(shown) = shown {
+            shown.read(&mut reading.reader, &piece);
+        } else {
+            // Nobody reads the views before they are shown.
+            let Reading { engine, reader, .. } = reading;
+            engine.receive(reader, &piece);
+            engine.fold_ahead();
+            // An engine that spills defers nothing, and must not fold all events at the end.
+            if engine.position().get() + u64::from(LIMITS.checkpoint_events) < engine.head().get() {
+                engine.seek(engine.head());
+            }
+        }
         if reading.reader.is_full() { Err(OpeningError::GoesOn) } else { Ok(Step::Again) }
     }
 

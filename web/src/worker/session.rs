@@ -44,6 +44,9 @@ use simulated::RegionsPage;
 const TOO_MANY: &str =
     "its events would take more than 60 MB. Save a part of them from the time bar instead";
 
+/// The events in one step of building the past. With tables and sums, they take a few milliseconds.
+const PAST_STEP_EVENTS: usize = 8_192;
+
 /// The most refused records that are sent to the page.
 const REFUSED: usize = 500;
 
@@ -224,8 +227,8 @@ impl Session {
         }
     }
 
-    /// Builds views, searches the list and runs the study until `is_due` returns true. Returns true
-    /// if there is more to do.
+    /// Builds views and their past, searches the list and runs the study until `is_due` returns true.
+    /// Returns true if there is more to do.
     pub(super) fn work(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
         while self.is_building() && !is_due() {
             self.build();
@@ -237,7 +240,18 @@ impl Session {
         }
         let is_busy = self.is_building() || searches_here && self.list.is_busy(log);
         let is_busy = self.replay_draft(is_due) || is_busy;
-        self.study_on(is_due) || is_busy
+        let is_busy = self.study_on(is_due) || is_busy;
+        self.build_past(is_due) || is_busy
+    }
+
+    /// Builds the past that a long load has left for later. Returns true if some is left.
+    fn build_past(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
+        let mut is_built = self.futures.root_mut().build_past(0);
+        while !is_built && !is_due() {
+            is_built = self.futures.root_mut().build_past(PAST_STEP_EVENTS);
+            self.keep_budget();
+        }
+        !is_built
     }
 
     /// Keeps the description of the events again after it has changed.

@@ -85,6 +85,9 @@ const DUE_MS = 3_000;
 /** While the engine catches up, the least pause after each news in milliseconds, and as a multiple of its time. */
 const [REST_MS, REST_TIMES] = [50, 8];
 
+/** The events in one step of building the past. With tables and sums, they take a few milliseconds. */
+const PAST_STEP_EVENTS = 8_192;
+
 /** An engine with all that an `Everview` asks of it. */
 export class Host {
   /** The application that the worker's own file has imported. */
@@ -118,6 +121,7 @@ export class Host {
   /** The time before which progress alone is no news, and the timer that tells it then. */
   #restsUntil = 0;
   #rest: ReturnType<typeof setTimeout> | undefined;
+  #pastTimer: ReturnType<typeof setTimeout> | undefined;
 
   get #node(): Following | undefined {
     return this.#following === this.#engine ? this.#following : undefined;
@@ -281,6 +285,7 @@ export class Host {
       this.#engine.finish(reader);
       this.#inputs.delete(input);
       reader.free();
+      this.#buildPast(0);
     }
     const { accepted, duplicates, refused, refusals } = this.#engine.intake();
     return {
@@ -289,6 +294,14 @@ export class Host {
       refused: refused - before.refused,
       refusals: refusals.slice(before.refusals.length),
     };
+  }
+
+  /** Builds the past of a long load for so many events now, and for the others in steps between other tasks. */
+  #buildPast(events: number): void {
+    clearTimeout(this.#pastTimer);
+    if (this.#isClosed || this.#engine.buildPast(events)) return;
+    this.#pastTimer = setTimeout(() => this.#buildPast(PAST_STEP_EVENTS));
+    (this.#pastTimer as { unref?(): void }).unref?.();
   }
 
   /** Returns refused records, event types that no view reads, mistakes in queries and the notices of the engine, a sentence each. */

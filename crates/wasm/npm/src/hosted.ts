@@ -7,6 +7,7 @@ import type { Engine } from "./exports.js";
 export type HostedEngine = Pick<
   Engine,
   | "atTime"
+  | "buildPast"
   | "confirmed"
   | "define"
   | "diff"

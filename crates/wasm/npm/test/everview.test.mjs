@@ -428,3 +428,59 @@ test("a query is told of spellings that mean something else in PostgreSQL", asyn
   const told = (await shop.ignored()).map((text) => /^a query of `(\w+).*unlike in PostgreSQL.*boolean/.exec(text)?.[1]);
   assert.deepEqual(told, ["orders", "SELECT"]);
 });
+
+/** Returns so many events for 100 orders. The event at a position sets `cents` to that position. */
+const priced = (count) => Array.from({ length: count }, (_, at) => event(`${at}`, "OrderPlaced", `o-${at % 100}`, { cents: at + 1 }));
+const summed = { ...views, total: { sql: "SELECT SUM(cents) AS cents FROM orders" } };
+const totalAt = (position) => 100 * position - 4_950;
+
+test("each call sees whole views in the middle of a long load, and its past is built in steps", async () => {
+  await init();
+  const { Reader } = await import(pathToFileURL(entry).href);
+  const lines = priced(30_000).map((one) => `${JSON.stringify(one)}\n`);
+  const calls = {
+    nothing: () => {},
+    seek: (engine) => (engine.seek(1_000), assert.deepEqual(engine.rows("total").rows, [[totalAt(1_000)]]), engine.seek(Infinity)),
+    rows: (engine) => assert.deepEqual(engine.rows("total").rows, [[totalAt(20_000)]]),
+    snapshot: (engine) => assert.deepEqual(Engine.restore(engine.snapshot(), JSON.stringify({ views: summed })).rows("total").rows, [[totalAt(20_000)]]),
+    store: (engine) => engine.readStored(engine.store()),
+    step: (engine) => assert.equal(engine.buildPast(100), false),
+  };
+  for (const [name, call] of Object.entries(calls)) {
+    const engine = new Engine(JSON.stringify({ views: summed }));
+    const reader = new Reader();
+    for (let from = 0; from < lines.length; from += 1_000) {
+      if (from === 20_000) call(engine);
+      engine.readChunk(reader, new TextEncoder().encode(lines.slice(from, from + 1_000).join("")));
+    }
+    engine.finish(reader);
+    assert.deepEqual(engine.rows("total").rows, [[totalAt(30_000)]], name);
+    assert.deepEqual([engine.buildPast(1_000), engine.buildPast()], [false, true], name);
+    for (const position of [15_000, 29_000, 100]) {
+      engine.seek(position);
+      assert.deepEqual(engine.rows("total").rows, [[totalAt(position)]], name);
+    }
+  }
+});
+
+test("the past of a long load is built by itself", async (context) => {
+  const { buildPast } = Engine.prototype;
+  const steps = [];
+  const built = new Promise((resolve) =>
+    context.mock.method(Engine.prototype, "buildPast", function (events) {
+      steps.push(buildPast.call(this, events));
+      if (steps.at(-1)) resolve();
+      return steps.at(-1);
+    }),
+  );
+  // The timers of the steps do not keep a process alive.
+  const alive = setTimeout(() => {}, 20_000);
+  context.after(() => clearTimeout(alive));
+  const shop = await opened(context, { views: summed });
+  await shop.add(new TextEncoder().encode(priced(30_000).map((one) => JSON.stringify(one)).join("\n")));
+  await built;
+
+  assert.ok(steps.length > 3);
+  await shop.seek(5_000);
+  assert.deepEqual((await shop.query({ view: "total" })).rows, [{ cents: totalAt(5_000) }]);
+});
