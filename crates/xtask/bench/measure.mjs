@@ -14,6 +14,7 @@ const LIVE_SECONDS = 5;
 /**
  * Measures a contender:
  * - `replay(bytes)` folds all events into up-to-date views and returns the number of events;
+ * - `complete()` does what a replay has left for later, so that its memory counts;
  * - `views()` returns the rows of the four views, those of `top_customers` in order;
  * - `top()` returns the rows of `top_customers`;
  * - `apply(line)` folds one event from its text or, if `takesBytes`, from its bytes; without it the
@@ -33,6 +34,7 @@ export async function measure(contender) {
   await contender.top();
   const { user, system } = process.cpuUsage(start);
   const mainMs = mainThreadMs() - mainBefore;
+  contender.complete?.();
   const report = { events: count, seconds: (user + system) / 1e6, memory: memory() - memoryBefore };
   Object.assign(report, { main_ms: mainMs, main_with_init_ms: mainMs + (contender.initMs ?? 0) });
   report.memory_views = report.memory - (contender.kept?.() ?? 0);

@@ -24,6 +24,7 @@ export function timeline({ Engine, definitions, bytes, milliseconds }) {
     engine.rows("top_customers");
   });
   const { head } = engine;
+  const past = milliseconds(() => engine.buildPast());
 
   const seeks = [];
   const pages = [];
@@ -58,6 +59,7 @@ export function timeline({ Engine, definitions, bytes, milliseconds }) {
 
   return {
     reopen,
+    "build-past": past,
     "seek-first": seeks[0],
     "seek-p50": at(seeks, 0.5),
     "seek-p99": at(seeks, 0.99),

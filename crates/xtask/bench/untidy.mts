@@ -43,6 +43,17 @@ function spaced(value: unknown): string {
 const inAscii = (json: string) =>
   json.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
+let webhooks: unknown[] | undefined;
+
+/** Returns one of the payloads that GitHub publishes as examples of its webhooks. They have 10 KB on average. */
+function realWebhook() {
+  const file = "crates/xtask/bench/peers/node_modules/@octokit/webhooks-examples/api.github.com/index.json";
+  webhooks ??= JSON.parse(readFileSync(file, "utf8")).flatMap(
+    (it: { examples: unknown[] }) => it.examples,
+  ) as unknown[];
+  return webhooks[below(webhooks.length)];
+}
+
 const FORMS: Record<string, (event: Order, at: number) => string> = {
   tidy: (event) => JSON.stringify(event),
   sequence: (event, at) => JSON.stringify({ ...event, sequence: String(at + 1) }),
@@ -74,6 +85,7 @@ const FORMS: Record<string, (event: Order, at: number) => string> = {
     ),
   "numeric-ids": (event, at) => JSON.stringify({ ...event, id: at + 1 }),
   "data-keys": (event, at) => withData(event, { stock: fields(1 + below(3), `lot_${at}`, () => below(1_000)) }),
+  webhooks: (event) => withData(event, { webhook: realWebhook() }),
 };
 
 const [events, count, form, path] = process.argv.slice(2);

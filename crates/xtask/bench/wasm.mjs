@@ -38,6 +38,7 @@ await measure({
     tail = new Reader();
     return engine.head;
   },
+  complete: () => engine.buildPast?.(),
   apply: (line) => engine.readChunk(tail, line),
   top() {
     followed ??= engine.subscribe({ view: "top_customers" });

@@ -87,6 +87,10 @@ impl NativeContender for Everview {
         Ok(self.engine.head().get())
     }
 
+    fn complete(&mut self) {
+        self.engine.build_past(usize::MAX);
+    }
+
     fn apply(&mut self, line: &[u8]) -> Result<()> {
         self.engine.read(&mut self.tail, line);
         Ok(())

@@ -15,6 +15,8 @@ const LIVE_TIME: Duration = Duration::from_secs(5);
 pub(crate) trait NativeContender {
     /// Folds all events of an NDJSON file and brings every view up to date.
     fn replay(&mut self, bytes: &[u8]) -> Result<u64>;
+    /// Does what a replay has left for later, so that its memory counts.
+    fn complete(&mut self) {}
     /// Folds one event.
     fn apply(&mut self, line: &[u8]) -> Result<()>;
     /// Returns the rows of `top_customers`.
@@ -46,6 +48,7 @@ pub(crate) fn measure<C: NativeContender>(
     let count = contender.replay(&bytes)?;
     contender.top()?;
     let seconds = cpu_time().saturating_sub(start).as_secs_f64();
+    contender.complete();
     let memory = resident_bytes().zip(memory_before).map(|(after, before)| after - before);
     let Kept { log, duplicates } = contender.kept();
     let views = memory.map(|memory| memory.saturating_sub((log + duplicates) as u64));

@@ -39,6 +39,7 @@ pub(crate) fn run(path: &str) -> Result<()> {
     let reopen = milliseconds(|| read = engine.read_stored(&batches));
     read?;
     let head = engine.head().get();
+    let past = milliseconds(|| _ = engine.build_past(usize::MAX));
     let memory = engine.memory();
     let resident = resident_bytes().zip(resident_before).map(|(after, before)| after - before);
     let mut rng = Rng::new(7);
@@ -74,6 +75,7 @@ pub(crate) fn run(path: &str) -> Result<()> {
         "{}",
         json!({
             "reopen": reopen,
+            "build-past": past,
             "seek-first": seeks[0],
             "seek-p50": at(&mut seeks, 50),
             "seek-p99": at(&mut seeks, 99),
@@ -113,7 +115,10 @@ fn history_cost(events: &str) -> Result<f64> {
                 engine.keep_no_history();
             }
             let mut result = Ok(());
-            times.push(milliseconds(|| result = read(&mut engine, &bytes)));
+            times.push(milliseconds(|| {
+                result = read(&mut engine, &bytes);
+                engine.build_past(usize::MAX);
+            }));
             result?;
         }
     }

@@ -16,8 +16,9 @@ use crate::{chromium, node, npm, project, shell};
 type Figure = (&'static str, &'static str, &'static str);
 
 /// The figures that depend on the length of the log.
-const OF_A_LOG: [Figure; 6] = [
-    ("seek-first", "ms", "the first seek"),
+const OF_A_LOG: [Figure; 7] = [
+    ("build-past", "ms", "building the past, which the first seek does if no idle steps have"),
+    ("seek-first", "ms", "the first seek after that"),
     ("seek-p50", "ms", "a seek, median"),
     ("seek-p99", "ms", "a seek, p99"),
     ("page-p50", "ms", "100 rows and the digest after a seek, median"),

@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 
-use super::contender::{BASELINE, Measurement, VIEWS, in_turns};
+use super::contender::{BASELINE, Measurement, NPM_PEERS, VIEWS, in_turns};
 use super::package::Package;
 use super::report::Report;
 use super::{BenchOptions, Size, median, script};
-use crate::{project, shell};
+use crate::{node, project, shell};
 
 /// The number of events of a form, unless fewer are asked for.
 pub(super) const MAX_EVENTS: u64 = 200_000;
 
 /// The forms: their names in `untidy.mts`, and what they are in words.
-pub(super) const FORMS: [(&str, &str); 16] = [
+pub(super) const FORMS: [(&str, &str); 17] = [
     ("tidy", "nothing changed"),
     ("sequence", "a `sequence` attribute"),
     ("sources", "1,000 sources"),
@@ -32,9 +32,14 @@ pub(super) const FORMS: [(&str, &str); 16] = [
     ("nulls", "eight more numbers, a quarter of them `null`"),
     ("numeric-ids", "numbers as ids"),
     ("data-keys", "an object with new keys in each event"),
+    (WEBHOOKS, "a real webhook of GitHub in each of 20,000 events"),
 ];
 
-/// Measures one form after the other. All of them must give the same rows.
+/// This form has real nested data from a package, and so much of it that it has fewer events.
+const WEBHOOKS: &str = "webhooks";
+const MAX_WEBHOOKS: u64 = 20_000;
+
+/// Measures one form after the other. All with the same events must give the same rows.
 pub(super) fn run(
     options: &BenchOptions,
     packages: &[Package],
@@ -49,6 +54,12 @@ pub(super) fn run(
             continue;
         }
         eprintln!("Form {form}");
+        let mut count = count;
+        if form == WEBHOOKS {
+            node::install(NPM_PEERS)?;
+            count = count.min(MAX_WEBHOOKS);
+            first_rows = None;
+        }
         let file = write(&events, count, form)?;
         let (baseline, runs) = in_turns(packages, &file, size.rounds)?;
         let rows = fs::read(BASELINE.rows())?;
