@@ -119,6 +119,8 @@ test("a pending command is decided again when an earlier one no longer writes th
   await db.withdraw(db.pending[0].key);
   await until(() => db.pending.length === 1 && !db.pending[0].rejection);
 
+  // A request that began before the withdrawals may reach the network only now.
+  site.network.answers = (line, answer) => /stream=(a|all)$/.test(line) && Boolean(answer.destroy());
   site.network.isAway = false;
   assert.equal((await sent)[2].status, "fulfilled");
 });
