@@ -80,7 +80,8 @@ impl<T: Copy + Default> Pages<T> {
 
     /// Returns the memory of the pages that are not shared with others, in bytes.
     pub(crate) fn memory_beside(&self, others: &Self) -> usize {
-        let is_shared = |(page, other): &(&Rc<[T]>, &Rc<[T]>)| Rc::ptr_eq(page, other);
+        let is_blank = |page| self.blank.as_ref().is_some_and(|blank| Rc::ptr_eq(page, blank));
+        let is_shared = |&(page, other): &(_, _)| Rc::ptr_eq(page, other) || is_blank(page);
         let shared = self.all.iter().zip(&others.all).filter(is_shared).count();
         (self.all.len() - shared) * ROWS * self.width * size_of::<T>()
     }

@@ -52,6 +52,7 @@ const calls = {
     beginDefine: [[definitions]],
     bisect: [["orders", "TRUE", 0, 1]],
     build: [[], [1]],
+    buildPast: [[], [1]],
     columnTypes: [["orders"]],
     countStale: [["orders"]],
     define: [[definitions]],

@@ -463,24 +463,17 @@ test("each call sees whole views in the middle of a long load, and its past is b
   }
 });
 
-test("the past of a long load is built by itself", async (context) => {
-  const { buildPast } = Engine.prototype;
-  const steps = [];
-  const built = new Promise((resolve) =>
-    context.mock.method(Engine.prototype, "buildPast", function (events) {
-      steps.push(buildPast.call(this, events));
-      if (steps.at(-1)) resolve();
-      return steps.at(-1);
-    }),
-  );
-  // The timers of the steps do not keep a process alive.
-  const alive = setTimeout(() => {}, 20_000);
-  context.after(() => clearTimeout(alive));
+test("the past of a long load is built by itself, in steps between other tasks", async (context) => {
   const shop = await opened(context, { views: summed });
+  const { setTimeout: schedule } = globalThis;
+  const steps = [];
+  context.mock.method(globalThis, "setTimeout", (run, ms) => (ms === undefined ? steps.push(run) : schedule(run, ms)));
   await shop.add(new TextEncoder().encode(priced(30_000).map((one) => JSON.stringify(one)).join("\n")));
-  await built;
 
-  assert.ok(steps.length > 3);
+  // Each step adds the next one to the list.
+  for (const step of steps) step();
+
+  assert.equal(steps.length, Math.ceil((30_000 - 4_096) / 8_192));
   await shop.seek(5_000);
-  assert.deepEqual((await shop.query({ view: "total" })).rows, [{ cents: totalAt(5_000) }]);
+  assert.deepEqual(await shop.query({ view: "total" }), [{ cents: totalAt(5_000) }]);
 });

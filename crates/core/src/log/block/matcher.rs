@@ -342,7 +342,6 @@ impl BlockWriter {
 
 /// Appends the first `count` items of a buffer. In WebAssembly, a copy of a variable length is a call into the host,
 /// while one of a small fixed length takes a few instructions.
-#[expect(clippy::inline_always, reason = "it is part of the hot loop")]
 #[inline(always)]
 fn append_steps<T: Copy>(column: &mut Vec<T>, buffer: &[T; BUFFERED_STEPS], count: usize) {
     const FEW: usize = 12;
