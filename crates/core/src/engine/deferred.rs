@@ -41,6 +41,8 @@ pub(super) struct DeferredPast {
     journals: Vec<(TableJournal, Quarantine)>,
     retaining: Retaining,
     pub(super) checkpoints: Checkpoints,
+    /// It is [`Views::build_past`]. A program that loads nothing does not link that.
+    build: fn(&mut Views, &Log, u64),
 }
 
 impl Engine {
@@ -60,9 +62,11 @@ impl Engine {
     ///
     /// It also returns true if spilled data cannot be read back, see [`Engine::failure`].
     pub fn build_past(&mut self, events: usize) -> bool {
-        if self.views.deferred.is_some() && 0 < events {
+        if let Some(build) = self.views.deferred.as_ref().map(|deferred| deferred.build)
+            && 0 < events
+        {
             self.settle();
-            self.views.build_past(&self.log, events as u64);
+            build(&mut self.views, &self.log, events as u64);
         }
         self.views.deferred.is_none() || self.failure().is_some()
     }
@@ -117,6 +121,7 @@ impl Views {
             journals: self.all.iter().map(journal).collect(),
             retaining: self.retaining.clone(),
             checkpoints: self.checkpoints.take(),
+            build: Self::build_past,
         })
     }
 
