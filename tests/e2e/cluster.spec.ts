@@ -57,27 +57,13 @@ test("without a majority nobody leads, until a node is back", async ({ page }) =
   await expect(page.locator("#digest-check")).toContainText("All views are correct");
 });
 
-test("the beliefs of all nodes are shown, also wrong ones", async ({ page }) => {
-  await go(page, "Cluster");
-  const leader = await page.locator(".answer").textContent();
-  await part(page, "Who believes what");
-  const rows = page.locator("#beliefs tbody tr");
-  await expect(rows).toHaveCount(4);
-  const name = leader?.match(/([A-C]) leads/)?.[1] ?? "";
-  const others = ["A", "B", "C"].filter((node) => node !== name);
-  const column = ["A", "B", "C"].indexOf(name);
-  const belief = (observer: string) => rows.filter({ has: page.locator("th", { hasText: observer }) }).locator("td").nth(column);
-  for (const observer of [name, ...others, "client"]) await expect(belief(observer)).toContainText(/leader e\d+/);
-  // A frozen leader still believes in itself, but the others do not.
-  await go(page, "Faults");
-  await page.getByLabel("Fault", { exact: true }).selectOption("freeze");
-  await page.getByLabel("For how many seconds").fill("20");
-  await expect(page.locator("#fault-line")).toHaveText("freeze leader for 20 s");
-  await page.getByRole("button", { name: "Inject", exact: true }).click();
-  await go(page, "Cluster");
-  await part(page, "Who believes what");
-  await expect(belief(others[0] ?? "")).toContainText("suspected", { timeout: 20_000 });
-  await expect(rows.filter({ hasText: "frozen" })).toContainText(/leader e\d+itself/);
+test("old links to the beliefs and the balancer lead to the nodes", async ({ page }) => {
+  for (const place of ["beliefs", "balancer"]) {
+    await part(page, "Uptime");
+    await visit(page, `#/cluster/${place}`);
+    await expect(page.locator(".section[aria-current]")).toHaveText("Nodes");
+    await expect(page.locator("#machines tr")).toHaveCount(3);
+  }
 });
 
 test("commands are decided, and one that is refused leaves the form as it was", { tag: "@quick" }, async ({ page }) => {
@@ -175,7 +161,7 @@ test("a cancelled study keeps its results", async ({ page }) => {
   await expect(page.locator("#study tbody tr").first()).toContainText("keeps 99.99 %");
 });
 
-test("servers share the work, and one is killed, drained and weighed by hand", async ({ page }) => {
+test("servers share the work, and one that is killed gets no more", async ({ page }) => {
   await go(page, "Faults");
   const script = "# Servers\nseed 7\nservers 1.1 1.2 1.3\norders 40 times as fast\nuntil 60 s\n";
   await page.getByLabel("Script of the scenario").fill(script);
@@ -183,20 +169,10 @@ test("servers share the work, and one is killed, drained and weighed by hand", a
   await go(page, "Cluster");
   await expect(page.getByRole("button", { name: "Kill S1" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Kill A" })).toBeVisible();
-  await part(page, "Balancer");
-  const row = (name: string) => page.locator("#servers tbody tr", { hasText: name });
-  await expect(row("S3")).toContainText("serves");
-  await page.getByRole("button", { name: "Drain S3" }).click();
-  await expect(row("S3")).toContainText("drained: it can be stopped", { timeout: 20_000 });
-  await page.getByRole("button", { name: "Undrain S3" }).click();
-  await expect(row("S3")).toContainText("serves");
-  await page.getByLabel("Weight of S3").fill("4");
-  await expect(row("S3").locator("td").nth(3)).toContainText("4");
-  await part(page, "Nodes");
+  const server = page.getByRole("region", { name: "server S3" });
+  await expect(server).toContainText("serves");
   await page.getByRole("button", { name: "Kill S3" }).click();
-  await part(page, "Balancer");
-  await expect(row("S3")).toContainText("down");
-  await expect(row("S3")).toContainText("health checks fail", { timeout: 20_000 });
+  await expect(server).toContainText(/down.*health checks fail/);
 });
 
 test("the past of the cluster is as it was, down to moments at which nobody led", async ({ page }) => {

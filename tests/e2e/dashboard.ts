@@ -146,7 +146,7 @@ export async function logIn(page: Page, url: string, key: string): Promise<void>
 
 /** Opens a tab of the simulated cluster, or a part that is folded away below one. */
 export async function part(page: Page, name: string): Promise<void> {
-  const tab = { "As a table": "Nodes", "Who believes what": "Nodes", Balancer: "Nodes", Conflicts: "Failovers" }[name];
+  const tab = { "As a table": "Nodes", Conflicts: "Failovers" }[name];
   const tabs = page.getByRole("group", { name: "Parts of the cluster" });
   if (!(await tabs.count())) await go(page, "Cluster");
   await tabs.getByRole("link", { name: tab ?? name }).click();

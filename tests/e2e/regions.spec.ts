@@ -91,8 +91,6 @@ test("after a region is lost, the page reads another one", async ({ page }) => {
 
   await part(page, "As a table");
   await expect(page.locator("#regions tbody tr")).toHaveCount(3);
-  await part(page, "Who believes what");
-  await expect(page.locator("#knowledge tbody tr").first()).toContainText("up to date");
   await part(page, "Failovers");
   await expect(page.getByRole("main")).toContainText("There are no failovers here");
   await part(page, "Conflicts");

@@ -15,20 +15,18 @@ use crate::store::Store;
 const MOST_VIEWS: usize = 12;
 
 /// The pages, with other words by which people look for them.
-const PAGES: [(&str, &str, Page); 16] = [
+const PAGES: [(&str, &str, Page); 14] = [
     ("Overview", "start home", Page::Overview),
     ("Events", "streams log search", Page::Streams),
     ("Send a command", "write dispatch", Page::Commands),
     ("Views", "tables", Page::Views),
     ("New view", "build choose chart", Page::Build),
     ("Definitions", "edit views toml sql", Page::Definitions),
-    ("Nodes", "cluster map machines zones regions", Page::Cluster(Section::Map)),
+    ("Nodes", "cluster server map machines zones regions", Page::Cluster(Section::Map)),
     ("Application", "rejected commands users reactions webhooks", Page::Application),
-    ("Who believes what", "beliefs leader", Page::Cluster(Section::Beliefs)),
     ("Failovers", "incidents outage", Page::Cluster(Section::Failovers)),
     ("Conflicts", "active-active merge", Page::Cluster(Section::Conflicts)),
     ("Uptime", "sla availability budget", Page::Cluster(Section::Availability)),
-    ("Servers and balancer", "load weight drain", Page::Cluster(Section::Balancer)),
     ("Compare designs", "study topology years", Page::Cluster(Section::Study)),
     ("Faults", "chaos scenarios kill", Page::Chaos),
     ("Settings", "memory kept sessions time zone", Page::Settings),

@@ -1,7 +1,5 @@
 //! The simulated cluster or the followed server: its leader, failovers, conflicts and availability.
 
-mod balancer;
-mod beliefs;
 mod conflicts;
 mod failovers;
 mod incident;
@@ -12,6 +10,7 @@ mod past;
 mod real;
 pub(crate) mod regions;
 mod server_conflicts;
+mod servers;
 mod sla;
 mod study;
 
@@ -25,14 +24,12 @@ use crate::model::format::position;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::reactive::{When, part};
 use crate::store::Store;
-use balancer::BalancerPart;
-use beliefs::Beliefs;
 use conflicts::Conflicts;
 use map::ClusterMap;
 use nodes::NodeTable;
 use past::PastBanner;
 use real::RealCluster;
-use regions::{Knowledge, RegionMap, RegionTable};
+use regions::{RegionMap, RegionTable};
 use sla::Sla;
 use study::StudyPart;
 
@@ -90,11 +87,7 @@ fn Simulated(section: Section) -> impl IntoView {
         </div>
         {if chosen == Section::Study { view! { <StudyPart /> }.into_any() } else { view! { <Parts section=chosen /> }.into_any() }}
         {(chosen == Section::Failovers).then(|| fold(Section::Conflicts, "Conflicts", || view! { <Conflicts /> }.into_any()))}
-        {(chosen == Section::Map).then(|| [
-            fold(Section::Nodes, "As a table", || content(Section::Nodes)),
-            fold(Section::Beliefs, "Who believes what", || content(Section::Beliefs)),
-            fold(Section::Balancer, "Balancer", || content(Section::Balancer)),
-        ])}
+        {(chosen == Section::Map).then(|| fold(Section::Nodes, "As a table", || content(Section::Nodes)))}
     }
 }
 
@@ -144,16 +137,10 @@ fn content(section: Section) -> AnyView {
         (Section::Map, true) => view! { <RegionMap cluster /> <Check cluster /> }.into_any(),
         (Section::Nodes, false) => view! { <NodeTable cluster /> }.into_any(),
         (Section::Nodes, true) => view! { <RegionTable cluster /> }.into_any(),
-        (Section::Beliefs, false) => view! { <Beliefs cluster /> }.into_any(),
-        (Section::Beliefs, true) => view! { <Knowledge cluster /> }.into_any(),
         (Section::Failovers, false) => view! { <Failovers cluster /> }.into_any(),
         (Section::Failovers, true) => {
             none("There are no failovers here: no region leads, and each can work alone.")
         }
-        (Section::Balancer, false) => view! { <BalancerPart cluster /> }.into_any(),
-        (Section::Balancer, true) => none(
-            "These regions have no servers. To see some, play “Servers share the work” under Faults.",
-        ),
         _ => view! { <Sla cluster /> }.into_any(),
     };
     part(drawn).into_any()

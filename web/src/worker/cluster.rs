@@ -1,6 +1,5 @@
 //! The simulated cluster, which is the source when no file is open.
 
-mod beliefs;
 mod chaos;
 mod conflicts;
 mod incident;

@@ -101,7 +101,6 @@ fn a_scenario_is_played_and_told_as_a_script_that_comes_to_the_same() {
     let done: Vec<_> = cluster.chaos.done.iter().map(|one| &*one.step.text).collect();
     assert_eq!(done, ["slow A B by 40 for 1 s", "kill leader for 3 s"]);
     assert!(cluster.chaos.done.iter().all(|one| one.until_position.is_some()));
-    assert_eq!(cluster.beliefs.len(), 4);
     let Reply::Script(Some(script)) = reply(&mut session, Request::Script) else {
         panic!("a script")
     };
@@ -504,7 +503,6 @@ fn what_a_failover_costs_is_measured_and_taken_from_the_budget() {
     assert_eq!((before.sla.outages, before.sla.down_ms), (0, 0), "the start is no outage");
     assert_eq!(before.sla.availability.as_deref(), Some("100.0000 %"));
     assert_eq!(before.sla.left_ms, 3_153_600, "52 min 33.6 s");
-    assert!(before.sla.alerts.iter().all(|alert| !alert.fires));
 
     let leader = before.leader.expect("a leader");
     reply(&mut session, Request::Inject { text: format!("kill {leader}") });
@@ -515,7 +513,6 @@ fn what_a_failover_costs_is_measured_and_taken_from_the_budget() {
     assert_eq!(sla.left_ms, 3_153_600 - sla.down_ms);
     assert_eq!(sla.to_repair_ms, Some(sla.down_ms));
     assert_eq!(sla.measured_ms - before.sla.measured_ms, 6_000);
-    assert_ne!(sla.alerts[0].short_rate.as_deref(), Some("0"));
 }
 
 #[test]

@@ -3,8 +3,8 @@
 use everview_protocol::session::{ClusterState, NodeRole, NodeState};
 use leptos::prelude::*;
 
-use super::balancer::{Kill, Servers};
 use super::nodes::{tone, word};
+use super::servers::{Kill, Servers};
 use crate::component::badge::{Badge, Tone};
 use crate::component::sentence::sentence;
 use crate::model::format::{counted, duration, grouped};

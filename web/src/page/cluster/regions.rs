@@ -1,12 +1,12 @@
-//! Regions with a log each: their state, the links between them, and what each one knows.
+//! Regions with a log each: their state, and the links between them.
 
 use everview_protocol::session::{
     ClusterState, LinkState, ObserverCondition, RegionState, RegionsState,
 };
 use leptos::prelude::*;
 
-use super::balancer::Kill;
 use super::nodes::clock;
+use super::servers::Kill;
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{counted, duration, grouped};
 use crate::reactive::{When, part};
@@ -115,54 +115,19 @@ pub(super) fn RegionMap(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
         move || cluster.with(|cluster| cluster.as_ref().and_then(|now| now.followed.clone()));
     view! {
         <RegionBoxes regions followed=Signal::derive(followed) is_source=true />
-        <Matrix
-            regions
-            id="links"
-            title="Links"
-            hint="Each row is where a link begins, each column where it leads. Changes that are missing there are sent again until they arrive."
-            corner="from / to"
-            cell=link_cell
-        />
+        <LinkTable regions />
     }
 }
 
-/// The changes of the other regions that each region has.
+/// The links, with a row and a column for each region.
 #[component]
-pub(super) fn Knowledge(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
-    view! {
-        <Matrix
-            regions=regions_of(cluster)
-            id="knowledge"
-            title="Version vectors"
-            hint="Each row is a region, each column the region whose changes it has received, up to that number. Concurrent changes to the same row or field are conflicts."
-            corner="region / knows of"
-            cell=known_cell
-        />
-    }
-}
-
-/// A table with a row and a column for each region.
-#[component]
-fn Matrix(
-    regions: Memo<Option<RegionsState>>,
-    id: &'static str,
-    title: &'static str,
-    /// An explanation of the table.
-    hint: &'static str,
-    /// The meaning of rows and columns.
-    corner: &'static str,
-    /// Returns the content of a cell, for the regions of the row and the column.
-    cell: fn(&RegionState, &RegionState) -> AnyView,
-) -> impl IntoView {
+fn LinkTable(regions: Memo<Option<RegionsState>>) -> impl IntoView {
     let names = names_of(regions);
     let heads = move || {
         names.get().into_iter().map(|name| view! { <th scope="col">{name}</th> }).collect_view()
     };
     let row = move |from: &RegionState, all: &[RegionState]| {
-        let cells = all.iter().map(|to| cell(from, to)).collect_view();
+        let cells = all.iter().map(|to| link_cell(from, to)).collect_view();
         view! { <tr><th scope="row">{from.name.clone()}</th>{cells}</tr> }
     };
     let rows = move || {
@@ -172,13 +137,13 @@ fn Matrix(
         })
     };
     view! {
-        <section aria-label=title>
-            <h2>{title}</h2>
-            <p class="hint">{hint}</p>
-            <div class="table-scroll" tabindex="0" role="region" aria-label=format!("{title} as a table")>
-                <table class="table" id=id>
+        <section aria-label="Links">
+            <h2>"Links"</h2>
+            <p class="hint">"Each row is where a link begins, each column where it leads. Changes that are missing there are sent again until they arrive."</p>
+            <div class="table-scroll" tabindex="0" role="region" aria-label="Links as a table">
+                <table class="table" id="links">
                     <thead>
-                        <tr><th scope="col">{corner}</th>{part(heads)}</tr>
+                        <tr><th scope="col">"from / to"</th>{part(heads)}</tr>
                     </thead>
                     <tbody>{part(rows)}</tbody>
                 </table>
@@ -189,7 +154,7 @@ fn Matrix(
 
 fn link_cell(from: &RegionState, to: &RegionState) -> AnyView {
     let Some(link) = from.links.iter().find(|link| link.to == to.name) else {
-        return view! { <td class="belief-self">"itself"</td> }.into_any();
+        return view! { <td class="faint">"itself"</td> }.into_any();
     };
     let is_down = |one: &&RegionState| one.condition == ObserverCondition::Down;
     let (glyph, word) = match [from, to].into_iter().find(is_down) {
@@ -204,7 +169,7 @@ fn link_cell(from: &RegionState, to: &RegionState) -> AnyView {
         <td>
             <span aria-hidden="true">{glyph}" "</span>
             {word}
-            <span class="belief-age">{lacking}</span>
+            <span class="link-backlog">{lacking}</span>
         </td>
     }
     .into_any()
@@ -216,25 +181,6 @@ fn link_words(link: &LinkState) -> (&'static str, String) {
         (false, 0) => ("●", format!("open, {}", duration(link.delay_ms))),
         (false, lost) => ("▲", format!("loses {lost} %, {}", duration(link.delay_ms))),
     }
-}
-
-fn known_cell(region: &RegionState, of: &RegionState) -> AnyView {
-    let is_self = region.name == of.name;
-    let place = usize::from(of.region).saturating_sub(1);
-    let known = |one: &RegionState| one.knows.get(place).copied().unwrap_or(0);
-    let behind = known(of).saturating_sub(known(region));
-    let word = match (is_self, behind) {
-        (true, _) => "its own".to_owned(),
-        (false, 0) => "up to date".to_owned(),
-        (false, behind) => format!("{} behind", grouped(behind)),
-    };
-    view! {
-        <td class:belief-self=is_self>
-            {grouped(known(region))}
-            <span class="belief-age">{word}</span>
-        </td>
-    }
-    .into_any()
 }
 
 /// The regions as a table.

@@ -10,7 +10,6 @@ use everview_protocol::session::{
 };
 
 use super::Cluster;
-use super::beliefs::beliefs;
 use super::conflicts::regions_state;
 use super::past::{Observed, Term};
 use super::world::World;
@@ -60,7 +59,7 @@ impl Cluster {
                 .health()
                 .and_then(stale_since)
                 .map(|since| milliseconds(now.millis_since(since))),
-            sla: self.observer.state(self.world.now()),
+            sla: self.observer.state(),
             beliefs: Vec::new(),
             chaos,
             terms: self.past.terms().iter().map(term).collect(),
@@ -79,7 +78,6 @@ impl Cluster {
                     .first()
                     .and_then(|follower| follower.node)
                     .map(|node| node.to_string()),
-                beliefs: beliefs(status),
                 ..state
             },
             Observed::PerRegion(seen) => ClusterState {

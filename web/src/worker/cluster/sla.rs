@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use everview_cluster::Health;
-use everview_cluster::availability::{Alert, Meter, Objective, Seen, Severity, Tally, Watch};
+use everview_cluster::availability::{Meter, Objective, Seen, Tally, Watch};
 use everview_core::Timestamp;
-use everview_protocol::session::{AlertState, SlaState};
+use everview_protocol::session::SlaState;
 
 /// Measures the availability by observing the client's follower.
 ///
@@ -18,10 +18,9 @@ pub(super) struct Observer {
 }
 
 impl Observer {
-    /// Creates an observer that remembers minutes for as long as the longest alert looks back.
+    /// Creates an observer. Only the meter's total is read, so one slot is enough.
     pub(super) fn new() -> Self {
-        let longest = Alert::WORKBOOK.into_iter().map(|alert| alert.long).max();
-        let meter = Meter::new(Duration::from_mins(1), longest.unwrap_or_default());
+        let meter = Meter::new(Duration::from_mins(1), Duration::from_mins(1));
         Self { watch: Watch::new(meter), has_begun: false }
     }
 
@@ -37,8 +36,8 @@ impl Observer {
         self.watch.see(now, seen);
     }
 
-    /// Returns the objective, the measured availability and the rest of the budget at a moment.
-    pub(super) fn state(&self, now: Timestamp) -> SlaState {
+    /// Returns the objective, the measured availability and the rest of the budget.
+    pub(super) fn state(&self) -> SlaState {
         let objective = Objective::default();
         let measured = Tally::from(&self.watch);
         let budget = objective.budget_of_time(Duration::from_micros(measured.bad));
@@ -54,21 +53,7 @@ impl Observer {
             allowed_ms: milliseconds(objective.allowed_time()),
             left_ms: milliseconds(budget.time_left()),
             spent: format!("{:.2}", budget.spent_share()),
-            alerts: Alert::WORKBOOK.iter().map(|alert| self.alert(alert, objective, now)).collect(),
-        }
-    }
-
-    fn alert(&self, alert: &Alert, objective: Objective, now: Timestamp) -> AlertState {
-        let rates = alert.rates(objective, self.watch.meter(), now);
-        let [long_rate, short_rate] = rates.map(|rate| rate.map(|rate| rate.to_string()));
-        AlertState {
-            long_ms: milliseconds(alert.long),
-            short_ms: milliseconds(alert.short),
-            limit: alert.rate.to_string(),
-            long_rate,
-            short_rate,
-            fires: alert.fires(objective, self.watch.meter(), now),
-            pages: alert.severity == Severity::Page,
+            alerts: Vec::new(),
         }
     }
 }
