@@ -57,6 +57,19 @@ test("without a majority nobody leads, until a node is back", async ({ page }) =
   await expect(page.locator("#digest-check")).toContainText("All views are correct");
 });
 
+test("a machine that is left alone is not said to be chosen", async ({ page }) => {
+  await page.getByRole("button", { name: /^Switch off [A-C]$/ }).click();
+  const story = page.locator("#incident-story");
+  await expect(story).toContainText("led after");
+  await go(page, "Faults");
+  await page.getByLabel("Fault", { exact: true }).selectOption("freeze");
+  await page.getByLabel("For how many seconds").fill("60");
+  await page.getByRole("button", { name: "Inject", exact: true }).click();
+  await part(page, "Failovers");
+  await expect(story).toHaveText(/^[A-C] was frozen\. No leader can be chosen: 1 of 3 run, 2 are needed\.$/);
+  await expect(page.locator("#failovers b").first()).toHaveText(/→ \?$/);
+});
+
 test("old links to the beliefs and the balancer lead to the nodes", async ({ page }) => {
   for (const place of ["beliefs", "balancer"]) {
     await part(page, "Uptime");

@@ -8,7 +8,7 @@ import { expect, type Page } from "@playwright/test";
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
 import { Disk } from "../cluster/stores.mjs";
 import { Shop, token } from "../cluster/users.mjs";
-import { fixture, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
+import { fixture, go, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
 import { dashboard } from "./host.mjs";
 
 process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
@@ -51,6 +51,26 @@ test("a server that does not answer is waited for, with nothing in its place", a
     await server.start();
     await page.getByRole("button", { name: "Try again" }).click();
     await expect(source(page)).toHaveText(new URL(server.url).host);
+  } finally {
+    await server.end();
+  }
+});
+
+test("a single server leads to a simulated failover in one press, and back", { tag: "@quick" }, async ({ page, baseURL }) => {
+  const server = await new Server("--allow-origin", `${baseURL}`).start();
+  try {
+    await visit(page, `#/?src=server:${server.url}`);
+    await go(page, "Server");
+    await page.getByRole("button", { name: "Watch a failover" }).click();
+
+    const story = page.locator("#incident-story");
+    await expect(story).toHaveText(/^[A-C] was killed\. [A-C] led after \d\.\d s\. Nothing was lost\.$/);
+    await expect(page.locator("#failovers span.number")).toHaveText([await story.locator("b").last().innerText()]);
+    await expect(page.getByText("A real cluster needs no majority of its own nodes")).toBeVisible();
+
+    await frame(page).getByRole("link", { name: "Back to" }).click();
+    await expect(source(page)).toHaveText(new URL(server.url).host);
+    await expect(page.getByRole("button", { name: "Watch a failover" })).toBeVisible();
   } finally {
     await server.end();
   }

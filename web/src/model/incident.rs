@@ -1,10 +1,11 @@
-//! A failover as a story: its cause, how long it took, and what it cost.
+//! A simulated failover as a story: its cause, how long it took, and what it cost.
 
 use core::fmt::Write as _;
 
 use everview_protocol::session::{FailoverState, FaultState, IncidentMoment, IncidentState};
 
 use super::format::{counted, duration};
+use super::quorum::Quorum;
 
 #[cfg(test)]
 mod tests;
@@ -53,20 +54,31 @@ pub(crate) fn deed(step: &str, leader: &str) -> String {
     }
 }
 
-/// Returns the time until a new leader took writes, in milliseconds.
+/// Returns the time until a new leader took writes, in milliseconds. This is the length of a
+/// failover wherever one is shown.
 pub(crate) fn led_after(failover: &FailoverState) -> Option<u64> {
-    failover.total_ms?;
+    failover.phases.iter().find(|phase| phase.name == "catch up")?;
     Some(failover.phases.iter().filter(|phase| phase.name != "reroute").map(|phase| phase.ms).sum())
 }
 
-/// Returns the story in a sentence. Its key words are marked.
-pub(crate) fn story(failover: &FailoverState, cause: &str, lost: u64) -> Vec<(String, bool)> {
+/// Returns the length of a failover or a phase, from a second on to the nearest tenth.
+pub(crate) fn rounded_duration(ms: u64) -> String {
+    duration(if ms < 1_000 { ms } else { ms.saturating_add(50) })
+}
+
+/// Returns the story in a sentence. Its key words are marked. `quorum` is that of the present.
+pub(crate) fn story(
+    failover: &FailoverState,
+    cause: &str,
+    lost: u64,
+    quorum: Option<Quorum>,
+) -> Vec<(String, bool)> {
     let mut words = vec![(format!("{cause}."), true)];
     match (&failover.to, led_after(failover)) {
         (Some(to), Some(after)) => {
             let led = if *to == failover.from { "led again after" } else { "led after" };
             words.push((format!(" {to} {led} "), false));
-            words.push((duration(after), true));
+            words.push((rounded_duration(after), true));
             let cost = match lost {
                 0 => ". Nothing was lost.".to_owned(),
                 lost => format!(
@@ -80,7 +92,13 @@ pub(crate) fn story(failover: &FailoverState, cause: &str, lost: u64) -> Vec<(St
             };
             words.push((cost, false));
         }
-        _ => words.push((" Nobody leads yet: the others are choosing.".to_owned(), false)),
+        _ => {
+            let state = match quorum.filter(|quorum| !quorum.is_met()) {
+                Some(quorum) => format!(" No leader can be chosen: {}.", quorum.words()),
+                None => " Nobody leads yet.".to_owned(),
+            };
+            words.push((state, false));
+        }
     }
     words
 }
@@ -88,11 +106,10 @@ pub(crate) fn story(failover: &FailoverState, cause: &str, lost: u64) -> Vec<(St
 /// Returns what a phase is called, and who acts in it.
 pub(crate) fn phase_words(name: &str, to: &str) -> (String, &'static str) {
     match name {
-        "detect" => ("The others notice".to_owned(), "The leader's signal is missing."),
-        "elect" => (format!("They choose {to}"), "A majority is enough."),
-        "fence" => ("They shut the old leader out".to_owned(), "It cannot write later."),
-        "store" => ("The log comes back".to_owned(), "Its servers may have to choose a leader."),
-        "catch up" => (format!("{to} takes over"), "It has every event that was answered."),
+        "detect" => ("The loss is noticed".to_owned(), "The leader's signal is missing."),
+        "elect" => ("Waiting for a majority".to_owned(), "Only a majority can choose a leader."),
+        "fence" => ("The old leader is shut out".to_owned(), "It cannot write later."),
+        "catch up" => (format!("{to} takes over"), "It fetches the events that it lacks."),
         _ => ("Clients move".to_owned(), "They go on where they were."),
     }
 }
@@ -222,11 +239,10 @@ fn percent(part: u64, whole: u64) -> f64 {
     if whole == 0 { 0.0 } else { super::axis::float(part) / super::axis::float(whole) * 100.0 }
 }
 
-/// Says how many writes waited, and for how long.
-pub(crate) fn waited(lanes: &Lanes, failover: &FailoverState) -> String {
-    let longest = led_after(failover).map(duration).map(|longest| format!(", at most {longest}"));
+/// Says how many writes waited.
+pub(crate) fn waited(lanes: &Lanes) -> String {
     match lanes.most_waiting {
         0 => "No write had to wait".to_owned(),
-        count => format!("{} had to wait{}", counted(count, "write"), longest.unwrap_or_default()),
+        count => format!("{} had to wait", counted(count, "write")),
     }
 }

@@ -60,20 +60,28 @@ pub(crate) fn sentence(cluster: &ClusterState) -> Vec<(String, bool)> {
         _ => Some(format!("{} of {} machines are off.", off.len(), cluster.nodes.len())),
     };
     let quorum = Quorum::of(cluster);
-    match (&cluster.leader, trouble) {
+    // A frozen leader holds its lease for a while, but does no work.
+    let leader = cluster.leader.as_ref().filter(|name| off.iter().all(|node| node.name != **name));
+    match (leader, trouble) {
         (Some(leader), None) => {
             let held = cluster.held_ms.map(|held| format!(" for {}", duration(held)));
             let rest = format!(" {leader} leads{}.", held.unwrap_or_default());
             vec![("Everything works.".to_owned(), true), (rest, false)]
         }
         (Some(leader), Some(trouble)) => {
-            vec![(trouble, true), (format!(" {leader} leads, and everything works."), false)]
+            let rest = match quorum.filter(|quorum| !quorum.is_met()) {
+                Some(quorum) => format!(" {leader} cannot stay the leader: {}.", quorum.words()),
+                None => format!(" {leader} leads, and everything works."),
+            };
+            vec![(trouble, true), (rest, false)]
         }
         (None, _) => {
             let can = quorum.is_some_and(Quorum::is_met);
             let why = match quorum {
                 Some(quorum) if !can => format!(" {}. Reading goes on.", quorum.words()),
-                _ => " The others are choosing. Reading goes on, writing waits.".to_owned(),
+                _ => {
+                    " A majority has to choose a leader. Reading goes on, writing waits.".to_owned()
+                }
             };
             vec![("Nobody leads.".to_owned(), true), (why, false)]
         }

@@ -14,7 +14,7 @@ use crate::model::format::duration;
 use crate::model::quorum::sentence;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::model::scenario::SCENARIOS;
-use crate::page::cluster::Violation;
+use crate::page::cluster::{ModelNote, Violation};
 use crate::reactive::{When, part};
 use crate::store::Store;
 use done::Done;
@@ -58,6 +58,7 @@ pub(crate) fn ChaosPage() -> impl IntoView {
                 </p>
             </div>
             <When is_true=move || !store.is_server() otherwise=real>
+                <ModelNote />
                 <Violation cluster />
                 <EffectCard cluster />
                 <Inject cluster />

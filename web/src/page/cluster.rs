@@ -13,6 +13,7 @@ mod server_conflicts;
 mod servers;
 mod sla;
 mod study;
+mod watch_failover;
 
 use everview_protocol::session::{ClusterState, DigestCheck};
 use leptos::prelude::*;
@@ -85,9 +86,22 @@ fn Simulated(section: Section) -> impl IntoView {
         <div class="sections" role="group" aria-label="Parts of the cluster">
             {TABS.into_iter().chain([(Section::Study, "Compare designs")]).map(|part| tab(part, chosen, store)).collect_view()}
         </div>
+        <ModelNote />
         {if chosen == Section::Study { view! { <StudyPart /> }.into_any() } else { view! { <Parts section=chosen /> }.into_any() }}
         {(chosen == Section::Failovers).then(|| fold(Section::Conflicts, "Conflicts", || view! { <Conflicts /> }.into_any()))}
         {(chosen == Section::Map).then(|| fold(Section::Nodes, "As a table", || content(Section::Nodes)))}
+    }
+}
+
+/// Says where the simulated cluster differs from a real one. Regions need no majority in either.
+#[component]
+pub(crate) fn ModelNote() -> impl IntoView {
+    let store = expect_context::<Store>();
+    view! {
+        <p class="hint model-note" hidden=move || store.is_regional()>
+            <b>"A real cluster needs no majority of its own nodes:"</b>
+            " one is enough to write. These machines need a majority because they model the store that replicates the log, which real nodes leave to NATS JetStream or PostgreSQL."
+        </p>
     }
 }
 

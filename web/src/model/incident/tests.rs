@@ -2,7 +2,7 @@ use everview_protocol::session::{
     FailoverState, FaultState, IncidentMoment, IncidentState, Phase, StepState,
 };
 
-use super::{Lanes, cause, deed, story};
+use super::{Lanes, Quorum, cause, deed, story};
 
 fn failover(to: Option<&str>) -> FailoverState {
     let phase = |name: &str, ms| Phase { name: name.into(), ms };
@@ -12,8 +12,16 @@ fn failover(to: Option<&str>) -> FailoverState {
         from: "A".into(),
         to: to.map(Into::into),
         epoch: to.map(|_| 2),
-        total_ms: to.map(|_| 1_040),
-        phases: vec![phase("detect", 610), phase("elect", 400), phase("reroute", 30)],
+        total_ms: to.map(|_| 1_417),
+        phases: match to {
+            Some(_) => vec![
+                phase("detect", 610),
+                phase("elect", 770),
+                phase("catch up", 7),
+                phase("reroute", 30),
+            ],
+            None => vec![phase("detect", 610)],
+        },
     }
 }
 
@@ -47,10 +55,20 @@ fn the_last_fault_before_a_failover_is_its_cause() {
 
 #[test]
 fn the_story_says_who_led_and_what_was_lost() {
-    let of = |to, lost| words(&story(&failover(to), "A was killed", lost));
-    assert_eq!(of(Some("C"), 0), "A was killed. C led after 1.0 s. Nothing was lost.");
-    assert_eq!(of(Some("A"), 2), "A was killed. A led again after 1.0 s. 2 writes were lost.");
-    assert_eq!(of(None, 0), "A was killed. Nobody leads yet: the others are choosing.");
+    let of = |to, lost| words(&story(&failover(to), "A was killed", lost, None));
+    assert_eq!(of(Some("C"), 0), "A was killed. C led after 1.4 s. Nothing was lost.");
+    assert_eq!(of(Some("A"), 2), "A was killed. A led again after 1.4 s. 2 writes were lost.");
+    assert_eq!(of(None, 0), "A was killed. Nobody leads yet.");
+}
+
+#[test]
+fn the_story_says_when_too_few_machines_run_to_choose_a_leader() {
+    let with = |running| {
+        let quorum = Quorum { all: 3, running, needed: 2 };
+        words(&story(&failover(None), "A was frozen", 0, Some(quorum)))
+    };
+    assert_eq!(with(1), "A was frozen. No leader can be chosen: 1 of 3 run, 2 are needed.");
+    assert_eq!(with(2), "A was frozen. Nobody leads yet.");
 }
 
 #[test]

@@ -65,6 +65,6 @@ pub(super) fn RealFaults() -> impl IntoView {
             <p role="status" class="hint">{Signal::<String>::from(said)}</p>
         </section>
         <Members />
-        <Failovers cluster=store.shown_cluster() report />
+        <Failovers cluster=store.shown_cluster() />
     }
 }

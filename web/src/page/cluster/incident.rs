@@ -1,9 +1,8 @@
-//! A failover as a story: what happened, who led, and what people noticed.
+//! A simulated failover as a story: what happened, who led, and what people noticed.
 
 use everview_protocol::session::{
     ClusterState, DigestCheck, FailoverState, IncidentMoment, IncidentState, Reply, Request,
 };
-use everview_protocol::wire::ClusterReport;
 use leptos::html;
 use leptos::prelude::*;
 use web_sys::PointerEvent;
@@ -13,10 +12,10 @@ use crate::component::sentence::sentence;
 use crate::component::track::share_at;
 use crate::model::axis::float;
 use crate::model::format::{duration, grouped};
-use crate::model::incident::{Lanes, Span, phase_words, story, waited};
+use crate::model::incident::{Lanes, Span, phase_words, rounded_duration, story, waited};
+use crate::model::quorum::Quorum;
 use crate::reactive::{part, react};
 use crate::store::Store;
-use crate::zone::Zone;
 
 #[component]
 pub(super) fn Incident(
@@ -25,8 +24,6 @@ pub(super) fn Incident(
     cause: String,
     /// The cluster at the playhead.
     cluster: Memo<Option<ClusterState>>,
-    /// The report of real nodes, if the failover is one of theirs.
-    report: Option<RwSignal<ClusterReport>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
     let known = RwSignal::new(IncidentState::default());
@@ -40,14 +37,6 @@ pub(super) fn Incident(
         store.simulated().cluster.with(|now| now.as_ref().map_or(0, |now| now.now_ms.min(wanted)))
     });
     react(move || {
-        if let Some(report) = report {
-            let mut all = report.get_untracked().incidents.into_iter();
-            return known.set(
-                all.find(|one| one.failover.at_ms == at_ms)
-                    .map(|one| one.course)
-                    .unwrap_or_default(),
-            );
-        }
         let _ = now.get();
         store.ask(Request::Incident { at_ms }, move |reply| {
             if let Reply::Incident(Some(incident)) = reply {
@@ -56,20 +45,19 @@ pub(super) fn Incident(
         });
     });
     let lanes = Memo::new(move |_| known.with(Lanes::new));
+    let quorum =
+        Memo::new(move |_| store.simulated().cluster.with(|now| now.as_ref().and_then(Quorum::of)));
     let says = move || {
         let lost = known.with(|known| known.lost);
-        failover.with_value(|failover| sentence(story(failover, &cause, lost)))
+        failover.with_value(|failover| sentence(story(failover, &cause, lost, quorum.get())))
     };
     let signs = move || {
         let lost = known.with(|known| known.lost);
         let is_equal = cluster.with(|now| now.as_ref()?.check.as_ref().map(DigestCheck::is_equal));
-        let is_equal = is_equal.or_else(|| {
-            store.connection().with(|now| now.as_ref()?.check.as_ref().map(DigestCheck::is_equal))
-        });
         let writes = lanes.with(|lanes| {
             let lanes = lanes.as_ref()?;
             let tone = if lanes.most_waiting == 0 { Tone::Ok } else { Tone::Warn };
-            Some((tone, failover.with_value(|failover| waited(lanes, failover))))
+            Some((tone, waited(lanes)))
         });
         let lost_sign = if lost == 0 {
             (Tone::Ok, "0 writes lost".to_owned())
@@ -94,15 +82,10 @@ pub(super) fn Incident(
             cluster.with(|now| now.as_ref().map(|now| now.now_ms)).filter(|_| store.is_past())?;
         lanes.with(|lanes| lanes.as_ref()?.place(now))
     });
-    let zone = Zone::of_page();
-    let start = move || match report {
-        Some(_) => zone.date(at_ms.cast_signed()).clock,
-        None => format!("at {}", duration(at_ms)),
-    };
     let picture = move || {
-        lanes.get().map(|lanes| {
-            failover.with_value(|failover| draw(&lanes, (failover, start()), store, known, here))
-        })
+        lanes
+            .get()
+            .map(|lanes| failover.with_value(|failover| draw(&lanes, failover, store, known, here)))
     };
     let stops =
         move || failover.with_value(|failover| known.with(|known| stops(failover, known, store)));
@@ -118,7 +101,7 @@ pub(super) fn Incident(
 
 fn draw(
     lanes: &Lanes,
-    (failover, began): (&FailoverState, String),
+    failover: &FailoverState,
     store: Store,
     known: RwSignal<IncidentState>,
     here: Memo<Option<f64>>,
@@ -158,7 +141,7 @@ fn draw(
             (4.0 < width).then(|| {
                 view! {
                     <span class="phase" style:--at=format!("{place}%") style:--width=format!("{width}%")>
-                        <b>{format!("{name} · {}", duration(phase.ms))}</b>
+                        <b>{format!("{name} · {}", rounded_duration(phase.ms))}</b>
                         <span>{about}</span>
                     </span>
                 }
@@ -190,7 +173,7 @@ fn draw(
                     <path d=lanes.age.clone() />
                 </svg>
                 <span class="age-words">{oldest}</span>
-                {axis(lanes, failover.at_ms, began)}
+                {axis(lanes, failover.at_ms)}
                 {part(move || here.get().map(|at| view! {
                     <span class="moment" style:--at=format!("{at}%")><span class="moment-flag">"You are here"</span></span>
                 }))}
@@ -201,7 +184,8 @@ fn draw(
 }
 
 /// Draws the start of the failover with its time, and the seconds after it.
-fn axis(lanes: &Lanes, at_ms: u64, began: String) -> AnyView {
+fn axis(lanes: &Lanes, at_ms: u64) -> AnyView {
+    let began = format!("at {}", duration(at_ms));
     let ticks = [(lanes.place(at_ms).unwrap_or(0.0), began)].into_iter().chain(lanes.ticks(at_ms));
     let tick =
         |(at, words)| view! { <span class="lane-tick" style:--at=format!("{at}%")>{words}</span> };

@@ -13,9 +13,6 @@ use crate::model::map::{Area, Map, Spot, WIDTH, line};
 use crate::model::quorum::{Quorum, outlook, sentence as state};
 use crate::reactive::{When, part};
 
-const MODEL: &str = "These machines are a model of a database that replicates. Real nodes leave that \
-                     to NATS JetStream or PostgreSQL.";
-
 /// The radius of a machine.
 const RADIUS: u32 = 24;
 
@@ -36,7 +33,6 @@ pub(super) fn ClusterMap(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
             <div class="map">{part(map)} <Servers cluster /></div>
             <Beside cluster />
         </div>
-        <p class="hint">{MODEL}</p>
     }
 }
 

@@ -10,6 +10,7 @@ use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, HistoryReport, Status
 use leptos::prelude::*;
 
 use super::server_conflicts::ServerConflicts;
+use super::watch_failover::WatchFailover;
 use super::{Failovers, NodeCard, TABS, tab};
 use crate::component::health::HealthFacts;
 use crate::model::address::{Page, Section};
@@ -53,10 +54,7 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
     };
     let is_open = Signal::derive(move || reads_all(status));
     let content = match section {
-        Section::Failovers => {
-            let report = store.report("/cluster", QUICKLY, Signal::stored(true));
-            view! { <Failovers cluster=store.shown_cluster() report /> }.into_any()
-        }
+        Section::Failovers => view! { <Failovers cluster=store.shown_cluster() /> }.into_any(),
         Section::Conflicts => view! { <ServerConflicts has_regions /> }.into_any(),
         Section::Availability => {
             let (history, cluster) = slow_reports(store, status);
@@ -149,6 +147,7 @@ fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
     view! {
         <HealthFacts />
         <Moment status />
+        <WatchFailover />
         <Database status />
         <div class="call-upper">
             <NodeMap status />
