@@ -76,10 +76,10 @@ test("which webhook fails", async ({ page }) => {
   await open(page, "--allow-webhook", host, "--reaction-attempts", "1");
   await shop.define(`${VIEWS}[reactions.welcome]\nview = "members"\nold = true\npost = "http://${host}/hello"`, "who");
 
-  await page.getByRole("link", { name: "1 call of a reaction failed" }).click();
+  await page.getByRole("link", { name: "Reaction welcome is failing" }).click();
 
   const reactions = page.locator("#reactions");
-  await expect(reactions).toContainText(`welcome failscalls http://${host}/hello`);
+  await expect(reactions).toContainText(`Webhook welcome is failingcalls http://${host}/hello`);
   await expect(reactions.locator("tbody td")).toHaveText([/"user":"änn"/, "failed", "1", "Try now", /500/]);
   await expectAccessible(page);
   status = 200;

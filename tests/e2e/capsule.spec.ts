@@ -102,7 +102,7 @@ test("a damaged capsule and a truncated link are refused", async ({ page, browse
 });
 
 test("a capsule without events opens over those that the browser keeps, and shows where they differ", async ({ page }) => {
-  const kept = page.getByRole("main").getByText("kept: still there");
+  const kept = page.getByRole("main").getByText("Saved in this browser");
   await pick(page, "many.ndjson", manyEvents(100_001));
   await expect(source(page)).toHaveText("many.ndjson");
   await expect(kept).toBeVisible();

@@ -62,7 +62,8 @@ export async function go(page: Page, name: string): Promise<void> {
   // Until its module has started, the page has no links and hears no keys.
   await expect(source(page)).toBeAttached();
   const link = page.getByRole("navigation").getByRole("link", { name, exact: true });
-  if (await link.count()) {
+  // The status of the node decides between these two names, so their link may come late.
+  if (["Cluster", "Server"].includes(name) || (await link.count())) {
     await link.click();
     await expect(page.getByRole("navigation").locator("[aria-current]")).toContainText(name);
     return;

@@ -15,7 +15,7 @@ async function whatIf(page: Page, position: number): Promise<void> {
 test.beforeEach(async ({ page }) => {
   await visit(page);
   await open(page, "orders.ndjson");
-  await expect(page.getByText("kept: still there after a reload")).toBeVisible();
+  await expect(page.getByText("Saved in this browser")).toBeVisible();
 });
 
 test("a future without an event is compared with the log", { tag: "@quick" }, async ({ page }) => {
@@ -100,7 +100,7 @@ test("futures are still there after a reload", async ({ page }) => {
   await page.getByRole("button", { name: "This event had not happened" }).click();
   await expect(page).toHaveURL(/fork=1/);
   await go(page, "Overview");
-  await expect(page.getByText("kept: still there after a reload")).toBeVisible();
+  await expect(page.getByText("Saved in this browser")).toBeVisible();
   await page.reload();
   await expect(mode(page)).toContainText("What if w1");
   await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "9");

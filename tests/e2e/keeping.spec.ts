@@ -3,7 +3,7 @@ import { expect, type Page } from "@playwright/test";
 import { gzipSync } from "node:zlib";
 import { cells, fixture, go, goToView, manyEvents, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
 
-const badge = (page: Page) => page.getByRole("main").getByText("kept: still there after a reload");
+const badge = (page: Page) => page.getByRole("main").getByText("Saved in this browser");
 
 /** Opens a fixture and waits until the browser keeps it. */
 async function kept(page: Page, name: string): Promise<void> {
@@ -78,7 +78,7 @@ test("kept sessions are listed, opened and deleted", async ({ page }) => {
   await go(page, "Settings");
   await list.getByRole("button", { name: "Delete orders.ndjson" }).click();
   await expect(list.getByRole("row")).toHaveCount(2);
-  await expect(page.getByText("no longer kept: it was deleted")).toBeVisible();
+  await expect(page.getByText("Deleted from this browser")).toBeVisible();
   await expect(page).toHaveURL(/src=file:orders/);
   await page.reload();
   await expect(page.getByRole("alert")).toContainText("this browser keeps no session of that name");
@@ -118,7 +118,7 @@ test("without storage everything works, and the page says that nothing is kept",
   await inWorker(page, 'Object.defineProperty(navigator, "storage", { value: undefined });');
   await visit(page);
   await open(page, "orders.ndjson");
-  await expect(page.getByText("not kept: this browser keeps no files here")).toBeVisible();
+  await expect(page.getByText("Not saved: this browser keeps no files here")).toBeVisible();
   await go(page, "Settings");
   await expect(page.getByText("Nothing is kept: this browser keeps no files here")).toBeVisible();
 });

@@ -13,7 +13,7 @@ test.use({ serviceWorkers: "allow" });
 test("without a network, the dashboard opens with the kept session", async ({ page, context }) => {
   await visit(page);
   await open(page, "orders.ndjson");
-  await expect(page.getByText("kept: still there after a reload")).toBeVisible();
+  await expect(page.getByText("Saved in this browser")).toBeVisible();
   await goToView(page, "orders");
   await expect(page).toHaveURL(/src=file:/);
   const digest = await page.locator("#view-digest").textContent();

@@ -128,7 +128,7 @@ for (const [host, line] of [
 
     await expect(where(page)).toHaveText(/Live/, { timeout: 150_000 });
     await placeOrder(page);
-    await go(page, "Cluster");
+    await go(page, "Server");
     await expect(page.locator("#server-check")).toHaveText(/Views are right/);
     expect(outside.filter((url) => url.startsWith("http") && !url.endsWith("favicon.ico"))).toEqual([]);
     expect((await page.context().cookies()).map(({ path }) => path)).toEqual(["/everview"]);

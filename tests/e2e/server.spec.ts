@@ -43,10 +43,10 @@ test("a view follows a server, and is current soon after the server restarts", {
   await server.post(placed("3", "o-3"));
   await expect(rows(page)).toHaveCount(3, { timeout: 3_000 });
   await expect(mode(page)).toHaveText(/Live/);
-  await expect(page.locator("#connection-said")).toContainText("1 event came late, after");
+  await expect(page.locator("#connection-said")).toContainText("Caught up on 1 event.");
   expect((await cells(page)).map(([stream]) => stream)).toEqual(["o-1", "o-2", "o-3"]);
 
-  await go(page, "Cluster");
+  await go(page, "Server");
   await expect(page.locator("#server-check")).toHaveText(/Views are right/);
   await page.reload();
   await expect(source(page)).toHaveText(new URL(server.url).host);
@@ -75,7 +75,7 @@ test("a view has the server's digest soon after each time that the server is kil
     times.push(performance.now() - started);
   }
   expect(p99(times)).toBeLessThan(3_000);
-  await go(page, "Cluster");
+  await go(page, "Server");
   await expect(page.locator("#server-check")).toHaveText(/Views are right/);
 });
 
@@ -102,7 +102,7 @@ test("a page takes over the views that its server defines meanwhile", async ({ p
   expect((await fetch(`${server.url}/definitions`, { method: "PUT", body })).status).toBe(202);
   await goToView(page, "regions");
   await expect(rows(page)).toHaveText(/north/);
-  await go(page, "Cluster");
+  await go(page, "Server");
   await expect(page.locator("#server-check")).toHaveText(/Views are right/);
 });
 
@@ -183,10 +183,21 @@ test("an erased subject leaves the page, and the audit says so", async ({ page }
   await go(page, "Events");
   await expect(page.getByRole("main")).toContainText("$erased-1");
   expect(await page.content()).not.toMatch(/[>"]zelda[<"]/);
-  await go(page, "Cluster");
+  await go(page, "Server");
   await expect(page.locator("#server-check")).toHaveText(/Views are right/);
   await page.getByRole("link", { name: "Show the audit" }).click();
   await expect(page.getByRole("main")).toContainText("everview.SubjectErased");
+});
+
+test("health is a mark in the header, and a headline only when something is wrong", async ({ page }) => {
+  await server.post(placed("1", "o-1"));
+  await visit(page, `#/?src=server:${server.url}`);
+  await expect(page.getByRole("link", { name: "Healthy" })).toHaveAttribute("title", "The server runs. Writes are accepted.");
+  await expect(page.locator("#health")).toHaveCount(0);
+
+  await server.kill();
+  await expect(page.locator("#health")).toContainText("This page cannot reach");
+  await expect(page.getByRole("link", { name: "Outage" })).toBeVisible();
 });
 
 test("every page works under the server's content security policy", async ({ page }) => {

@@ -43,7 +43,7 @@ test("a user's page follows their slice, and says what they cannot see", async (
     await node.kill();
     await expect(page.locator("#connection-said")).toContainText("does not answer");
     await node.start();
-    await expect(page.locator("#connection-said")).toContainText("0 events came late");
+    await expect(page.locator("#connection-said")).toContainText(/Reconnected.*was down for [\d.]+ m?s\.$/);
 
     await page.goto(`${node.url}/#/commands`);
     await page.getByRole("button", { name: "PlaceOrder", exact: true }).click();
@@ -54,7 +54,7 @@ test("a user's page follows their slice, and says what they cannot see", async (
     await expect(main).toContainText(/accepted, #\d+ of the whole log/);
     await expect(where(page)).toHaveText(/5/);
 
-    await go(page, "Cluster");
+    await go(page, "Server");
     await expect(page.locator("#server-check")).toHaveText(/Slice is complete/);
     await expect(main).toContainText("cannot see the audit");
     await expect(main).not.toContainText(/Digest|followers|runs alone/);
@@ -67,7 +67,7 @@ test("a user's page follows their slice, and says what they cannot see", async (
     expect((await node.ask("/streams/$audit/events")).text).not.toContain("änn");
 
     await logIn(page, node.url, token("otto", { role: "operator" }));
-    await go(page, "Cluster");
+    await go(page, "Server");
     await expect(page.locator("#server-check")).toHaveText(/Views are right/);
     await expect(page.locator("#slice-said")).toHaveCount(0);
     await goToView(page, "slices.members");

@@ -29,7 +29,7 @@ test("seven tabs follow a node, and one that is left gives its stream back", asy
       tabs.push(tab);
       await visit(tab, `#/?src=server:${server.url}`);
       // Only a tab that follows the log compares its views.
-      await go(tab, "Cluster");
+      await go(tab, "Server");
       await expect(tab.locator("#server-check")).toHaveText(/Views are right/);
       await goToView(tab, "streams");
     }

@@ -150,21 +150,21 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
     let problem = now.problem.as_ref().map(|problem| format!(" ({problem})")).unwrap_or_default();
     match (now.condition, now.caught_up) {
         (Condition::Live, _) if now.problem.is_some() => {
-            Some((Tone::Warn, "connected", format!("This page follows {server}{problem}.")))
+            Some((Tone::Warn, "connected", format!("Reading from {server}{problem}.")))
         }
         (Condition::Live, None) => now.moved_from.as_ref().map(|node| {
             (
                 Tone::Ok,
-                "moved on",
-                format!("The connection to {} ended. This page follows {server} now.", host(node)),
+                "Reconnected",
+                format!("The connection to {} ended. Now connected to {server}.", host(node)),
             )
         }),
         // The cause is mostly a change of rights, and the log of the server is as it was.
         (Condition::Live, Some(CaughtUp { rewound: Some(_), .. })) if now.is_slice() => {
-            Some((Tone::Ok, "connected again", "The slice has changed meanwhile.".into()))
+            Some((Tone::Ok, "Reconnected", "The slice has changed meanwhile.".into()))
         }
         (Condition::Live, Some(caught_up)) => {
-            Some((Tone::Ok, "connected again", caught_up_text(caught_up)))
+            Some((Tone::Ok, "Reconnected", caught_up_text(caught_up)))
         }
         (Condition::Stopped, _) => {
             let words =
@@ -195,7 +195,8 @@ fn caught_up_text(caught_up: CaughtUp) -> String {
     let events = counted(events, "event");
     let took = duration(after_ms);
     match rewound {
-        None => format!("{events} came late, after {took} without a connection."),
+        None if caught_up.events == 0 => format!("The connection was down for {took}."),
+        None => format!("The connection was down for {took}. Caught up on {events}."),
         Some(0) => {
             format!("The server's past has changed, as after an erasure. {events} came anew.")
         }

@@ -107,7 +107,6 @@ fn facts(event: &EventDetail, zone: Zone, stream_link: String) -> impl IntoView 
         {event.row.gap_ms.map(|since| fact("since the event before", gap(since)))}
         {fact("id", event.id.clone())}
         {fact("source", event.source.clone())}
-        {fact("epoch", event.epoch.to_string())}
         {fact("size of the data", bytes(event.row.size))}
     }
 }

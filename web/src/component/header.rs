@@ -3,6 +3,7 @@
 use everview_protocol::session::{ConnectionState, SessionState, Source};
 use leptos::prelude::*;
 
+use crate::component::health::HealthMark;
 use crate::component::icon::Icon;
 use crate::model::address::{Address, Page, Section};
 use crate::model::format::host;
@@ -69,6 +70,7 @@ pub(crate) fn Header(
             </button>
             <Pages address />
             <span class="header-space"></span>
+            <HealthMark />
             <button
                 type="button"
                 class="button button-quiet"
@@ -109,17 +111,27 @@ pub(crate) fn Header(
 #[component]
 fn Pages(address: Signal<Address>) -> impl IntoView {
     let is_open = RwSignal::new(false);
-    let current = Memo::new(move |_| address.with(|address| area(&address.page)));
     let store = expect_context::<crate::store::Store>();
-    let link = move |(word, page): (&'static str, Page)| {
-        let own = page.clone();
-        let href = move || address.with(|address| address.on(page.clone()).to_string());
+    // The name stays while the node does not respond.
+    let is_cluster = Memo::new(move |before: Option<&bool>| {
+        let has_store = store.with_status(|status| status.store.is_some());
+        store.is_server() && has_store.or(before.copied()).unwrap_or(false)
+    });
+    let area = move |page: &Page| match page {
+        Page::Cluster(_) if store.is_server() && !is_cluster.get() => "Server",
+        page => area(page),
+    };
+    let current = Memo::new(move |_| address.with(|address| area(&address.page)));
+    let link = move |page: Page| {
+        let page = StoredValue::new(page);
+        let word = Signal::derive(move || page.with_value(area));
+        let href = move || address.with(|address| address.on(page.get_value()).to_string());
         view! {
             <a
                 class="pages-link"
-                hidden=Signal::derive(move || !store.offers(&own))
+                hidden=Signal::derive(move || !store.offers(&page.get_value()))
                 href=Signal::derive(href)
-                aria-current=Signal::derive(move || (current.get() == word).then_some("page"))
+                aria-current=Signal::derive(move || (current.get() == word.get()).then_some("page"))
                 on:click=move |_| is_open.set(false)
             >
                 {word}
@@ -142,13 +154,13 @@ fn Pages(address: Signal<Address>) -> impl IntoView {
     }
 }
 
-const AREAS: [(&str, Page); 6] = [
-    ("Overview", Page::Overview),
-    ("Events", Page::Streams),
-    ("Views", Page::Views),
-    ("Application", Page::Application),
-    ("Cluster", Page::Cluster(Section::Map)),
-    ("Faults", Page::Chaos),
+const AREAS: [Page; 6] = [
+    Page::Overview,
+    Page::Streams,
+    Page::Views,
+    Page::Application,
+    Page::Cluster(Section::Map),
+    Page::Chaos,
 ];
 
 /// Returns the name of the area to which a page belongs.

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use crate::component::badge::Tone;
 use crate::model::address::{Page, Section};
 use crate::model::health::{Clause, Health, Level, Subject};
-use crate::reactive::part;
+use crate::reactive::{When, part};
 use crate::store::Store;
 
 /// The state of the nodes and of writes, and the first problems, each with a link.
@@ -17,7 +17,33 @@ pub(crate) fn HealthLine() -> impl IntoView {
     view! { <h1 class="answer health-line" id="health">{part(says)}</h1> }
 }
 
-/// The same with a sign, and with every further problem in a line below it.
+/// The health of a server as a mark for the header, with a word if something is wrong.
+#[component]
+pub(crate) fn HealthMark() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let level = Memo::new(move |_| store.status.health.with(Health::level));
+    let word = move || match level.get() {
+        Level::Fine => "Healthy",
+        Level::Unknown => "Health unknown",
+        Level::Warning => "Warning",
+        Level::Outage => "Outage",
+    };
+    let title = move || {
+        let clauses = store.status.health.with(Health::sentence);
+        clauses.iter().map(|clause| clause.text() + ".").collect::<Vec<_>>().join(" ")
+    };
+    let href = move || store.address.with(|it| it.on(Page::Cluster(Section::Map)).to_string());
+    view! {
+        <When is_true=move || store.is_server()>
+            <a class="button button-quiet" id="health-mark" href=Signal::derive(href) title=Signal::derive(title) aria-label=Signal::derive(word)>
+                {part(move || sign(level.get()))}
+                <span class="button-word" hidden={move || level.get() < Level::Warning}>{Signal::derive(word)}</span>
+            </a>
+        </When>
+    }
+}
+
+/// The sentence with a sign, and with every further problem in a line below it.
 #[component]
 pub(crate) fn HealthFacts() -> impl IntoView {
     let store = expect_context::<Store>();

@@ -336,11 +336,10 @@ fn led_in_words(terms: &[TermState], position: u64) -> String {
     leader.map_or_else(String::new, |leader| format!(", leader {leader}"))
 }
 
-/// Returns the type, the time and the epoch of the event at the playhead.
+/// Returns the type and the time of the event at the playhead.
 fn in_words(session: &SessionState, zone: Zone) -> String {
     let time = session.time_ms.map(|time| zone.moment(time));
-    let epoch = (0 < session.epoch).then(|| format!("epoch {}", session.epoch));
-    let facts = [session.event_type.clone(), time, epoch];
+    let facts = [session.event_type.clone(), time];
     facts.into_iter().flatten().fold(String::new(), |words, fact| words + ", " + &fact)
 }
 

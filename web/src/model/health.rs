@@ -1,11 +1,10 @@
 //! The health of a server or a file, as one sentence and some facts beside it.
 
 use everview_protocol::wire::{
-    Lag, Liveness, MemberRole, NodeStatus, ReactionStatus, ServerState, SourcePhase, SourceStatus,
-    StatusReport,
+    Lag, Liveness, MemberRole, NodeStatus, ServerState, SourcePhase, SourceStatus, StatusReport,
 };
 
-use super::format::{counted, duration, grouped, rough};
+use super::format::{counted, duration, rough};
 
 #[cfg(test)]
 mod tests;
@@ -206,7 +205,7 @@ pub(crate) fn is_behind(lag: Lag) -> bool {
 /// Returns a lag as a time if that is known, and else as events.
 pub(crate) fn lag_text(lag: Lag) -> String {
     match lag {
-        Lag { events: 0, .. } => "nothing".into(),
+        Lag { events: 0, .. } => "Current".into(),
         Lag { ms: Some(ms), .. } => duration(ms.max(1)),
         Lag { events, .. } => counted(events, "event"),
     }
@@ -343,10 +342,13 @@ fn of_work(report: &StatusReport) -> Vec<Clause> {
     add(failed, format!("{} failed", counted(failed, "view")), "", Subject::Views);
     let stopped = report.reactions.iter().filter(|reaction| reaction.is_stopped).count() as u64;
     add(stopped, format!("{} stopped", counted(stopped, "reaction")), "", Subject::Reactions);
-    let failures = |it: &ReactionStatus| it.failed + it.retrying;
-    let failures: u64 = report.reactions.iter().map(failures).sum();
-    let calls = if failures == 1 { "call of a reaction" } else { "calls of reactions" };
-    add(failures, format!("{} {calls} failed", grouped(failures)), "", Subject::Reactions);
+    let failing: Vec<_> =
+        report.reactions.iter().filter(|it| 0 < it.failed + it.retrying).collect();
+    let words = match failing[..] {
+        [reaction] => format!("Reaction {} is failing", reaction.name),
+        _ => format!("{} reactions are failing", failing.len()),
+    };
+    add(failing.len() as u64, words, "", Subject::Reactions);
     if 0 < report.refused {
         let by = if report.refused == 1 { " by a view" } else { " by views" };
         all.push(refused(report.refused, report.first_refused, by));
@@ -376,16 +378,17 @@ fn notes(report: &StatusReport) -> Vec<Clause> {
     let (standbys, too) = (with(MemberRole::Standby), if is_degraded { " too" } else { "" });
     all.extend(match (&with(MemberRole::Leader)[..], &with(MemberRole::Active)[..]) {
         ([], []) => None,
-        ([one], []) | ([], [one]) if standbys.is_empty() => {
+        ([], [one]) if standbys.is_empty() => {
+            Some(note(Level::Warning, &format!("If {one} fails{too}, no node takes writes")))
+        }
+        ([one], []) if standbys.is_empty() => {
             Some(note(Level::Warning, &format!("If {one} fails{too}, nobody takes over")))
         }
         ([leader], _) if !standbys.is_empty() => {
             let heirs = standbys.join(" or ");
             Some(note(Level::Fine, &format!("If {leader} fails{too}, {heirs} takes over")))
         }
-        _ => {
-            Some(note(Level::Fine, &format!("If a node fails{too}, another one takes its writes")))
-        }
+        _ => Some(note(Level::Fine, &format!("If a node fails{too}, the rest carry on"))),
     });
     all
 }

@@ -12,6 +12,7 @@ use crate::component::health::HealthLine;
 use crate::component::noticed::NoticedButton;
 use crate::model::address::Page;
 use crate::model::format::{counted, grouped};
+use crate::model::health::{Contact, Level};
 use crate::page::board::BoardPage;
 use crate::page::settings::keeping_badge;
 use crate::page::streams::Refused;
@@ -61,7 +62,7 @@ fn Welcome() -> impl IntoView {
     }
 }
 
-/// The health of the source, and what was noticed while it was read.
+/// The problems of the source, and what was noticed while it was read.
 #[component]
 pub(super) fn Summary() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -78,8 +79,14 @@ pub(super) fn Summary() -> impl IntoView {
             if from == to { format!("{from} · ") } else { format!("{from} to {to} · ") }
         })
     };
+    // The mark in the header is enough while all is well, and until the first response.
+    let has_problem = Memo::new(move |_| {
+        let is_asking = store.is_server() && store.status.contact.with(|it| *it == Contact::Asking);
+        !is_asking
+            && store.status.health.with(|it| it.level() != Level::Fine && !it.sentence().is_empty())
+    });
     let facts = move || {
-        if store.is_server() && !store.is_following() {
+        if has_problem.get() && store.is_server() && !store.is_following() {
             return "This sentence is about now.".to_owned();
         }
         let days = days().filter(|_| !store.goes_on()).unwrap_or_default();
@@ -95,7 +102,7 @@ pub(super) fn Summary() -> impl IntoView {
     };
     view! {
         <div class="board-summary">
-            <When is_true=move || store.status.health.with(|it| it.sentence().is_empty()) otherwise=|| view! { <HealthLine /> }>
+            <When is_true=move || !has_problem.get() otherwise=|| view! { <HealthLine /> }>
                 <h1 class="visually-hidden">"Board"</h1>
             </When>
             <div class="row">

@@ -253,10 +253,10 @@ fn row(session: &KeptSession, zone: Zone, forget: Callback<String>) -> AnyView {
 pub(super) fn keeping_badge(keeping: &Keeping) -> Option<AnyView> {
     let (tone, word) = match keeping {
         Keeping::Never => return None,
-        Keeping::Writing => (Tone::Idle, "being kept…".to_owned()),
-        Keeping::Kept => (Tone::Ok, "kept: still there after a reload".to_owned()),
-        Keeping::Deleted => (Tone::Idle, "no longer kept: it was deleted".to_owned()),
-        Keeping::Failed { reason } => (Tone::Warn, format!("not kept: {reason}")),
+        Keeping::Writing => (Tone::Idle, "Saving in this browser…".to_owned()),
+        Keeping::Kept => (Tone::Ok, "Saved in this browser".to_owned()),
+        Keeping::Deleted => (Tone::Idle, "Deleted from this browser".to_owned()),
+        Keeping::Failed { reason } => (Tone::Warn, format!("Not saved: {reason}")),
     };
     Some(view! { <Badge tone=Signal::stored(tone) word=Signal::stored(word) /> }.into_any())
 }

@@ -1,4 +1,4 @@
-use everview_protocol::wire::{StoreServer, StoreStatus};
+use everview_protocol::wire::{ReactionStatus, StoreServer, StoreStatus};
 
 use super::*;
 
@@ -86,6 +86,24 @@ fn writes_wait_while_a_killed_leader_has_no_successor() {
 }
 
 #[test]
+fn active_nodes_have_no_leader_whatever_their_states() {
+    let states = [Liveness::Running, Liveness::Down, Liveness::Unknown];
+    for second in states {
+        for third in states {
+            let health = cluster(|it| {
+                it.nodes.iter_mut().for_each(|node| node.role = MemberRole::Active);
+                it.nodes[1].state = second;
+                it.nodes[2].state = third;
+            });
+
+            let all = texts(&[health.state, health.problems, health.notes].concat());
+            assert!(all.contains("Writes are accepted"), "{all}");
+            assert!(!all.contains("lead") && !all.contains("takes over"), "{all}");
+        }
+    }
+}
+
+#[test]
 fn no_node_is_blamed_while_the_store_is_down() {
     let health = cluster(|it| {
         it.store.as_mut().unwrap().silent_ms = Some(4_000);
@@ -134,7 +152,12 @@ fn every_problem_is_named_or_counted() {
         it.store.as_mut().unwrap().servers = servers.into();
         it.nodes[0].lag = Lag { events: 40, ms: Some(9_000) };
         it.nodes[2].trouble = Some("the rules cannot be loaded".into());
-        it.reactions = vec![ReactionStatus { failed: 1, retrying: 2, ..ReactionStatus::default() }];
+        it.reactions = vec![ReactionStatus {
+            name: "notify".into(),
+            failed: 1,
+            retrying: 2,
+            ..ReactionStatus::default()
+        }];
         (it.lost, it.refused, it.first_refused, it.failed_views, it.is_apart) =
             (2, 1, Some(7), 1, true);
     });
@@ -142,8 +165,8 @@ fn every_problem_is_named_or_counted() {
     assert_eq!(
         texts(&health.problems),
         "1 of the log's 3 servers is down. 2 answered writes were lost. The views of B are 9.0 s \
-         behind. C is not ready. The other region is not heard. 1 view failed. 3 calls of reactions \
-         failed. 1 event was refused by a view"
+         behind. C is not ready. The other region is not heard. 1 view failed. Reaction notify is \
+         failing. 1 event was refused by a view"
     );
     assert_eq!(health.problems[7].subject, Some(Subject::Refused(Some(7))));
     assert!(said(&health).1.ends_with("servers is down. There are 7 more problems"));

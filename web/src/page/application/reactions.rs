@@ -103,7 +103,12 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
         _ if status.is_stopped => (Tone::Crit, "has stopped"),
         0 if 0 < listed.skipped => (Tone::Warn, "has skipped rows"),
         0 => (Tone::Ok, "works"),
-        _ => (Tone::Warn, "fails"),
+        _ => (Tone::Warn, "is failing"),
+    };
+    let kind = if listed.post.as_ref().is_some_and(|url| !url.starts_with("rust:")) {
+        "Webhook"
+    } else {
+        "Reaction"
     };
     let receiver = listed
         .post
@@ -123,7 +128,7 @@ fn reaction(status: &ReactionStatus, listed: ListedReaction, store: Store) -> An
     let columns = ["Row", "State", "Attempts", "Next", "Reason"];
     view! {
         <div class="row">
-            <h3>{mark(tone)}{format!("{} {state}", status.name)}</h3>
+            <h3>{mark(tone)}{format!("{kind} {} {state}", status.name)}</h3>
             <span class="hint">{facts.join(" · ")}</span>
             {retry}
             {pause}

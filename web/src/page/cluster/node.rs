@@ -40,11 +40,11 @@ fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
         Condition::Live if node.role != "leader" => {
             (Tone::Ok, format!("{} has a copy of the log", node.name))
         }
-        Condition::Live => (Tone::Info, format!("{} is the {}", node.name, node.role)),
+        Condition::Live => (Tone::Info, format!("{} takes writes", node.name)),
         Condition::Reconnecting if connection.progress.is_some() && connection.silent_s == 0 => {
             (Tone::Info, format!("{} sends its log", node.name))
         }
-        _ => (Tone::Warn, format!("{} was the {} when last heard", node.name, node.role)),
+        _ => (Tone::Warn, format!("No connection to {}", node.name)),
     };
     let (check, compared, why) = match &connection.check {
         // The server has no views of a slice, so only the events can be compared.
@@ -80,13 +80,8 @@ fn facts(connection: &ConnectionState, node: &NodeReport) -> AnyView {
         format!("as of event {}", position(node.position)),
         Some(format!("Digest {}", node.digest)),
     )];
-    let log = [(
-        "Epoch",
-        format!("{}: it grows each time that a node becomes the leader", node.epoch),
-        Some(format!("Lineage {}", node.lineage)),
-    )];
     let fact = |(name, value, title)| view! { <dt>{name}</dt><dd title=title>{value}</dd> };
     let views = views.into_iter().filter(|_| !connection.is_slice());
-    let facts = [address].into_iter().chain(views).chain(log);
+    let facts = [address].into_iter().chain(views);
     view! { <dl class="facts">{facts.map(fact).collect_view()}</dl> }.into_any()
 }

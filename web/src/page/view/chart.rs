@@ -114,7 +114,7 @@ pub(in crate::page) fn ChartPane(
         let is_alone = store.address.with(|address| address.form == ViewForm::Chart);
         let shown = page.bars.len().min(if is_alone { usize::MAX } else { GROUPS });
         let rest = page.rest + (page.bars.len() - shown) as u64;
-        let rest = (0 < rest).then(|| format!("and {} smaller", grouped(rest)));
+        let rest = (0 < rest).then(|| format!("{} more", grouped(rest)));
         Some(view! {
             <figure class="chart-groups" aria-label=Signal::derive(words)>
                 {named_bars(page.bars.iter().take(shown).cloned().map(bar).collect())}
