@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use everview_core::command::Message as _;
 use everview_core::orders::{OrderEvent, OrderStream};
+use everview_protocol::definitions::reactions;
+use everview_protocol::wire::AUDIT_STREAM;
 
 use crate::node::Node;
 use crate::writer::WriteError;
@@ -15,28 +17,50 @@ use crate::{clock, logging};
 /// The seed of the simulated orders. It is the same on every node, and so are the orders.
 const SEED: u64 = 7;
 
-/// Sends `rate` commands a second until the node stops. After a restart it continues with the next
-/// order. With `days`, it first makes up for the past, and keeps to the rhythm of the day.
-pub(crate) async fn run(node: Arc<Node>, rate: f64, days: Option<u16>) {
-    if let Some(days) = days {
-        history::fill(&node, rate, days).await;
-        // `cargo xtask demo` waits for this line.
-        let events = placed(&node).await;
-        logging::info!(events, "the example shop opens");
+/// The days and the peak rate of [`ExamplePast::WeekIfNew`], as in the demo. That is less than
+/// 200,000 events, which a tab loads quickly.
+const WEEK_DAYS: u16 = 7;
+const WEEK_RATE: f64 = 0.5;
+
+/// The past orders that the shop writes before it opens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ExamplePast {
+    None,
+    /// A week, if the node is new and runs alone.
+    WeekIfNew,
+    /// The orders since the last one, for so many days at most. The shop then keeps to the rhythm
+    /// of the day.
+    Days(u16),
+}
+
+/// Writes the past, and then sends `rate` commands a second until the node stops. After a restart
+/// it continues with the next order.
+pub(crate) async fn run(node: Arc<Node>, rate: f64, past: ExamplePast) {
+    match past {
+        ExamplePast::Days(days) => history::fill(&node, rate, days).await,
+        ExamplePast::WeekIfNew if can_begin_with_week(&node).await => {
+            history::fill(&node, WEEK_RATE, WEEK_DAYS).await;
+        }
+        ExamplePast::WeekIfNew | ExamplePast::None => {}
     }
+    let has_rhythm = matches!(past, ExamplePast::Days(_));
     let mut turn = tokio::time::interval(pause(rate));
     let mut done = placed(&node).await;
-    let orders: Box<dyn Iterator<Item = _> + Send> = match days {
-        Some(_) => Box::new(history::orders()),
-        None => Box::new(OrderStream::new(SEED)),
-    };
+    // `cargo xtask demo` waits for this line.
+    logging::info!(events = done, "the example shop opens");
+    let orders: Box<dyn Iterator<Item = _> + Send> =
+        if has_rhythm || history::has_begun(&node).await {
+            Box::new(history::orders())
+        } else {
+            Box::new(OrderStream::new(SEED))
+        };
     for (index, generated) in (0..).zip(orders) {
         while done <= index {
             tokio::select! {
                 _ = turn.tick() => {}
                 () = node.stopping() => return,
             }
-            if days.is_some() {
+            if has_rhythm {
                 turn.reset_after(pause(rate * history::busyness(clock::now())));
             }
             done = match node.writer.dispatch(generated.to_command()).await {
@@ -47,6 +71,17 @@ pub(crate) async fn run(node: Arc<Node>, rate: f64, days: Option<u16>) {
             };
         }
     }
+}
+
+/// Returns true if past orders that nobody asked for can do no harm. Other nodes would write their
+/// orders between them, and reactions would call a webhook for each.
+async fn can_begin_with_week(node: &Node) -> bool {
+    let is_alone = node.cluster.is_none() && node.region.is_none();
+    let declared = reactions::parse(&node.definitions().await).ok().flatten();
+    let head = node.feed.head();
+    let audited = node.readers.version(AUDIT_STREAM.into(), head).await;
+    let is_empty = audited.is_ok_and(|events| events == head.get());
+    is_alone && is_empty && declared.is_none_or(|reactions| reactions.is_empty())
 }
 
 /// Returns the number of the shop's events in the log.

@@ -26,6 +26,7 @@ use serde::de::DeserializeOwned;
 use crate::access::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
 use crate::everview::Everview;
+use crate::example::ExamplePast;
 use crate::http::{Allowed, Forwarder};
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::logging;
@@ -71,7 +72,7 @@ pub struct Server {
     tables: Domain,
     allowed: Allowed,
     example: Option<f64>,
-    example_days: Option<u16>,
+    example_past: ExamplePast,
     view_budget: Option<u64>,
     memory: Option<u64>,
     max_ahead: Option<Duration>,
@@ -112,7 +113,7 @@ impl Server {
             register_views: Box::new(|_| Ok(())),
             allowed: Allowed::default(),
             example: None,
-            example_days: None,
+            example_past: ExamplePast::None,
             view_budget: None,
             memory: None,
             max_ahead: None,
@@ -303,8 +304,12 @@ impl Server {
     }
 
     /// Begins the [example](Self::example) so many days ago. The shop is then quieter by night.
-    pub const fn example_days(mut self, days: u16) -> Self {
-        self.example_days = Some(days);
+    pub const fn example_days(self, days: u16) -> Self {
+        self.example_past(ExamplePast::Days(days))
+    }
+
+    pub(crate) const fn example_past(mut self, past: ExamplePast) -> Self {
+        self.example_past = past;
         self
     }
 
@@ -457,7 +462,7 @@ impl Server {
         }
         exchange.map(|it| it.start(&node)).transpose().map_err(ServeError::System)?;
         if let Some(rate) = self.example {
-            running.spawn("example", example::run(Arc::clone(&node), rate, self.example_days));
+            running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
         }
         Ok(running)
     }

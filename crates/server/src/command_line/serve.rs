@@ -15,6 +15,7 @@ use super::budget::BudgetOption;
 use super::settings::{self, ServeSettings};
 use super::{Arguments, Command};
 use crate::cluster::SharedLog;
+use crate::example::ExamplePast;
 use crate::logging;
 use crate::logging::stderr::{LineFormat, LineLevel, Lines};
 use crate::logging::{eprint_line, printable};
@@ -61,12 +62,16 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "SPAN", value_parser = span::parse)]
     max_ahead: Option<Duration>,
 
-    /// Fill the log with orders of a made-up shop, at this many commands a second
-    #[arg(long, value_name = "RATE", num_args = 0..=1, default_missing_value = "5", value_parser = rate)]
-    example: Option<f64>,
+    /// Fill the log with orders of a made-up shop, at this many commands a second. Without a rate it is 5, and an empty log begins with a week of orders
+    #[arg(long, value_name = "RATE", num_args = 0..=1, value_parser = rate)]
+    #[expect(
+        clippy::option_option,
+        reason = "clap's type for an option whose value may be left out"
+    )]
+    example: Option<Option<f64>>,
 
-    /// Begin the made-up shop so many days ago; it then reaches its rate only at the busiest hours
-    #[arg(long, value_name = "DAYS", requires = "example", value_parser = clap::value_parser!(u16).range(1..=366))]
+    /// Begin the made-up shop so many days ago; it then reaches its rate only at the busiest hours. 0 writes no past orders
+    #[arg(long, value_name = "DAYS", requires = "example", value_parser = clap::value_parser!(u16).range(0..=366))]
     example_days: Option<u16>,
 
     #[arg(long = "allow-origin", value_name = "ORIGIN")]
@@ -309,8 +314,14 @@ fn server(options: ServeOptions) -> Server {
     if options.unguarded {
         server = server.unguarded();
     }
-    server = options.example.into_iter().fold(server, Server::example_shop);
-    options.example_days.into_iter().fold(server, Server::example_days)
+    let Some(rate) = options.example else { return server };
+    let past = match options.example_days {
+        // Scripts name a low rate to get the shop's commands with a log that is nearly empty.
+        None if rate.is_none() => ExamplePast::WeekIfNew,
+        None | Some(0) => ExamplePast::None,
+        Some(days) => ExamplePast::Days(days),
+    };
+    server.example_shop(rate.unwrap_or(5.0)).example_past(past)
 }
 
 /// Returns the folder that is used without `--data`.

@@ -57,6 +57,12 @@ pub(super) fn orders() -> impl Iterator<Item = Generated> + Send {
     })
 }
 
+/// Returns true if the log has the first of [`orders`], so that the shop has to go on with those.
+pub(super) async fn has_begun(node: &Node) -> bool {
+    let Some(first) = orders().next() else { return false };
+    node.readers.version(first.stream, node.feed.head()).await.is_ok_and(|events| 0 < events)
+}
+
 /// Returns the share of its full rate at which the shop works at a time.
 pub(super) fn busyness(time: Timestamp) -> f64 {
     let share = |shares: &[u8], count: i64| {

@@ -2,6 +2,7 @@
 
 mod check;
 mod deploy;
+mod example;
 mod lines;
 #[cfg(target_os = "linux")]
 mod memory;

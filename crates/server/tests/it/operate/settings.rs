@@ -93,7 +93,7 @@ fn lists_pairs_switches_and_secrets_are_read_in_each_form() {
     }
 
     let node = machine.serve(
-        "EVERVIEW_ALLOW_HOST=a.example,b.example EVERVIEW_EXAMPLE=true EVERVIEW_ACESS=x serve",
+        "EVERVIEW_ALLOW_HOST=a.example,b.example EVERVIEW_EXAMPLE=true EVERVIEW_ACESS=x serve --example-days 0",
     );
     let status = |host| {
         let request = node.agent.get(format!("http://{}/views/orders", node.address));

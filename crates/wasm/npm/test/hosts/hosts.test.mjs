@@ -38,7 +38,7 @@ before(async () => {
   cpSync(join(here, "exercise.js"), join(folder, "exercise.js"));
   await once(site.listen(0, "127.0.0.1"), "listening");
   origin = `http://127.0.0.1:${site.address().port}`;
-  node = await new Server("--example", "--allow-origin", origin).start();
+  node = await new Server("--example", "--example-days", "0", "--allow-origin", origin).start();
 });
 
 after(async () => {
