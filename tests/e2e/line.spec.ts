@@ -186,7 +186,7 @@ test("the line follows the clock, with idle time short, or shows gaps", async ({
   await expect(where(page)).toContainText("+3 h 0 m");
   await press(page, "m");
   await expect(page).not.toHaveURL(/axis=/);
-  await expect(where(page)).toHaveAttribute("title", "2026-01-05 12:03:20.000 UTC (+3 h 0 m)");
+  await expect(where(page)).toHaveAttribute("title", "5 Jan 2026, 12:03:20.000 UTC (+3 h 0 m)");
 });
 
 test("the events between the marks are listed, shown alone, and repeated", async ({ page }) => {

@@ -1,6 +1,6 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
-import { editor, goToView, manyEvents, open, pick, press, test, timeBar, visit } from "./dashboard.js";
+import { cells, editor, go, goToView, manyEvents, open, pick, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
@@ -22,7 +22,7 @@ test("a cell lists the events that made it, with links to their positions", { ta
   const causes = page.locator("#why-causes li");
   await expect(causes).toHaveCount(3);
   await expect(causes.nth(0)).toHaveText("09:30:00order-1paid ▸ shipped");
-  await expect(causes.nth(0)).toHaveAttribute("title", /^#6 · 2026-01-05 09:30:00\.000 UTC · OrderShipped · paid ▸ shipped · on\.OrderShipped\.set\.status/);
+  await expect(causes.nth(0)).toHaveAttribute("title", /^#6 · 5 Jan 2026, 09:30:00\.000 UTC · OrderShipped · paid ▸ shipped · on\.OrderShipped\.set\.status/);
   await expect(causes.nth(2)).toContainText("– ▸ placed");
   await expect(page).toHaveURL(/sel=row:order-1&cell=status&tab=why/);
 
@@ -36,6 +36,41 @@ test("a cell lists the events that made it, with links to their positions", { ta
   await expect(page.locator("#why-value")).toHaveText("paid");
   await page.keyboard.press("Escape");
   await expect(drawer(page)).toHaveCount(0);
+});
+
+test("ids, times and computed cells are shown as what they are", async ({ page }) => {
+  await go(page, "Definitions");
+  await editor(page).fill(`[views.sales]
+key = "subject"
+on.OrderPlaced.set = { invoice = "537631 + position", note = "'12345'", placed = "time" }
+on.OrderPaid.set = { paid = "time" }
+on."*".add = { points = "500.25" }
+[views.waits]
+sql = "SELECT note, AVG(unixepoch(paid) - unixepoch(placed)) / 60 AS minutes FROM sales WHERE paid IS NOT NULL GROUP BY note"
+`);
+  await page.keyboard.press("Control+Enter");
+  await expect(page.locator(".definitions-result")).toContainText("applied to every event");
+
+  await goToView(page, "sales");
+  await expect
+    .poll(async () => (await cells(page))[0])
+    .toEqual(["order-1", "537632", "12345", "5 Jan 2026, 09:00:00", "5 Jan 2026, 09:02:00", "2,001.00"]);
+  for (const text of ["537632", "12345", "5 Jan 2026, 09:00:00"]) {
+    await page.getByRole("gridcell", { name: text }).first().click();
+    await expect(page.locator("#why-value")).toHaveText(text);
+    await expect(drawer(page)).toContainText(`set it to ${text}.`);
+  }
+  await expect(page.locator(".grid-changed")).toHaveCount(0);
+  await press(page, "ArrowLeft");
+  await expect(page.locator(".grid-change")).toHaveText(["+500.25"]);
+  await press(page, "End");
+
+  // Two orders were paid, after 2 and 39 minutes.
+  await goToView(page, "waits");
+  await cell(page, "12345", 1).click();
+  await expect(page.locator("#why-value")).toHaveText("20.5");
+  await expect(drawer(page).locator(".says")).toHaveText("Computed from 2 rows. It goes back to 4 events.");
+  await expect(page.locator("#why-causes li")).toHaveCount(4);
 });
 
 test("a cell is explained with the keyboard alone", async ({ page }) => {
@@ -100,7 +135,7 @@ test("a long list says that only some of its rows are traced, and leaves room fo
   await expect(page.locator(".definitions-result")).toContainText("applied to every event");
   await goToView(page, "lists");
   await cell(page, "T1", 1).click();
-  await expect(drawer(page)).toContainText("300 rows made it. The events below are those of the 20 that are listed.");
+  await expect(drawer(page)).toContainText("Computed from 300 rows. The events below are those of the 20 that are listed.");
   await expect(page.locator("#why-contributions li").first()).toBeInViewport();
 });
 

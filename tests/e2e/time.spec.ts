@@ -29,14 +29,14 @@ test("the slider describes its position in words", async ({ page }) => {
   await press(page, "Home");
   await expect(timeBar(page)).toHaveAttribute("aria-valuetext", "Event 0 of 10");
   await press(page, "ArrowRight");
-  await expect(timeBar(page)).toHaveAttribute("aria-valuetext", /^Event 1 of 10, OrderPlaced, 2026-01-05 09:00:00\.000 UTC/);
+  await expect(timeBar(page)).toHaveAttribute("aria-valuetext", /^Event 1 of 10, OrderPlaced, 5 Jan 2026, 09:00:00\.000 UTC/);
 });
 
 test.describe("away from Greenwich", () => {
   test.use({ timezoneId: "Asia/Kathmandu" });
 
   test("times are shown in UTC or in local time, with the zone", async ({ page }) => {
-    const [utc, local] = ["2026-01-05 10:00:00.000 UTC", "2026-01-05 15:45:00.000 +05:45"];
+    const [utc, local] = ["5 Jan 2026, 10:00:00.000 UTC", "5 Jan 2026, 15:45:00.000 +05:45"];
     await go(page, "Events");
     await page.getByRole("gridcell", { name: "#8", exact: true }).click();
     const drawer = page.getByRole("complementary", { name: "Event" });
@@ -44,11 +44,12 @@ test.describe("away from Greenwich", () => {
     const row = page.locator(".grid-row", { hasText: "#8" });
     await expect(where(page)).toHaveAttribute("title", new RegExp(`^${utc}`));
     await expect(row).toContainText(utc);
-    await expect(drawer).not.toContainText("local time");
+    await expect(drawer).toContainText(utc);
 
     await press(page, "z");
     for (const place of [row, drawer]) await expect(place).toContainText(local);
     await expect(page.locator(".moment-flag")).toContainText("Mon 5 Jan 2026, 15:45:00");
+    await drawer.getByRole("button", { name: "Raw" }).click();
     await expect(drawer).toContainText("2026-01-05T10:00:00.000Z");
     await expect(timeBar(page)).toHaveAttribute("aria-valuetext", /15:45:00\.000 \+05:45/);
 

@@ -40,7 +40,7 @@ use crate::page::definitions::DefinitionsPage;
 use crate::page::overview::OverviewPage;
 use crate::page::settings::SettingsPage;
 use crate::page::streams::StreamsPage;
-use crate::page::view::ViewPage;
+use crate::page::view::{OpenView, ViewPage};
 use crate::page::views::ViewsPage;
 use crate::reactive::{When, part, react};
 use crate::store::Store;
@@ -60,6 +60,7 @@ pub(crate) fn App() -> impl IntoView {
     let store = Store::start();
     provide_context(store);
     provide_context(Lab::default());
+    provide_context(RwSignal::new(OpenView::default()));
     provide_context(Zone::load());
     let is_opener_open = store.origin().is_choosing;
     let is_help_open = RwSignal::new(false);

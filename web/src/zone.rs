@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::model::date::Date;
+use crate::model::date::{Date, readable_time};
 use crate::model::format;
 use crate::wish::Wish;
 
@@ -43,7 +43,8 @@ impl Zone {
 
     /// Returns a moment with its time zone.
     pub(crate) fn moment(self, milliseconds: i64) -> String {
-        self.local(milliseconds).unwrap_or_else(|| format::moment(milliseconds, None))
+        let offset = if self.is_local.is_on().get() { offset(milliseconds) } else { None };
+        format::moment(milliseconds, offset)
     }
 
     /// Returns the milliseconds by which the time zone is ahead of UTC at a moment.
@@ -58,10 +59,9 @@ impl Zone {
         Date::of(milliseconds.saturating_add(self.ahead(milliseconds)))
     }
 
-    /// Returns a moment in local time, if times are shown so.
-    pub(crate) fn local(self, milliseconds: i64) -> Option<String> {
-        let offset = if self.is_local.is_on().get() { offset(milliseconds) } else { None };
-        offset.map(|offset| format::moment(milliseconds, Some(offset)))
+    /// Returns the text of a cell, with a day or a time in the form of all pages.
+    pub(crate) fn readable(self, text: &str) -> String {
+        readable_time(text, |ms| self.ahead(ms)).unwrap_or_else(|| text.to_owned())
     }
 }
 

@@ -181,9 +181,8 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
             // This reason would say the same in the browser's words.
             let problem = if problem.contains("does not answer") { "" } else { &problem };
             let words = format!(
-                "{server} does not answer{problem}. You see the data as of {}, {}. It updates once the server is back.",
-                heard.short(),
-                heard.minute()
+                "{server} does not answer{problem}. Last updated {}. It updates once the server is back.",
+                heard.with_time()
             );
             Some((Tone::Warn, "interrupted", words))
         }

@@ -8,8 +8,10 @@ use crate::component::history::RowHistory;
 use crate::component::icon::Icon;
 use crate::component::why::Why;
 use crate::model::address::{Page, Pane};
+use crate::page::view::OpenView;
 use crate::reactive::{When, part, react};
 use crate::store::Store;
+use crate::zone::Zone;
 
 /// The number of changes to a row that are loaded at once.
 const CHANGES: u32 = 50;
@@ -21,6 +23,7 @@ type RowName = (String, String);
 #[component]
 pub(super) fn RowDrawer() -> impl IntoView {
     let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let pane = Memo::new(move |_| store.address.with(|address| address.pane));
     let row = Memo::new(move |_| {
         store.address.with(|address| match (&address.page, &address.selected) {
@@ -47,7 +50,7 @@ pub(super) fn RowDrawer() -> impl IntoView {
             <aside class="drawer" id="drawer" tabindex="-1" aria-label="Row">
                 <header class="drawer-head">
                     <h2 class="drawer-about">
-                        {Signal::derive(move || format!("{} / {}", name().0, row_words(&name().1)))}
+                        {Signal::derive(move || format!("{} / {}", name().0, row_words(&name().1, zone)))}
                     </h2>
                     <button type="button" class="icon" aria-label="Close" title="Close (Esc)" on:click=move |_| store.close()>
                         {Icon::Close.draw()}
@@ -68,8 +71,8 @@ pub(super) fn RowDrawer() -> impl IntoView {
 }
 
 /// The only row of a view without a key has nothing that names it.
-fn row_words(key: &str) -> String {
-    if key.is_empty() { "its only row".into() } else { key.into() }
+fn row_words(key: &str, zone: Zone) -> String {
+    if key.is_empty() { "its only row".into() } else { zone.readable(key) }
 }
 
 /// The version of the log and the position of the worker's playhead.
@@ -110,10 +113,16 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
     let known = Memo::new(move |_| {
         known.get().map(|known| known.map(|why| WhyPage { position: 0, ..why }))
     });
+    let open_view = expect_context::<RwSignal<OpenView>>();
+    let open_view = Memo::new(move |_| open_view.get());
     let by_size = RwSignal::new(false);
     part(move || {
         known.get().map(|known| match known {
-            Ok(why) => view! { <Why unit=Unit::of_column(&why.column) why by_size /> }.into_any(),
+            Ok(why) => {
+                let OpenView { definition, labels } = open_view.get();
+                let is_label = labels.contains(&why.column);
+                view! { <Why unit=Unit::of_column(&why.column) why by_size is_label sql=definition /> }.into_any()
+            }
             Err(reason) => nothing(&reason).into_any(),
         })
     })

@@ -102,8 +102,7 @@ fn facts(event: &EventDetail, zone: Zone, stream_link: String) -> impl IntoView 
             {format!(", event {} of it", grouped(event.version))}
         </dd>
         {user.ok().and_then(|user| user.as_string()).map(|user| fact("caused by", user))}
-        {event.time.clone().map(|time| fact("time", time))}
-        {event.row.time_ms.and_then(|time| zone.local(time)).map(|time| fact("local time", time))}
+        {event.row.time_ms.map(|time| fact("time", zone.moment(time)))}
         {event.row.gap_ms.map(|since| fact("since the event before", gap(since)))}
         {fact("id", event.id.clone())}
         {fact("source", event.source.clone())}

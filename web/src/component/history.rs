@@ -82,15 +82,15 @@ fn version(version: &Version, zone: Zone, on_seek: Callback<u64>) -> impl IntoVi
                 <span class="step-kind">{change}</span>
             </span>
             <span class="step-facts">{version.time_ms.map(|time| move || zone.moment(time))}</span>
-            <dl class="facts">{version.cells.iter().map(cell).collect_view()}</dl>
+            <dl class="facts">{version.cells.iter().map(|it| cell(it, zone)).collect_view()}</dl>
         </li>
     }
 }
 
-fn cell(cell: &VersionCell) -> impl IntoView + use<> {
+fn cell(cell: &VersionCell, zone: Zone) -> impl IntoView + use<> {
     let text = match &cell.before {
-        Some(before) => format!("{before} ▸ {}", cell.text),
-        None => cell.text.clone(),
+        Some(before) => format!("{} ▸ {}", zone.readable(before), zone.readable(&cell.text)),
+        None => zone.readable(&cell.text),
     };
     view! { <dt>{cell.column.clone()}</dt><dd>{text}</dd> }
 }

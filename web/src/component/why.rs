@@ -1,6 +1,7 @@
 //! The explanation of a value: that of a view's cell, or a figure of a tile.
 
 use everview_protocol::board::Unit;
+use everview_protocol::inquiry::rows::is_identifier;
 use everview_protocol::session::{CauseRow, ContributionRow, SourceRow, WhyPage};
 use leptos::prelude::*;
 
@@ -8,9 +9,12 @@ use crate::dom::copy;
 use crate::model::address::Selected;
 use crate::model::axis::float;
 use crate::model::chart::curve;
+use crate::model::column::{aligned, common_decimals};
 use crate::model::date::Date;
+use crate::model::figure::padded;
 use crate::model::format::{counted, grouped, pasteable, position};
 use crate::model::unit::{cell, cell_change, rounded};
+use crate::model::why::{computation, has_all_events};
 use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
@@ -29,6 +33,12 @@ pub(crate) fn Why(
     /// True if the largest changes are listed first.
     by_size: RwSignal<bool>,
     unit: Unit,
+    /// True if the value is a text, a key or an id, even if it looks like a number.
+    #[prop(optional)]
+    is_label: bool,
+    /// A text with the `SELECT` that computes the value, if there is one.
+    #[prop(optional)]
+    sql: String,
     /// The way in which the value is computed.
     #[prop(optional)]
     children: Option<Children>,
@@ -40,6 +50,8 @@ pub(crate) fn Why(
             .address
             .update(|it| it.selected = it.selected.take().map(|row| Selected { column, ..row }));
     };
+    // Below, a value without a unit is no quantity.
+    let unit = (!is_label && !is_identifier(&why.column)).then_some(unit);
     let is_figure = why.columns.is_empty();
     let has_events = !is_figure || !why.causes.is_empty();
     let chosen = why.column.clone();
@@ -53,7 +65,7 @@ pub(crate) fn Why(
     let options = why.columns.iter().map(option).collect_view();
     let is_copied = RwSignal::new(false);
     let latest = why.causes.first().map(|cause| cause.position);
-    let contributions = (!why.contributions.is_empty()).then(|| contributions(&why, unit));
+    let contributions = (!why.contributions.is_empty()).then(|| contributions(&why, zone, unit));
     let earlier = (why.causes.len().saturating_sub(LISTED)) as u64 + why.earlier;
     let earlier = (0 < earlier).then(|| {
         view! { <p class="hint">{format!("and {} earlier", counted(earlier, "event"))}</p> }
@@ -63,12 +75,13 @@ pub(crate) fn Why(
     } else {
         "The events behind these rows"
     };
-    let value = cell(&why.value, unit);
+    let value = shown(&why.value, zone, unit);
+    let exact = why.value.clone();
     let is_long = LONG_VALUE < value.len();
     let why = StoredValue::new(why);
     // These have times, which follow the choice of the time zone.
-    let said = move || why.with_value(|why| summary(why, zone, unit));
-    let curve = move || why.with_value(|why| drawn(why, zone, unit));
+    let said = move || why.with_value(|why| summary(why, &sql, zone, unit));
+    let curve = move || why.with_value(|why| drawn(why, zone, unit?));
     let parts = move || why.with_value(|why| listed(why, by_size.get(), zone, unit));
     let text = move || {
         why.with_value(|why| {
@@ -103,7 +116,7 @@ pub(crate) fn Why(
             <select aria-label="Cell" hidden=is_figure on:change:target=move |event| choose(Some(event.target().value()))>
                 {options}
             </select>
-            <strong class="why-value" class:long=is_long tabindex=is_long.then_some("0") id="why-value">{value}</strong>
+            <strong class="why-value" class:long=is_long tabindex=is_long.then_some("0") id="why-value" title=exact>{value}</strong>
             <p class="says">{part(said)}</p>
         </div>
         {part(curve)}
@@ -130,42 +143,50 @@ pub(crate) fn Why(
     }
 }
 
-/// Says how many events made the value, and what the last one did.
-fn summary(why: &WhyPage, zone: Zone, unit: Unit) -> impl IntoView + use<> {
+fn shown(text: &str, zone: Zone, unit: Option<Unit>) -> String {
+    zone.readable(&unit.map_or_else(|| text.to_owned(), |unit| cell(text, unit)))
+}
+
+/// Says how many rows or events made the value, and what the last event did.
+fn summary(why: &WhyPage, sql: &str, zone: Zone, unit: Option<Unit>) -> impl IntoView + use<> {
     let events = why.causes.len() as u64 + why.earlier;
+    // These events wrote the source rows, so their values are not those of this cell.
+    if !why.contributions.is_empty()
+        || why.columns.is_empty() && why.causes.is_empty() && why.since == 0
+    {
+        let rest = if 0 < why.since {
+            format!(" Only events after event {} were looked at.", grouped(why.since))
+        } else if events == 0 {
+            String::new()
+        } else if has_all_events(why) {
+            format!(" It goes back to {}.", counted(events, "event"))
+        } else if 0 < why.rest {
+            format!(
+                " The events below are those of the {} that are listed.",
+                why.contributions.len()
+            )
+        } else {
+            " It may go back to more events than those below.".to_owned()
+        };
+        return view! { <b>{computation(why, sql)}</b>{rest} }.into_any();
+    }
     if 0 < why.since {
         let made =
             format!("{} wrote to it after event {}.", counted(events, "event"), grouped(why.since));
         let rest = " Earlier ones were not looked at: move the playhead back to see them.";
         return view! { <b>{made}</b>{rest.to_owned()} }.into_any();
     }
-    let listed = why.contributions.len() as u64;
-    let made = format!("{} made it.", counted(listed + why.rest, "row"));
-    if why.columns.is_empty() && why.causes.is_empty() {
-        return view! { <b>{made}</b> }.into_any();
-    } else if 0 < why.rest {
-        let rest = format!(" The events below are those of the {listed} that are listed.");
-        return view! { <b>{made}</b>{rest} }.into_any();
-    }
     let Some(last) = why.causes.first() else {
         return view! { "No event has written to it: it shows the key, or follows from the definition." }
             .into_any();
     };
-    let came = last.time_ms.map(|time| {
-        let date = zone.date(time);
-        format!(" on {}, at {}", date.long(), date.minute())
-    });
-    let did = match cell_change(&last.before, &last.after, unit) {
+    let came = last.time_ms.map(|time| format!(", on {},", zone.date(time).with_time()));
+    let did = match unit.and_then(|unit| cell_change(&last.before, &last.after, unit)) {
         Some(by) => format!("changed it by {by}"),
-        None => format!("made it {}", last.after),
+        None => format!("set it to {}", shown(&last.after, zone, unit)),
     };
-    let made = if events == 1 {
-        "1 event made it.".to_owned()
-    } else {
-        format!("{} events made it.", grouped(events))
-    };
-    view! { <b>{made}</b>{format!(" The last came{} and {did}.", came.unwrap_or_default())} }
-        .into_any()
+    let made = format!("{} made it.", counted(events, "event"));
+    view! { <b>{made}</b>{format!(" The last one{} {did}.", came.unwrap_or_default())} }.into_any()
 }
 
 /// Returns the dates of the earliest and the latest event, if they have times.
@@ -193,9 +214,7 @@ fn drawn(why: &WhyPage, zone: Zone, unit: Unit) -> Option<AnyView> {
     let ends = [values().fold(0.0, f64::max), values().fold(0.0, f64::min)];
     let [most, least] = ends.map(|value| rounded(value, unit));
     let [from, to] = match start.map(|start| [zone.date(start), zone.date(latest)]) {
-        Some([from, to]) if from.with_year() == to.with_year() => {
-            [format!("{}, {}", from.with_year(), from.clock), to.clock]
-        }
+        Some([from, to]) if from.with_year() == to.with_year() => [from.with_time(), to.clock],
         Some(dates) => dates.map(|date| format!("{}, {}", date.with_year(), date.minute())),
         None => [first, newest].map(|cause| position(cause.position)),
     };
@@ -222,18 +241,26 @@ fn size(cause: &CauseRow) -> f64 {
     by.map_or(0.0, |(after, before)| (after - before).abs())
 }
 
-fn listed(why: &WhyPage, by_size: bool, zone: Zone, unit: Unit) -> impl IntoView + use<> {
+fn listed(why: &WhyPage, by_size: bool, zone: Zone, unit: Option<Unit>) -> impl IntoView + use<> {
     let causes = &why.causes;
-    let longest = causes.iter().map(size).fold(0.0, f64::max);
+    let longest = causes
+        .iter()
+        .filter(|cause| unit_in(&cause.row, why, unit).is_some())
+        .map(size)
+        .fold(0.0, f64::max);
+    let decimals = common_decimals(causes.iter().flat_map(|cause| [&*cause.before, &*cause.after]));
     let mut order: Vec<&CauseRow> = causes.iter().collect();
     if by_size {
         order.sort_by(|one, other| size(other).total_cmp(&size(one)));
     }
     let latest = causes.first().map(|cause| cause.position);
-    // A single day is named once, in the sentence above the list.
-    let has_days = span(causes, zone).is_some_and(|[from, to]| from.with_year() != to.with_year());
+    // A single day is named once, in the sentence about a cell that events wrote themselves.
+    let has_days = !why.contributions.is_empty()
+        || span(causes, zone).is_some_and(|[from, to]| from.with_year() != to.with_year());
     let one = |cause: &CauseRow| {
-        cause_part(cause, longest, latest, has_days, unit_in(&cause.row, why, unit))
+        let unit = unit_in(&cause.row, why, unit);
+        let share = (unit.is_some() && 0.0 < longest).then(|| size(cause) / longest);
+        cause_part(cause, share, latest, has_days, amount(cause, why, zone, unit, decimals))
     };
     let parts = order.into_iter().take(LISTED).map(one).collect_view();
     view! { <ol class="parts" class:parts-dated=has_days id="why-causes">{parts}</ol> }
@@ -241,10 +268,10 @@ fn listed(why: &WhyPage, by_size: bool, zone: Zone, unit: Unit) -> impl IntoView
 
 fn cause_part(
     cause: &CauseRow,
-    longest: f64,
+    share: Option<f64>,
     latest: Option<u64>,
     has_days: bool,
-    unit: Unit,
+    amount: String,
 ) -> impl IntoView + use<> {
     let store = expect_context::<Store>();
     let zone = Zone::of_page();
@@ -255,7 +282,7 @@ fn cause_part(
         None => position(at),
     };
     let what = if cause.stream.is_empty() { &cause.event_type } else { &cause.stream };
-    let share = (0.0 < longest).then(|| format!("{:.3}", size(cause) / longest));
+    let share = share.map(|share| format!("{share:.3}"));
     view! {
         <li class="part" class:part-last={latest == Some(at)} title=cause_text(cause, zone)>
             <button type="button" class="link part-time" title="Go to this moment" on:click=move |_| { store.is_playing.set(false); store.jump(at); }>
@@ -265,50 +292,67 @@ fn cause_part(
                 {what.clone()}
             </button>
             <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
-            <span class="part-amount">{amount(cause, unit)}</span>
+            <span class="part-amount">{amount}</span>
         </li>
     }
 }
 
-/// Returns what an event did to the cell: `+1,183.99`, or its text before and after.
-fn amount(cause: &CauseRow, unit: Unit) -> String {
-    let changed = || format!("{} ▸ {}", cause.before, cause.after);
-    match cause.row.column {
-        Some(_) => cell_change(&cause.before, &cause.after, unit).unwrap_or_else(changed),
-        None => "new row".into(),
+/// Returns what an event did to the cell: `+1,183.99`, or its text before and after. Of another
+/// cell than the explained one, it names the column.
+fn amount(
+    cause: &CauseRow,
+    why: &WhyPage,
+    zone: Zone,
+    unit: Option<Unit>,
+    decimals: usize,
+) -> String {
+    let Some(column) = &cause.row.column else { return "new row".into() };
+    let after = zone.readable(&cause.after);
+    match unit.and_then(|unit| cell_change(&cause.before, &cause.after, unit)) {
+        Some(by) if unit == Some(Unit::Plain) => padded(&by, decimals),
+        Some(by) => by,
+        None if !why.contributions.is_empty() && *column != why.column => format!("set “{column}”"),
+        // Two times do not fit in a line.
+        None if after != cause.after => after,
+        None => format!("{} ▸ {after}", zone.readable(&cause.before)),
     }
 }
 
 /// Returns everything that is known about the change, in a line.
 fn cause_text(cause: &CauseRow, zone: Zone) -> String {
     let time = cause.time_ms.map(|time| zone.moment(time));
-    let epoch = (0 < cause.epoch).then(|| format!("epoch {}", grouped(cause.epoch)));
     let origin = cause.origin.iter().map(|(name, value)| format!("{name} {value}"));
     let facts = [Some(position(cause.position)), time, Some(cause.event_type.clone())];
     let facts = facts.into_iter().flatten();
     let change = format!("{} ▸ {}", cause.before, cause.after);
-    let rest = [Some(change), cause.clause.clone(), epoch].into_iter().flatten();
+    let rest = [Some(change), cause.clause.clone()].into_iter().flatten();
     facts.chain(rest).chain(origin).collect::<Vec<_>>().join(" · ")
 }
 
 /// Lists the rows from which a cell was computed, the largest first.
-fn contributions(why: &WhyPage, unit: Unit) -> impl IntoView + use<> {
+fn contributions(why: &WhyPage, zone: Zone, unit: Option<Unit>) -> impl IntoView + use<> {
     let number =
         |row: &ContributionRow| row.amount.as_ref().and_then(|text| text.parse::<f64>().ok());
     let longest = why.contributions.iter().filter_map(number).map(f64::abs).fold(0.0, f64::max);
+    let decimals =
+        common_decimals(why.contributions.iter().filter_map(|row| row.amount.as_deref()));
     let one = |row: &ContributionRow| {
+        let unit = row.rows.first().map_or(Some(Unit::Plain), |row| unit_in(row, why, unit));
+        let amount = row.amount.as_ref().map(|text| {
+            zone.readable(&unit.map_or_else(|| text.clone(), |unit| aligned(text, unit, decimals)))
+        });
         let share =
             number(row).filter(|_| 0.0 < longest).map(|by| format!("{:.3}", by.abs() / longest));
         view! {
             <li class="part">
                 <span class="part-what part-rows">{row.rows.iter().map(source).collect_view()}</span>
                 <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
-                <span class="part-amount">{row.amount.as_ref().map(|amount| cell(amount, row.rows.first().map_or(Unit::Plain, |row| unit_in(row, why, unit))))}</span>
+                <span class="part-amount">{amount}</span>
             </li>
         }
     };
     let rest = (0 < why.rest).then(|| {
-        view! { <p class="hint">{format!("and {} that are smaller", counted(why.rest, "row"))}</p> }
+        view! { <p class="hint">{format!("{} more", grouped(why.rest))}</p> }
     });
     view! {
         <h3>"The rows that it was worked out from"</h3>
@@ -318,13 +362,15 @@ fn contributions(why: &WhyPage, unit: Unit) -> impl IntoView + use<> {
 }
 
 /// Returns the unit of what a row contributes to a value in `unit`. A query may have changed the scale.
-fn unit_in(row: &SourceRow, why: &WhyPage, unit: Unit) -> Unit {
-    match row.column.as_deref().unwrap_or_default() {
+fn unit_in(row: &SourceRow, why: &WhyPage, unit: Option<Unit>) -> Option<Unit> {
+    let unit = unit?;
+    Some(match row.column.as_deref().unwrap_or_default() {
+        column if is_identifier(column) => return None,
         // The builder computes durations from these.
         "began" | "ended" if row.view.ends_with("_streams") => Unit::Seconds,
         column if column == why.column || Unit::of_column(column) == unit => unit,
         _ => Unit::Plain,
-    }
+    })
 }
 
 /// Links a source row to its own explanation.
@@ -335,5 +381,5 @@ fn source(row: &SourceRow) -> impl IntoView + use<> {
         store.address.with(|it| it.on_cell(&view, &key, column.as_deref()).to_string())
     });
     let name = if row.key.is_empty() { &row.view } else { &row.key };
-    view! { <a href=href title=format!("{} in {}", row.key, row.view)>{name.clone()}</a> " " }
+    view! { <a href=href title=format!("{} in {}", row.key, row.view)>{Zone::of_page().readable(name)}</a> " " }
 }

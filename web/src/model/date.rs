@@ -63,8 +63,37 @@ impl Date {
         format!("{} {}", self.short(), self.year)
     }
 
+    /// Returns the day and the time, in the form of all pages: `3 Oct 2019, 16:59:58`.
+    pub(crate) fn with_time(&self) -> String {
+        format!("{}, {}", self.with_year(), self.clock)
+    }
+
     /// Returns the whole day: `Thu 3 Oct 2019`.
     pub(crate) fn long(&self) -> String {
         format!("{} {} {}", self.weekday, self.short(), self.year)
     }
+}
+
+/// Returns a day or a time in ISO 8601 as people write it, and nothing for other texts.
+///
+/// A time in UTC moves to the wanted time zone, which is `ahead` of UTC by some milliseconds. Any
+/// other is a local time that the view has chosen, and keeps its clock and its offset.
+pub(crate) fn readable_time(text: &str, ahead: impl Fn(i64) -> i64) -> Option<String> {
+    let time_of_day = text.get(10..).filter(|_| text.get(4..5) == Some("-"))?;
+    let ms = text.parse::<Timestamp>().ok()?.millis();
+    let zone_start = time_of_day.find(['Z', '+', '-']).unwrap_or(time_of_day.len());
+    let (local, zone) = text.split_at(10 + zone_start);
+    if !local.ends_with(|last: char| last.is_ascii_digit()) {
+        return None;
+    }
+    let date = Date::of(match zone {
+        "Z" => ms.saturating_add(ahead(ms)),
+        _ => local.parse::<Timestamp>().ok()?.millis(),
+    });
+    let shown = match local.matches(':').count() {
+        0 => date.with_year(),
+        1 => format!("{}, {}", date.with_year(), date.minute()),
+        _ => date.with_time(),
+    };
+    Some(if matches!(zone, "" | "Z") { shown } else { format!("{shown} {zone}") })
 }

@@ -14,6 +14,10 @@ impl Exact {
     fn read(text: &str) -> Option<Self> {
         let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
         let places = u32::try_from(fraction.len()).ok().filter(|places| *places <= 18)?;
+        // A leading zero marks a code, such as the zip code 01234.
+        if 1 < whole.len() && whole.starts_with('0') {
+            return None;
+        }
         let is_number =
             text.trim_start_matches('-').bytes().all(|sign| sign == b'.' || sign.is_ascii_digit());
         let digits = is_number.then(|| format!("{whole}{fraction}").parse().ok()).flatten()?;
@@ -52,8 +56,14 @@ pub(crate) fn figure(text: &str, places: usize) -> String {
         }
         grouped.push(digit);
     }
+    padded(&format!("{grouped}.{fraction}"), places)
+}
+
+/// Returns a written number with zeros, so that it has at least `places` digits after the point.
+pub(crate) fn padded(number: &str, places: usize) -> String {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let places = places.max(fraction.len());
-    if places == 0 { grouped } else { format!("{grouped}.{fraction:0<places$}") }
+    if places == 0 { whole.to_owned() } else { format!("{whole}.{fraction:0<places$}") }
 }
 
 /// Returns the digits after the point.

@@ -1,6 +1,6 @@
 //! Numbers and times as text for users.
 
-use everview_core::Timestamp;
+use super::date::Date;
 
 #[cfg(test)]
 mod tests;
@@ -76,12 +76,12 @@ pub(crate) fn gap(milliseconds: i64) -> String {
     format!("{sign}{}", duration(milliseconds.unsigned_abs()))
 }
 
-/// Returns a moment in UTC, or at an offset from it in minutes: `2019-05-20 07:07:47.000 UTC`,
-/// `2019-05-20 09:07:47.000 +02:00`.
+/// Returns a moment in UTC, or at an offset from it in minutes: `20 May 2019, 07:07:47.000 UTC`,
+/// `20 May 2019, 09:07:47.000 +02:00`.
 pub(crate) fn moment(milliseconds: i64, offset: Option<i32>) -> String {
     let ahead = offset.unwrap_or(0);
     let shown = milliseconds.saturating_add(i64::from(ahead) * 60_000);
-    let shown = Timestamp::from_millis(shown).to_string().trim_end_matches('Z').replace('T', " ");
+    let shown = format!("{}.{:03}", Date::of(shown).with_time(), shown.rem_euclid(1_000));
     let Some(offset) = offset else { return format!("{shown} UTC") };
     let (sign, minutes) = (if offset < 0 { '−' } else { '+' }, offset.unsigned_abs());
     format!("{shown} {sign}{:02}:{:02}", minutes / 60, minutes % 60)

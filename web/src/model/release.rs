@@ -1,6 +1,7 @@
 //! Dry runs and versions in words.
 
 use everview_protocol::board::Unit;
+use everview_protocol::inquiry::rows::is_identifier;
 use everview_protocol::release::{
     ChangedCell, DryRun, Mistake, RefusedEvent, Release, ViewChange, ViewFate,
 };
@@ -193,12 +194,14 @@ pub(crate) fn column_name(column: &str) -> String {
 
 /// Returns the text of a cell, with a dash for NULL.
 pub(crate) fn cell_text(column: &str, text: Option<&str>) -> String {
-    text.map_or_else(|| "–".into(), |text| unit::cell(text, money_of(column)))
+    let text = text.unwrap_or("–");
+    if is_identifier(column) { text.into() } else { unit::cell(text, money_of(column)) }
 }
 
 /// Returns by how much a number changes, or nothing for other cells.
 pub(crate) fn change_by(cell: &ChangedCell) -> String {
-    let both = cell.before.as_deref().zip(cell.after.as_deref());
+    let both =
+        cell.before.as_deref().zip(cell.after.as_deref()).filter(|_| !is_identifier(&cell.column));
     let exact = both.and_then(|(before, after)| difference(before, after)).unwrap_or_default();
     match (money_of(&cell.column), exact.replace(',', "").replace('−', "-").parse::<f64>()) {
         (Unit::Plain, _) | (_, Err(_)) => exact,

@@ -186,8 +186,8 @@ fn text(step: TickStep, date: &Date, is_new_year: bool) -> String {
         TickStep::Ms(_) if is_new_year => format!("{} ’{year}", date.short()),
         TickStep::Ms(_) => date.short(),
         TickStep::Months(months) if 12 <= months => date.year.clone(),
-        TickStep::Months(_) if is_new_year => format!("{} ’{year}", date.month_name()),
-        TickStep::Months(_) => date.month_name().to_owned(),
+        // A narrow axis leaves ticks out, maybe every January, so each month names its year.
+        TickStep::Months(_) => format!("{} ’{year}", date.month_name()),
     }
 }
 

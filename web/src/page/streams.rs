@@ -224,7 +224,7 @@ fn columns() -> Vec<GridColumn> {
     };
     vec![
         column("position", 8, true),
-        column("time", 28, false),
+        column("time", 30, false),
         column("gap", 8, true),
         column("type", 18, false),
         column("stream", 14, false),

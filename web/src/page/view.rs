@@ -25,11 +25,11 @@ use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
 use crate::dom::media;
 use crate::model::address::ViewForm;
 use crate::model::chart::unit_name;
-use crate::model::figure::places;
+use crate::model::column::{ColumnFormat, KeyedCell};
 use crate::model::format::{counted, grouped, position};
-use crate::model::unit::in_column;
 use crate::reactive::{When, react};
 use crate::store::{Store, Turn};
+use crate::zone::Zone;
 
 /// The bounds for the width of a column in characters. It is as wide as its widest text so far.
 const WIDTHS: std::ops::RangeInclusive<usize> = 8..=40;
@@ -37,12 +37,32 @@ const WIDTHS: std::ops::RangeInclusive<usize> = 8..=40;
 /// The width of the bars and of changed amounts beside numbers, in characters.
 const BESIDE: usize = 14;
 
+/// The facts about the open view with which the drawer beside it explains a cell.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct OpenView {
+    pub(crate) definition: String,
+    /// The columns that the grid shows as texts, keys or ids.
+    pub(crate) labels: Vec<String>,
+}
+
+impl OpenView {
+    fn of(page: &Page) -> Self {
+        let labels = formats(page).into_iter().filter(|it| it.is_label).map(|it| it.name);
+        Self { definition: page.definition.clone(), labels: labels.collect() }
+    }
+}
+
 /// The rows of the view that the address names.
 #[component]
 pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let store = expect_context::<Store>();
     let name = StoredValue::new(name);
     let known = RwSignal::new(None::<Page>);
+    let zone = Zone::of_page();
+    let open_view = expect_context::<RwSignal<OpenView>>();
+    react(move || {
+        open_view.set(known.with(|page| page.as_ref().map(OpenView::of)).unwrap_or_default())
+    });
     let is_missing = RwSignal::new(false);
     let widths = RwSignal::new(Vec::<usize>::new());
     let shown = RwSignal::new((0_u64, 0_u64));
@@ -100,7 +120,9 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let rows = Signal::derive(move || {
         known.with(|page| {
             let Some(page) = page else { return GridRows::default() };
-            chart.with(|chart| changed.with(|changed| grid_rows(page, chart.as_ref(), changed)))
+            chart.with(|chart| {
+                changed.with(|changed| grid_rows(page, chart.as_ref(), changed, zone))
+            })
         })
     });
     let count =
@@ -233,27 +255,30 @@ fn columns(
     columns
 }
 
-fn grid_rows(page: &Page, chart: Option<&ChartPage>, changed: &ChangedCells) -> GridRows {
-    let places: Vec<usize> = (0..page.columns.len())
-        .map(|column| {
-            let cells = page.rows.iter().filter_map(|row| row.get(column));
-            cells.map(|cell| places(cell)).max().unwrap_or(0)
-        })
-        .collect();
-    let shown = |(column, text): (usize, &String)| match page.columns.get(column) {
-        Some(Column { kind: CellKind::Number, name, .. }) => {
-            in_column(text, name, places.get(column).copied().unwrap_or(0))
-        }
-        _ => text.clone(),
+fn formats(page: &Page) -> Vec<ColumnFormat> {
+    let format = |(index, column): (usize, &Column)| {
+        let rows = page.keys.iter().zip(&page.rows);
+        let cells = rows.filter_map(|(key, row)| Some(KeyedCell { key, text: row.get(index)? }));
+        ColumnFormat::new(column, cells)
     };
+    page.columns.iter().enumerate().map(format).collect()
+}
+
+fn grid_rows(
+    page: &Page,
+    chart: Option<&ChartPage>,
+    changed: &ChangedCells,
+    zone: Zone,
+) -> GridRows {
+    let formats = formats(page);
     let measure = chart.and_then(|chart| {
         let longest = chart.bars.iter().map(|bar| bar.value).fold(0.0, f64::max);
         let column = page.columns.iter().position(|column| column.name == chart.column)?;
         (0.0 < longest).then_some((column, longest))
     });
     let row = |(key, row): (&String, &Vec<String>)| GridRow {
-        cells: row.iter().enumerate().map(shown).collect(),
-        changes: changed.of(key, &page.columns),
+        cells: row.iter().zip(&formats).map(|(text, it)| zone.readable(&it.text(text))).collect(),
+        changes: changed.of(key, &formats, zone),
         length: measure.and_then(|(column, longest)| {
             let value: f64 = row.get(column)?.parse().ok()?;
             #[expect(

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use everview_core::{Engine, Key, Row, Timestamp, Value, ViewDefinition};
 
 use super::key::text_from_key;
-use super::rows::text;
+use super::rows::{is_identifier, text};
 use crate::session::{Bar, ChartPage, ChartQuery};
 
 #[cfg(test)]
@@ -50,7 +50,9 @@ pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     let has_numbers = |column: &usize| {
         let known =
             rows.iter().filter_map(|(_, row)| row.get(*column)).find(|cell| !cell.is_null());
-        known.is_some_and(|cell| number(cell).is_some()) && !is_key(*column)
+        known.is_some_and(|cell| number(cell).is_some())
+            && !is_key(*column)
+            && !is_identifier(&columns[*column])
     };
     let wanted = columns.iter().position(|name| Some(name) == query.column.as_ref());
     // `revenue_by_region` is about `revenue_cents`.

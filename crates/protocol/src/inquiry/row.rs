@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use everview_core::json::Json;
 use everview_core::{
-    Cause, Contribution, Delta, Engine, Position, Row, Timestamp, Value, View, WhyError,
+    Cause, Contribution, Delta, Engine, Position, Row, Timestamp, Value, View, Why, WhyError,
 };
 
 use super::find::STRETCH;
@@ -35,18 +35,31 @@ pub fn why(engine: &mut Engine, query: &WhyQuery) -> Result<WhyPage, WhyError> {
     let column = column.unwrap_or_default();
     let key = key_from_text(&query.key);
     let why = engine.why(&query.view, &key, &column, CONTRIBUTIONS)?;
-    let earlier = why.causes.len().saturating_sub(CAUSES);
+    let causes = one_per_event(&why);
+    let earlier = causes.len().saturating_sub(CAUSES);
     Ok(WhyPage {
         columns,
         column,
         value: text(&why.value),
         position: engine.position().get(),
-        causes: why.causes.iter().rev().take(CAUSES).map(|one| cause(engine, one)).collect(),
+        causes: causes.iter().rev().take(CAUSES).map(|one| cause(engine, one)).collect(),
         earlier: earlier as u64,
         since: since(engine),
         contributions: why.contributions.iter().map(contribution).collect(),
         rest: why.rest as u64,
     })
+}
+
+/// Returns each event once. An event may have written several source cells of a derived one, and is
+/// then listed with the column that matters most, which is the last of its source row.
+fn one_per_event(why: &Why) -> Vec<&Cause> {
+    let importance = |cause: &&Cause| {
+        let mut rows = why.contributions.iter().flat_map(|contribution| &contribution.rows);
+        let row = rows.find(|row| row.view == cause.view && row.key == cause.key)?;
+        row.columns.iter().position(|column| Some(column) == cause.column.as_ref())
+    };
+    let events = why.causes.chunk_by(|one, next| one.position == next.position);
+    events.filter_map(|causes| causes.iter().max_by_key(importance)).collect()
 }
 
 fn cause(engine: &Engine, cause: &Cause) -> CauseRow {

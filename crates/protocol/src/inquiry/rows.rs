@@ -8,6 +8,7 @@ use everview_core::{Definitions, Engine, Key, Row, Value, View};
 
 use super::grid::{Grid, all_rows};
 use super::key::text_from_key;
+use crate::board::Unit;
 use crate::definitions::to_toml;
 use crate::session::{
     CellKind, Column, MissingRow, QuarantinedEvent, ViewPage, ViewQuery, ViewSummary,
@@ -18,6 +19,16 @@ pub const ALL_ROWS: &str = "\0";
 
 /// The most errors of a view that are sent to the page.
 const TROUBLES: usize = 20;
+
+/// The last words of the names of identifiers.
+const IDENTIFIER_WORDS: [&str; 20] = [
+    "id", "key", "no", "nr", "number", "code", "zip", "zipcode", "postcode", "year", "invoice",
+    "account", "customer", "user", "order", "sku", "ean", "isbn", "phone", "port",
+];
+
+/// Words with which a name is that of a quantity, however it ends.
+const QUANTITY_WORDS: [&str; 9] =
+    ["count", "sum", "total", "avg", "average", "per", "by", "this", "largest"];
 
 /// The rows of a [`Grid`] for an engine that cannot be changed. Each call copies the engine.
 #[deprecated(note = "use `everview_protocol::inquiry::grid::Grid`")]
@@ -111,6 +122,29 @@ pub fn columns(view: View<'_>, rows: &[Row]) -> Vec<Column> {
         kind: kind(index),
     };
     view.columns().iter().enumerate().map(column).collect()
+}
+
+/// Returns true if the name of a column suggests that its numbers name things and measure nothing.
+///
+/// ```
+/// use everview_protocol::inquiry::rows::is_identifier;
+///
+/// assert!(["InvoiceNo", "CustomerID", "zip_code", "Year"].into_iter().all(is_identifier));
+/// assert!(!["paid", "invoices", "COUNT(id)", "orders_per_year"].into_iter().any(is_identifier));
+/// ```
+pub fn is_identifier(column: &str) -> bool {
+    let mut spaced = String::new();
+    let mut follows_lowercase = false;
+    for letter in column.chars() {
+        if follows_lowercase && letter.is_uppercase() {
+            spaced.push(' ');
+        }
+        follows_lowercase = letter.is_lowercase();
+        spaced.push(if letter.is_alphanumeric() { letter.to_ascii_lowercase() } else { ' ' });
+    }
+    spaced.split_whitespace().next_back().is_some_and(|word| IDENTIFIER_WORDS.contains(&word))
+        && !spaced.split_whitespace().any(|word| QUANTITY_WORDS.contains(&word))
+        && Unit::of_column(&spaced) == Unit::Plain
 }
 
 fn quarantined(engine: &Engine, view: &str) -> Vec<QuarantinedEvent> {

@@ -26,14 +26,14 @@ fn a_time_that_steps_back_shows_its_sign() {
 
 #[test]
 fn moments_always_have_three_decimals_and_their_zone() {
-    assert_eq!(moment(0, None), "1970-01-01 00:00:00.000 UTC");
+    assert_eq!(moment(0, None), "1 Jan 1970, 00:00:00.000 UTC");
     let at = 1_558_336_067_250;
     for (offset, shown) in [
-        (None, "2019-05-20 07:07:47.250 UTC"),
-        (Some(0), "2019-05-20 07:07:47.250 +00:00"),
-        (Some(120), "2019-05-20 09:07:47.250 +02:00"),
-        (Some(345), "2019-05-20 12:52:47.250 +05:45"),
-        (Some(-570), "2019-05-19 21:37:47.250 −09:30"),
+        (None, "20 May 2019, 07:07:47.250 UTC"),
+        (Some(0), "20 May 2019, 07:07:47.250 +00:00"),
+        (Some(120), "20 May 2019, 09:07:47.250 +02:00"),
+        (Some(345), "20 May 2019, 12:52:47.250 +05:45"),
+        (Some(-570), "19 May 2019, 21:37:47.250 −09:30"),
     ] {
         assert_eq!(moment(at, offset), shown);
     }

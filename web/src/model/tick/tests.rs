@@ -37,10 +37,10 @@ fn a_time_zone_moves_the_dates() {
 }
 
 #[test]
-fn months_have_the_year_once() {
+fn every_month_names_its_year() {
     let day = 24 * HOUR_MS;
     let found = ticks(&moments((0..200).map(|at| 1_569_888_000_000 + at * day)), &line(200), |_| 0);
-    assert_eq!(texts(&found), ["Nov ’19", "Dec", "Jan ’20", "Feb", "Mar", "Apr"]);
+    assert_eq!(texts(&found), ["Nov ’19", "Dec ’19", "Jan ’20", "Feb ’20", "Mar ’20", "Apr ’20"]);
 }
 
 #[test]

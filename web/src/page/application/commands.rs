@@ -88,7 +88,7 @@ fn row(command: RecentCommand, form: UserForm) -> AnyView {
     });
     view! {
         <tr>
-            <td>{format!("{}, {}", date.short(), date.clock)}</td>
+            <td>{date.with_time()}</td>
             <td>{user}</td>
             <td>{command.command}</td>
             <td>{(!command.stream.is_empty()).then(|| view! { <a href=href>{command.stream}</a> })}</td>

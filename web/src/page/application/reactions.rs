@@ -151,7 +151,7 @@ fn work_row(work: ListedWork, query: &str, store: Store) -> AnyView {
             <td>{work.state}</td>
             <td>{grouped(work.attempts.unwrap_or(0))}</td>
             <td>
-                {next.map(|date| format!("{}, {} ", date.with_year(), date.clock))}
+                {next.map(|date| date.with_time() + " ")}
                 {has_failed.then(|| button("Try now".into(), format!("retry?{query}&work={}", work.id), store))}
             </td>
             <td>{work.reason}</td>

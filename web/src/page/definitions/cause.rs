@@ -47,7 +47,7 @@ pub(super) fn refused_event(drafting: Drafting) -> AnyView {
         let (detail, event) = (detail.get()?, shown.get());
         let at = detail.row.position;
         let time = detail.row.time_ms.map(|time| zone.date(time));
-        let time = time.map(|date| format!(", {} at {}", date.long(), date.clock));
+        let time = time.map(|date| format!(", {}", date.with_time()));
         let note = format!("event {}{}", grouped(at), time.unwrap_or_default());
         let quiet = "button button-quiet";
         let next = drafting.replayed.with(|replayed| {

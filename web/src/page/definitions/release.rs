@@ -223,7 +223,7 @@ pub(super) fn versions(drafting: Drafting) -> AnyView {
                     <th scope="row"><span class="visually-hidden">"Version "</span>{version}</th>
                     <td class="draft-reason">{reason_of(release)}</td>
                     <td>{author(release)}</td>
-                    <td class="draft-time">{time.map(|date| format!("{}, {}", date.long(), date.minute()))}</td>
+                    <td class="draft-time">{time.map(|date| date.with_time())}</td>
                     <td class="number">{action}</td>
                 </tr>
             }

@@ -8,6 +8,7 @@ use leptos::prelude::*;
 use crate::component::badge::{Badge, Tone};
 use crate::model::address::{Page, Section};
 use crate::model::chart::name;
+use crate::model::column::common_decimals;
 use crate::model::format::{counted, duration, grouped};
 use crate::model::quorum::Quorum;
 use crate::model::regions::{accepting, agreement, conflicts};
@@ -204,11 +205,12 @@ fn Sums() -> impl IntoView {
                 let skipped =
                     page.unit_ms.map_or(0, |_| page.bars.len().saturating_sub(ROWS as usize));
                 let bars = page.bars.iter().skip(skipped).take(ROWS as usize);
+                let decimals = common_decimals(bars.clone().map(|bar| &*bar.text));
                 let row = |bar: &everview_protocol::session::Bar| {
                     length(
                         name(bar, page.unit_ms),
                         (bar.value / longest).max(0.0),
-                        in_column(&bar.text, &page.column, 0),
+                        in_column(&bar.text, &page.column, decimals),
                     )
                 };
                 bars.map(row).collect_view()

@@ -2,38 +2,47 @@
 
 use std::collections::BTreeMap;
 
-use everview_protocol::board::Unit;
-use everview_protocol::session::{Column, DiffQuery, DiffRow, Reply, Request, RowChange};
+use everview_protocol::session::{DiffCell, DiffQuery, DiffRow, Reply, Request, RowChange};
 use leptos::prelude::*;
 
-use crate::model::unit::cell_change;
+use crate::model::column::ColumnFormat;
 use crate::reactive::react;
 use crate::store::{Store, Turn};
+use crate::zone::Zone;
 
 /// The most rows that are marked. An event that changes more of them changes about all.
 const ROWS: u32 = 200;
 
-/// The changed cells of each row, by its key and the column, with the amounts.
+/// The changed cells of each row, by its key and the column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct ChangedCells(BTreeMap<String, Vec<(String, String)>>);
+pub(super) struct ChangedCells(BTreeMap<String, Vec<(String, DiffCell)>>);
 
 impl ChangedCells {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Returns the changed cells of a row by their places.
-    pub(super) fn of(&self, key: &str, columns: &[Column]) -> Vec<(usize, String)> {
-        let place = |(name, by): &(String, String)| {
-            let column = columns.iter().position(|column| column.name == *name)?;
-            Some((column, by.clone()))
+    /// Returns the changed cells of a row by their places, each with its amount or earlier text.
+    pub(super) fn of(
+        &self,
+        key: &str,
+        formats: &[ColumnFormat],
+        zone: Zone,
+    ) -> Vec<(usize, String)> {
+        let place = |(name, cell): &(String, DiffCell)| {
+            let (column, format) = formats.iter().enumerate().find(|(_, it)| it.name == *name)?;
+            let by = cell.before.as_ref().map(|before| {
+                format.change(before, &cell.text).unwrap_or_else(|| zone.readable(before) + " ▸")
+            });
+            Some((column, by.unwrap_or_default()))
         };
         self.0.get(key).into_iter().flatten().filter_map(place).collect()
     }
 }
 
-/// Returns what the event at the playhead has changed in a view.
-pub(super) fn changes(store: Store, name: StoredValue<String>) -> RwSignal<ChangedCells> {
+/// Returns what the event at the playhead has changed in a view. A finished file shows its result,
+/// in which the last event is nothing special.
+pub(super) fn changes(store: Store, name: StoredValue<String>) -> Memo<ChangedCells> {
     let known = RwSignal::new(ChangedCells::default());
     let history = store.history();
     let at = Memo::new(move |_| {
@@ -52,17 +61,8 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> RwSignal<Chang
             let cells = |row: &DiffRow| {
                 let is_new = row.change == RowChange::Added;
                 let cells = page.columns.iter().zip(&row.cells);
-                let cells = cells.filter_map(|(column, cell)| {
-                    let by = match &cell.before {
-                        Some(before) => {
-                            cell_change(before, &cell.text, Unit::of_column(&column.name))
-                                .unwrap_or_else(|| format!("{before} ▸"))
-                        }
-                        None if is_new => String::new(),
-                        None => return None,
-                    };
-                    Some((column.name.clone(), by))
-                });
+                let cells = cells.filter(|(_, cell)| is_new || cell.before.is_some());
+                let cells = cells.map(|(column, cell)| (column.name.clone(), cell.clone()));
                 (row.key.clone(), cells.collect())
             };
             let there = page.rows.iter().filter(|row| row.change != RowChange::Removed);
@@ -78,5 +78,5 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> RwSignal<Chang
             known.set(ChangedCells::default());
         }
     });
-    known
+    Memo::new(move |_| if store.is_finished() { ChangedCells::default() } else { known.get() })
 }

@@ -10,8 +10,8 @@ use crate::component::chart::{NamedBar, draw, named_bars};
 use crate::component::track::share_at;
 use crate::model::address::{Page, Pane, Selected, ViewForm};
 use crate::model::chart::{Chart, sentence};
+use crate::model::column::{aligned, common_decimals};
 use crate::model::format::grouped;
-use crate::model::unit::cell;
 use crate::reactive::{When, part, react};
 use crate::store::{Store, Turn};
 
@@ -103,8 +103,9 @@ pub(in crate::page) fn ChartPane(
     let groups = move || {
         let page = chart.get()?;
         let pointed = drawn.with(|chart| Some(chart.as_ref()?.pointed.as_ref()?.key.clone()));
+        let decimals = common_decimals(page.bars.iter().map(|bar| &*bar.text));
         let bar = |bar: Bar| NamedBar {
-            text: cell(&bar.text, Unit::of_column(&page.column)),
+            text: aligned(&bar.text, Unit::of_column(&page.column), decimals),
             is_pointed: Some(&bar.key) == pointed.as_ref(),
             name: bar.label,
             value: bar.value,

@@ -1,17 +1,18 @@
 //! The difference of a view between two positions.
 
 use everview_protocol::session::{
-    CellKind, Column, DiffCell, DiffPage, DiffQuery, DiffRow, Reply, Request, RowChange,
+    Column, DiffCell, DiffPage, DiffQuery, DiffRow, Reply, Request, RowChange,
 };
 use leptos::prelude::*;
 
 use super::selection::{VisibleRows, cursor};
 use super::{grid_columns, widen};
 use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
+use crate::model::column::{ColumnFormat, KeyedCell};
 use crate::model::format::{fork_name, grouped, position};
-use crate::model::unit::in_column;
 use crate::reactive::{When, react};
 use crate::store::Store;
+use crate::zone::Zone;
 
 /// The width of the longest word for a change, in characters.
 const CHANGE_WIDTH: usize = 10;
@@ -23,6 +24,7 @@ const LATEST: u64 = (1 << 53) - 1;
 #[component]
 pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
     let store = expect_context::<Store>();
+    let zone = Zone::of_page();
     let known = RwSignal::new(None::<DiffPage>);
     let widths = RwSignal::new(Vec::<usize>::new());
     let shown = RwSignal::new((0_u64, 0_u64));
@@ -65,7 +67,8 @@ pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
                 return;
             }
             if let Some(page) = &page {
-                widths.update(|widths| widen(widths, &page.columns, |index| widest(page, index)));
+                let rows = untrack(|| grid_rows(page, zone));
+                widths.update(|widths| widen(widths, &page.columns, |index| widest(&rows, index)));
             }
             known.set(page);
         });
@@ -75,7 +78,8 @@ pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
         known.with(|page| page.as_ref().map_or_else(Vec::new, |page| columns(page, &widths)))
     });
     let rows = Signal::derive(move || {
-        known.with(|page| page.as_ref().map_or_else(GridRows::default, grid_rows))
+        known
+            .with(|page| page.as_ref().map_or_else(GridRows::default, |page| grid_rows(page, zone)))
     });
     let count = Memo::new(move |_| {
         known.with(|page| page.as_ref().map_or(0, |page| page.added + page.changed + page.removed))
@@ -139,7 +143,14 @@ fn columns(page: &DiffPage, widths: &[usize]) -> Vec<GridColumn> {
     std::iter::once(change).chain(of_view).collect()
 }
 
-fn grid_rows(page: &DiffPage) -> GridRows {
+fn grid_rows(page: &DiffPage, zone: Zone) -> GridRows {
+    let format = |(index, column): (usize, &Column)| {
+        let rows = page.rows.iter();
+        let cells = rows
+            .filter_map(|row| Some(KeyedCell { key: &row.key, text: &row.cells.get(index)?.text }));
+        ColumnFormat::new(column, cells)
+    };
+    let formats: Vec<_> = page.columns.iter().enumerate().map(format).collect();
     let row = |row: &DiffRow| {
         let change = match row.change {
             RowChange::Added => "+ added",
@@ -147,7 +158,7 @@ fn grid_rows(page: &DiffPage) -> GridRows {
             RowChange::Removed => "− removed",
         };
         let cells =
-            row.cells.iter().zip(&page.columns).map(|(cell, column)| cell_text(cell, column));
+            row.cells.iter().zip(&formats).map(|(cell, format)| cell_text(cell, format, zone));
         GridRow {
             cells: std::iter::once(change.to_owned()).chain(cells).collect(),
             ..GridRow::default()
@@ -156,19 +167,16 @@ fn grid_rows(page: &DiffPage) -> GridRows {
     GridRows { first: page.first, rows: page.rows.iter().map(row).collect() }
 }
 
-fn cell_text(cell: &DiffCell, column: &Column) -> String {
-    let shown = |text: &str| match column.kind {
-        CellKind::Number => in_column(text, &column.name, 0),
-        CellKind::Text => text.to_owned(),
-    };
+fn cell_text(cell: &DiffCell, format: &ColumnFormat, zone: Zone) -> String {
+    let shown = |text: &str| zone.readable(&format.text(text));
     match &cell.before {
         Some(before) => format!("{} ▸ {}", shown(before), shown(&cell.text)),
         None => shown(&cell.text),
     }
 }
 
-fn widest(page: &DiffPage, index: usize) -> usize {
-    let Some(column) = page.columns.get(index) else { return 0 };
-    let cells = page.rows.iter().filter_map(|row| row.cells.get(index));
-    cells.map(|cell| cell_text(cell, column).chars().count() + 1).max().unwrap_or(0)
+/// Returns the width of a column of the view. The kind of change stands before those.
+fn widest(rows: &GridRows, index: usize) -> usize {
+    let cells = rows.rows.iter().filter_map(|row| row.cells.get(index + 1));
+    cells.map(|cell| cell.chars().count() + 1).max().unwrap_or(0)
 }
