@@ -80,6 +80,10 @@ impl Date {
 /// other is a local time that the view has chosen, and keeps its clock and its offset.
 pub(crate) fn readable_time(text: &str, ahead: impl Fn(i64) -> i64) -> Option<String> {
     let time_of_day = text.get(10..).filter(|_| text.get(4..5) == Some("-"))?;
+    // Views by the hour cut a time off before its minutes.
+    if time_of_day.len() == 3 && time_of_day.starts_with('T') {
+        return readable_time(&format!("{text}:00"), ahead);
+    }
     let ms = text.parse::<Timestamp>().ok()?.millis();
     let zone_start = time_of_day.find(['Z', '+', '-']).unwrap_or(time_of_day.len());
     let (local, zone) = text.split_at(10 + zone_start);

@@ -74,31 +74,22 @@ pub(crate) fn story(
     quorum: Option<Quorum>,
 ) -> Vec<(String, bool)> {
     let mut words = vec![(format!("{cause}."), true)];
-    match (&failover.to, led_after(failover)) {
-        (Some(to), Some(after)) => {
-            let led = if *to == failover.from { "led again after" } else { "led after" };
-            words.push((format!(" {to} {led} "), false));
-            words.push((rounded_duration(after), true));
-            let cost = match lost {
-                0 => ". Nothing was lost.".to_owned(),
-                lost => format!(
-                    ". {} lost.",
-                    if lost == 1 {
-                        "1 write was".to_owned()
-                    } else {
-                        format!("{lost} writes were")
-                    }
-                ),
-            };
-            words.push((cost, false));
-        }
-        _ => {
-            let state = match quorum.filter(|quorum| !quorum.is_met()) {
-                Some(quorum) => format!(" No leader can be chosen: {}.", quorum.words()),
-                None => " Nobody leads yet.".to_owned(),
-            };
-            words.push((state, false));
-        }
+    if let (Some(to), Some(after)) = (&failover.to, led_after(failover)) {
+        let led = if *to == failover.from { "led again after" } else { "led after" };
+        words.push((format!(" {to} {led} "), false));
+        words.push((rounded_duration(after), true));
+        let cost = match lost {
+            0 => ". Nothing was lost.".to_owned(),
+            lost => format!(
+                ". {} lost.",
+                if lost == 1 { "1 write was".to_owned() } else { format!("{lost} writes were") }
+            ),
+        };
+        words.push((cost, false));
+    } else if let Some(quorum) = quorum.filter(|quorum| !quorum.is_met()) {
+        words.push((format!(" No leader can be chosen: {}.", quorum.words()), false));
+    } else {
+        words.push((" Nobody leads yet.".to_owned(), false));
     }
     words
 }

@@ -61,7 +61,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let zone = Zone::of_page();
     let open_view = expect_context::<RwSignal<OpenView>>();
     react(move || {
-        open_view.set(known.with(|page| page.as_ref().map(OpenView::of)).unwrap_or_default())
+        open_view.set(known.with(|page| page.as_ref().map(OpenView::of)).unwrap_or_default());
     });
     let is_missing = RwSignal::new(false);
     let widths = RwSignal::new(Vec::<usize>::new());

@@ -23,6 +23,7 @@ fn times_in_cells_are_readable_and_only_those_in_utc_change_their_zone() {
         ("2026-12-31T00:00:00-05:00", "31 Dec 2026, 00:00:00 -05:00"),
         ("2019-03-23 20:21:09", "23 Mar 2019, 20:21:09"),
         ("2026-03-02T08:00", "2 Mar 2026, 08:00"),
+        ("2026-03-02T08", "2 Mar 2026, 08:00"),
         ("2026-03-02", "2 Mar 2026"),
     ] {
         assert_eq!(shown(text).as_deref(), Some(expected));
