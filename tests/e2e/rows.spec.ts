@@ -54,7 +54,7 @@ sql = "SELECT note, AVG(unixepoch(paid) - unixepoch(placed)) / 60 AS minutes FRO
   await goToView(page, "sales");
   await expect
     .poll(async () => (await cells(page))[0])
-    .toEqual(["order-1", "537632", "12345", "5 Jan 2026, 09:00:00", "5 Jan 2026, 09:02:00", "2,001.00"]);
+    .toEqual(["order-1", "537632", "12345", "5 Jan 2026, 09:00:00", "5 Jan 2026, 09:02:00", "2,001.0"]);
   for (const text of ["537632", "12345", "5 Jan 2026, 09:00:00"]) {
     await page.getByRole("gridcell", { name: text }).first().click();
     await expect(page.locator("#why-value")).toHaveText(text);

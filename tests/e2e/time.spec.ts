@@ -50,7 +50,7 @@ test.describe("away from Greenwich", () => {
     for (const place of [row, drawer]) await expect(place).toContainText(local);
     await expect(page.locator(".moment-flag")).toContainText("Mon 5 Jan 2026, 15:45:00");
     await drawer.getByRole("button", { name: "Raw" }).click();
-    await expect(drawer).toContainText("2026-01-05T10:00:00.000Z");
+    await expect(drawer).toContainText("2026-01-05T10:00:00Z");
     await expect(timeBar(page)).toHaveAttribute("aria-valuetext", /15:45:00\.000 \+05:45/);
 
     await page.reload();

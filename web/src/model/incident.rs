@@ -97,9 +97,9 @@ pub(crate) fn story(
 /// Returns what a phase is called, and who acts in it.
 pub(crate) fn phase_words(name: &str, to: &str) -> (String, &'static str) {
     match name {
-        "detect" => ("The loss is noticed".to_owned(), "The leader's signal is missing."),
-        "elect" => ("Waiting for a majority".to_owned(), "Only a majority can choose a leader."),
-        "fence" => ("The old leader is shut out".to_owned(), "It cannot write later."),
+        "detect" => ("Detection".to_owned(), "The leader is silent."),
+        "elect" => ("Election".to_owned(), "Waiting for the lease."),
+        "fence" => ("Fencing".to_owned(), "A majority has to agree."),
         "catch up" => (format!("{to} takes over"), "It fetches the events that it lacks."),
         _ => ("Clients move".to_owned(), "They go on where they were."),
     }

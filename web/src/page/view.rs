@@ -87,8 +87,9 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
             let Reply::View(page) = reply else { return };
             is_missing.try_set(page.is_none());
             if let Some(page) = &page {
-                let widen =
-                    |widths: &mut _| widen(widths, &page.columns, |index| widest(page, index));
+                let widen = |widths: &mut _| {
+                    widen(widths, &page.columns, |index| widest(page, index, zone))
+                };
                 widths.try_update(widen);
             }
             known.try_set(page);
@@ -302,9 +303,9 @@ fn widen(widths: &mut Vec<usize>, columns: &[Column], widest: impl Fn(usize) -> 
     }
 }
 
-fn widest(page: &Page, index: usize) -> usize {
+fn widest(page: &Page, index: usize, zone: Zone) -> usize {
     let cells = page.rows.iter().filter_map(|row| row.get(index));
-    cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+    cells.map(|cell| untrack(|| zone.readable(cell)).chars().count()).max().unwrap_or(0)
 }
 
 /// Returns the next sorting of a column: first ascending, then descending, then none.

@@ -65,7 +65,8 @@ fn row(
     store: Store,
 ) -> impl IntoView + use<> {
     let at = failover.at_ms;
-    let change = match &failover.to {
+    // A machine can get the lease alone, but leads only with a majority.
+    let change = match led_after(failover).and(failover.to.as_ref()) {
         Some(to) if *to == failover.from => format!("{to} came back"),
         Some(to) => format!("{} → {to}", failover.from),
         None => format!("{} → ?", failover.from),
