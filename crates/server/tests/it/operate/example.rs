@@ -1,10 +1,11 @@
 //! The past with which `--example` begins.
 
+use std::time::UNIX_EPOCH;
+
+use everview_core::Timestamp;
 use serde_json::Value;
 
 use super::{Machine, Node};
-
-const DAYS: &str = "[views.days]\nkey = 'substr(time, 1, 10)'\non.OrderPlaced.add.orders = '1'\n";
 
 /// Starts a shop, and returns it with the number of its events at the moment when it opens.
 fn open_shop(machine: &Machine, options: &str) -> (Node, u64) {
@@ -13,21 +14,27 @@ fn open_shop(machine: &Machine, options: &str) -> (Node, u64) {
     (node, line["events"].as_u64().unwrap())
 }
 
+/// Waits for the event after a position, and returns one of its attributes.
+fn next_attribute(node: &Node, after: u64, name: &str) -> String {
+    node.until("an event", || {
+        let text = node.get(&format!("/events?after={after}")).1;
+        Some(text.split_once(&format!(r#""{name}":""#))?.1.split('"').next()?.to_owned())
+    })
+}
+
 #[test]
-fn a_new_shop_has_a_week_of_orders_and_continues_them_after_a_restart() {
+fn a_new_shop_begins_a_week_ago_and_continues_its_orders_after_a_restart() {
     let machine = Machine::new();
-    machine.write("days.toml", DAYS);
-    let (node, _) = open_shop(&machine, "--views days.toml");
-    let days: Value = serde_json::from_str(&node.get("/views/days").1).unwrap();
-    // Around midnight, today may have no order yet, or be over.
-    assert!((7..=9).contains(&days["rows"].as_array().unwrap().len()), "{days}");
+    let node = machine.serve("serve --example");
+    let first: Timestamp = next_attribute(&node, 0, "time").parse().unwrap();
+    let age = UNIX_EPOCH.elapsed().unwrap().as_secs() - first.millis().unsigned_abs() / 1_000;
+    // It begins shortly after midnight.
+    assert!((7 * 24 - 1..=8 * 24).contains(&(age / 3_600)), "{first}");
+    // The whole week would take a debug build half a minute.
     node.stop();
 
-    let (node, events) = open_shop(&machine, "--views days.toml");
-    let stream = node.until("a new event", || {
-        let text = node.get(&format!("/events?after={events}")).1;
-        Some(text.split_once(r#""subject":""#)?.1.split('"').next()?.to_owned())
-    });
+    let (node, events) = open_shop(&machine, "");
+    let stream = next_attribute(&node, events, "subject");
     assert_eq!(stream.len(), "order-0000011".len(), "{stream} is numbered as the week's orders");
     assert!(!node.stop().concat().contains("past orders"));
 }
