@@ -65,7 +65,6 @@ pub(crate) fn Why(
     let options = why.columns.iter().map(option).collect_view();
     let is_copied = RwSignal::new(false);
     let latest = why.causes.first().map(|cause| cause.position);
-    let contributions = (!why.contributions.is_empty()).then(|| contributions(&why, zone, unit));
     let earlier = (why.causes.len().saturating_sub(LISTED)) as u64 + why.earlier;
     let earlier = (0 < earlier).then(|| {
         view! { <p class="hint">{format!("and {} earlier", counted(earlier, "event"))}</p> }
@@ -75,11 +74,16 @@ pub(crate) fn Why(
     } else {
         "The events behind these rows"
     };
-    let value = shown(&why.value, zone, unit);
     let exact = why.value.clone();
-    let is_long = LONG_VALUE < value.len();
+    let is_long = LONG_VALUE < exact.len();
     let why = StoredValue::new(why);
     // These have times, which follow the choice of the time zone.
+    let value = move || why.with_value(|why| shown(&why.value, zone, unit));
+    let contributions = move || {
+        why.with_value(|why| {
+            (!why.contributions.is_empty()).then(|| contributions(why, zone, unit))
+        })
+    };
     let said = move || why.with_value(|why| summary(why, &sql, zone, unit));
     let curve = move || why.with_value(|why| drawn(why, zone, unit?));
     let parts = move || why.with_value(|why| listed(why, by_size.get(), zone, unit));
@@ -116,13 +120,13 @@ pub(crate) fn Why(
             <select aria-label="Cell" hidden=is_figure on:change:target=move |event| choose(Some(event.target().value()))>
                 {options}
             </select>
-            <strong class="why-value" class:long=is_long tabindex=is_long.then_some("0") id="why-value" title=exact>{value}</strong>
+            <strong class="why-value" class:long=is_long tabindex=is_long.then_some("0") id="why-value" title=exact>{part(value)}</strong>
             <p class="says">{part(said)}</p>
         </div>
         {part(curve)}
         <div class="drawer-body" tabindex="0" role="region" aria-label="Why the cell has this value">
             {children.map(|children| children())}
-            {contributions}
+            {part(contributions)}
             <div class="why-head" hidden=!has_events>
                 <h3>{head}</h3>
                 <div class="tabs" role="group" aria-label="Order">{order("Latest", false)} {order("Largest", true)}</div>
