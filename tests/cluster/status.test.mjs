@@ -39,13 +39,12 @@ for (const [name, store] of Object.entries({ JetStream: new JetStream({ servers:
     await standby.kill("SIGTERM");
     const stopped = Date.now();
     await leader.start();
-    const { up, down } = await once(
-      leader,
-      "/status/history",
-      ({ up, down }) => down.some(isFailover) && stopped < up.at(-1).to_ms,
-    );
-    assert.deepEqual(down.find(isFailover), outage);
-    assert.ok([...up, ...down].every(({ from_ms, to_ms }) => to_ms <= stopped || stopped < from_ms));
+    const isStop = ({ from_ms, to_ms }) => from_ms <= stopped && stopped < to_ms;
+    const { down } = await once(leader, "/status/history", ({ down }) => down.some(isStop));
+    const restored = down.find(isFailover);
+    // The old leader's own last observation may be a little later than its last heartbeat.
+    assert.ok(Math.abs(restored.from_ms - outage.from_ms) < 300 && restored.to_ms === outage.to_ms);
+    assert.equal(down.find(isStop).cause, "No node ran");
   });
 }
 
@@ -58,7 +57,7 @@ test("no node is blamed for a store that is down, and a node that is cut off doe
 
   standby.isolate();
   await once(leader, "/status", (status) => states(status) === "running down");
-  const isCutOff = ({ cause }) => cause === "The log did not answer";
+  const isCutOff = ({ cause }) => cause.startsWith("The log did not answer");
   const lasts = (ms) => (period) => isCutOff(period) && ms < period.to_ms - period.from_ms;
   await once(standby, "/status/history", ({ down }) => down.some(lasts(3_000)));
   await cluster.mend();
@@ -124,6 +123,8 @@ test("a restarted node knows the dead members and the outage, until an operator 
   const [last, other] = cluster.nodes.filter((node) => node !== leader);
   await leader.kill();
   await once(last, "/cluster", ({ incidents }) => incidents.some(({ failover }) => failover.from === leader.name));
+  // Within that time, the new leader has listed the members.
+  await once(last, "/status/history", ({ up }) => 1_500 < up.at(-1).to_ms - up.at(-1).from_ms);
   await Promise.all([last.kill(), other.kill()]);
 
   await last.start();
@@ -131,9 +132,12 @@ test("a restarted node knows the dead members and the outage, until an operator 
   assert.equal((await last.ask("/status")).nodes.length, 3);
   await once(last, "/status", (status) => states(status) === "running down down");
   await once(last, "/status/history", ({ down }) => down.some(({ cause }) => cause.startsWith(`${leader.name} fell`)));
+  const page = { headers: { origin: leader.url } };
+  assert.equal((await last.ask("/status", page)).status, 200);
   const remove = ({ name }) => last.ask(`/cluster/remove?node=${name}`, { method: "POST" });
   assert.equal((await remove(last)).code, "member-runs");
   assert.equal((await remove(leader)).nodes.length, 2);
+  assert.equal((await last.ask("/status", page)).status, 403);
   await last.kill();
   await last.start();
   await once(last, "/status", (status) => states(status) === "running down");

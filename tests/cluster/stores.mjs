@@ -106,6 +106,14 @@ export class JetStream {
     await this.configure({ max_bytes: state.bytes + 30_000 });
   }
 
+  kill() {
+    return Promise.all(this.machines.map((machine) => machine.kill()));
+  }
+
+  freeze() {
+    this.machines.forEach((machine) => machine.freeze());
+  }
+
   async mend() {
     this.#links.forEach(({ link }) => link.cut(false));
     if (this.isFull) await this.configure({ max_bytes: -1 });
@@ -122,6 +130,8 @@ export class JetStream {
 
 /** A primary, and an asynchronous replica once `addReplica` is called. */
 export class Postgres {
+  #frozen = [];
+
   constructor(...settings) {
     this.settings = settings.flatMap((setting) => ["-c", setting]);
   }
@@ -179,13 +189,32 @@ export class Postgres {
     this.sql(0, `${refuse}; CREATE TRIGGER no_room BEFORE INSERT ON everview_log EXECUTE FUNCTION no_room()`);
   }
 
+  /** Ends the primary at once. After SIGKILL, its other processes would go on. */
+  kill() {
+    return this.machines[0].kill("SIGQUIT");
+  }
+
+  /** Freezes the primary, and the processes that it has started for its connections. */
+  freeze() {
+    this.machines[0].freeze();
+    const children = execFileSync("pgrep", ["-P", this.machines[0].pid], { encoding: "utf8" });
+    this.#frozen = [...children.trim().split("\n").map(Number), this.machines[0].pid];
+    this.#frozen.forEach((pid) => process.kill(pid, "SIGSTOP"));
+  }
+
+  #thaw() {
+    this.#frozen.splice(0).forEach((pid) => process.kill(pid, "SIGCONT"));
+  }
+
   mend() {
+    this.#thaw();
     if (this.isFull) this.sql(0, "SET client_min_messages = warning; DROP FUNCTION no_room CASCADE");
     this.isFull = false;
     return this.machines[0].mend();
   }
 
   async end() {
+    this.#thaw();
     this.replication?.close();
     await Promise.all(this.machines.map((machine) => machine.kill("SIGQUIT")));
   }

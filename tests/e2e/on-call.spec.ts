@@ -153,22 +153,22 @@ test("a single node shows nothing simulated, retries a reaction, and is missed w
     for (const place of ["cluster/study", "cluster/conflicts", "chaos", "cluster/beliefs"]) {
       await page.goto(`${node.url}/#/${place}`);
       await expect(page.getByRole("main")).toContainText(/no second region|causes no faults|The server runs/);
-      await expect(page.getByRole("main")).not.toContainText(/simulat|scenario|takes writes/i);
+      await expect(page.getByRole("main")).not.toContainText(/scenario|takes writes/i);
     }
     await expect(page.getByRole("link", { name: /^(Faults|Conflicts)$/ })).toHaveCount(0);
-    await expect(page).toHaveTitle("1 call of a reaction failed · Everview");
+    await expect(page).toHaveTitle("Reaction notify is failing · Everview");
     await expectAccessible(page);
     await page.goto(`${node.url}/#/cluster/reactions`);
     status = 200;
     await page.getByRole("button", { name: "Retry notify" }).click();
     await expect(page).toHaveTitle("The server runs · Everview");
 
-    await go(page, "Cluster");
+    await go(page, "Server");
     await node.kill();
     await expect(page.locator("#health")).toHaveText(
       /^This page cannot reach 127\.0\.0\.1:\d+\. Health has been unknown for/,
     );
-    await expect(page.getByRole("main")).toContainText("as it was last told");
+    await expect(page.getByRole("main")).toContainText("Last updated");
   } finally {
     receiver.close();
     await cluster.end();

@@ -16,9 +16,9 @@ test("the page outlives the node that served it, and tells the failover", { tag:
     await expect(page.locator("#nodes")).toContainText(`${leader.name} leads`);
     await page.getByRole("button", { name: "Kill the leader for 10 s" }).click();
 
-    await expect(page.locator("#incident-story")).toHaveText(/^. was killed\. . led after .*\. Nothing was lost\.$/);
+    await expect(page.locator("#incident-story")).toHaveText(/^. fell silent, . took over\. Writes were down for .* s\.$/);
     await expect(page.locator("#connection-said")).toContainText(/moved on|connected again/);
-    await expect(page.locator(".incident-signs")).toContainText("All views are correct");
+    await expect(page.locator("#incident-nodes")).toContainText(`${leader.name} crashed or was killed.`);
     await expect(where(page)).toHaveText(/Live/);
     await expect(page.locator("#nodes")).toContainText(`${leader.name} stands by`);
     expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);

@@ -21,6 +21,7 @@ pub(crate) mod marker;
 pub(crate) mod nodes;
 pub(crate) mod playback;
 pub(crate) mod quorum;
+pub(crate) mod real_incident;
 pub(crate) mod regions;
 pub(crate) mod release;
 pub(crate) mod scenario;

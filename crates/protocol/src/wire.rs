@@ -11,6 +11,7 @@ mod cluster;
 mod decode;
 #[doc(hidden)]
 pub mod digests;
+mod incident;
 mod link;
 mod merge;
 mod mirror;
@@ -33,6 +34,7 @@ pub use application::{
 pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole, RegionReport};
 pub use decode::{Decoder, FrameError};
 pub(crate) use decode::{bits, cursor};
+pub use incident::{AbsenceReason, Incident, NodeAbsence, Takeover, WriteOutage};
 pub(crate) use link::{LONE_SUSPICION_MS, Proof, SUSPICION_MS};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use merge::{EventStamp, Merger};

@@ -10,7 +10,6 @@
 mod bulletin;
 mod entry;
 mod erasures;
-mod incident;
 mod members;
 mod replica;
 pub(crate) mod store;
@@ -32,7 +31,6 @@ use crate::tls::{Certificate, CertificateError, Trust};
 pub(crate) use bulletin::Bulletin;
 pub(crate) use entry::Change;
 pub(crate) use erasures::ErasureTicket;
-pub(crate) use incident::Recorder;
 pub(crate) use members::{Heard, Members, Roster};
 pub(crate) use replica::{Copied, Replica};
 

@@ -1,8 +1,8 @@
 //! What a node counts while it runs, for Prometheus and for its status.
 
 mod answers;
+mod observations;
 mod requests;
-mod uptime;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -13,8 +13,10 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 
 pub(crate) use answers::{AnswerTimes, Counts};
+pub(crate) use observations::{
+    Fact, Interval, IntervalSet, Observation, Observations, RETENTION_MS, UptimeRecord,
+};
 pub(crate) use requests::{Answered, Requests};
-pub(crate) use uptime::{KEPT_MS, Uptime};
 
 /// The metrics that are updated when something happens. Others are read for each request.
 #[derive(Debug, Clone)]

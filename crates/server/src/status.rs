@@ -1,17 +1,36 @@
-//! The measurements of a node for whoever is on call: its followers, the last hour and the uptime.
+//! The measurements of a node for whoever is on call: health, followers, uptime and incidents.
 //!
-//! One task looks at the node ten times a second ([`observer`]). A write only reads the clock and
-//! adds to counters ([`AnswerTimes`](crate::metrics::AnswerTimes)). Nodes tell each other what they see in a [`Bulletin`](crate::cluster::Bulletin).
+//! No node sees a whole failover: the old leader is dead, and a node that was frozen cannot tell its
+//! own pause from that of the store. So a node records only [`Fact`](crate::metrics::Fact)s that it
+//! has seen, such as "I missed A from 12:00:01", and all nodes merge these.
+//!
+//! ```text
+//! observer ─► recorder ─► observations ─► incidents ─► history ─► /status/history, /cluster
+//!                          ▲    ▲    ▲
+//!      other nodes (gossip)┘    │    └ this node's previous run (uptime_file)
+//!                         the log (saved)
+//! ```
+//!
+//! The [`observer`] samples the node and its peers ten times a second. A write only reads the clock
+//! and adds to counters ([`AnswerTimes`](crate::metrics::AnswerTimes)).
+//!
+//! Invariant: an incident is never stored. It is derived from the observations, like the uptime and
+//! the time at which a node was last heard. So these cannot disagree, and a node that comes back
+//! with observations of its own corrects the story on all nodes.
 
 mod followers;
 mod gauges;
+mod history;
 mod hour;
+mod incidents;
 mod membership;
 mod observer;
+mod recorder;
 mod report;
 mod saved;
+mod uptime_file;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
@@ -20,21 +39,33 @@ use everview_protocol::wire::Lag;
 use crate::clock;
 use crate::feed::Feed;
 use crate::logging;
-use crate::metrics::Uptime;
 use crate::writer::WriteError;
 pub(crate) use followers::{Connected, Visitor};
 pub(crate) use gauges::metrics_text;
+
+/// The longest time between two heartbeats or samples that counts as no interruption. Heartbeats
+/// come four times as often.
+const MAX_GAP_MS: u64 = 1_000;
+const MAX_GAP: Duration = Duration::from_millis(MAX_GAP_MS);
+
+/// The name that a node without a cluster has in observations. Its URL may change with each start.
+const SINGLE_NODE: &str = "The server";
 
 /// The measurements that a node's requests share with its observer.
 #[derive(Debug, Default)]
 pub(crate) struct Status {
     followers: followers::Followers,
     hour: Mutex<hour::Hour>,
-    uptime: Mutex<Uptime>,
+    observations: Mutex<saved::KnownObservations>,
+    /// True once the observations in the log were read.
+    has_observations: tokio::sync::watch::Sender<bool>,
+    record_cursor: tokio::sync::Mutex<saved::RecordCursor>,
+    uptime_file: tokio::sync::Mutex<uptime_file::UptimeFileWriter>,
+    analysis: tokio::sync::Mutex<Option<Arc<history::UptimeAnalysis>>>,
+    awake: Mutex<observer::AwakeTime>,
     /// The reason why writes have not been answered for long.
     stall: Mutex<Option<String>>,
     refused: Mutex<report::Refused>,
-    saved: tokio::sync::Mutex<saved::Saved>,
     /// True once the members were read from the log.
     has_roster: tokio::sync::watch::Sender<bool>,
     /// Locked by the observer. A program may listen at several addresses, and each starts one.

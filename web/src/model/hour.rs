@@ -128,7 +128,7 @@ impl Hour {
         let line = |name: &str, pick: fn((u64, u64)) -> u64| {
             self.line(name, samples, &|it| Some(float(pick(it.answer_us?)) / top / 10.0))
         };
-        let lines = [line("half", |it| it.0), line("99 of 100", |it| it.1)];
+        let lines = [line("median", |it| it.0), line("p99", |it| it.1)];
         let mut lines: Vec<_> = lines.into_iter().flatten().collect();
         if let [half, most] = &mut lines[..] {
             half.label.take_if(|(_, y)| most.label.is_some_and(|it| it.1 < *y + LABEL_HEIGHT));

@@ -21,7 +21,10 @@ pub(crate) struct Uptime {
     pub(crate) start: u64,
     pub(crate) length_ms: u64,
     pub(crate) up_ms: u64,
+    /// The upper bound of the time without writes.
     pub(crate) down_ms: u64,
+    /// The part of that time in which writes may have been accepted after all, at most.
+    uncertain_ms: u64,
 }
 
 impl Uptime {
@@ -47,7 +50,17 @@ impl Uptime {
             length_ms: to_ms - from_ms,
             up_ms: within(&report.up),
             down_ms: within(&report.down),
+            uncertain_ms: report.uncertain_ms,
         }
+    }
+
+    pub(crate) const fn min_down_ms(self) -> u64 {
+        self.down_ms.saturating_sub(self.uncertain_ms)
+    }
+
+    /// Returns true if even the lower bound of the downtime is too much for 99.99 %.
+    pub(crate) const fn is_surely_missed(self) -> bool {
+        self.observed_ms() < self.min_down_ms() * OBJECTIVE
     }
 
     pub(crate) const fn observed_ms(self) -> u64 {

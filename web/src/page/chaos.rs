@@ -29,14 +29,12 @@ pub(crate) struct Lab {
     scenario: RwSignal<String>,
     /// The fault that the user composes.
     fault: RwSignal<FaultDraft>,
-    /// The faults of real processes, each with its time.
-    done: RwSignal<Vec<(f64, String)>>,
 }
 
 impl Default for Lab {
     fn default() -> Self {
         let scenario = RwSignal::new(SCENARIOS[0].to_owned());
-        Self { scenario, fault: RwSignal::new(FaultDraft::default()), done: RwSignal::default() }
+        Self { scenario, fault: RwSignal::new(FaultDraft::default()) }
     }
 }
 

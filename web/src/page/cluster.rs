@@ -34,9 +34,9 @@ use regions::{RegionMap, RegionTable};
 use sla::Sla;
 use study::StudyPart;
 
-pub(crate) use failovers::Failovers;
+use failovers::Failovers;
 pub(crate) use node::NodeCard;
-pub(crate) use real::Members;
+pub(crate) use real::{Members, RealIncidents};
 
 /// The real nodes of a server, or else the simulated ones.
 #[component]

@@ -75,8 +75,8 @@ pub enum MemberRole {
     Reader,
 }
 
-/// A time without writes, as the node that ended it has measured it. Times are milliseconds since
-/// 1970.
+/// A time without writes, or a change of the leader. Times are milliseconds since 1970.
+/// `GET /status/history` has more about each.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentReport {
@@ -84,7 +84,7 @@ pub struct IncidentReport {
     pub cause: String,
     /// The change of leader, with its phases.
     pub failover: FailoverState,
-    /// The moments around it.
+    /// The lost events. Only incidents of earlier releases have moments.
     pub course: IncidentState,
 }
 

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::MemberRole;
+use super::{Incident, MemberRole};
 
 /// The health of a node or cluster at this moment, as one node knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,6 +119,8 @@ pub struct NodeStatus {
     pub state: Liveness,
     /// The age of its last heartbeat, in milliseconds.
     pub silent_ms: u64,
+    /// For a node that is silent, the last time at which any node heard it, if that is recorded.
+    pub last_heard_ms: Option<u64>,
     /// The reason why its log takes no writes.
     pub write_trouble: Option<String>,
     /// Any other reason why it is not ready.
@@ -257,7 +259,7 @@ pub struct FollowerStatus {
     pub connected_ms: u64,
 }
 
-/// The measurements of the last hour, and the uptime of the last 30 days.
+/// The measurements of the last hour, and the uptime and the incidents of the last 30 days.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
@@ -271,6 +273,10 @@ pub struct HistoryReport {
     pub up: Vec<Period>,
     /// The times in which they were not, in order. All other time was not observed.
     pub down: Vec<Period>,
+    /// The milliseconds of `down` in which writes may have been accepted after all.
+    pub uncertain_ms: u64,
+    /// The latest incidents, the latest first; none while the node is still reading them.
+    pub incidents: Option<Vec<Incident>>,
 }
 
 /// The measurements of half a minute.

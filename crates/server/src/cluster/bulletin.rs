@@ -3,7 +3,7 @@
 use everview_protocol::wire::{FollowerStatus, SourceStatus};
 use serde::{Deserialize, Serialize};
 
-use crate::metrics::{Counts, Uptime};
+use crate::metrics::{Counts, UptimeRecord};
 
 /// The news that a node sends the others once a second. The first release ignores it, and sends none.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -23,8 +23,8 @@ pub(crate) struct Bulletin {
     pub(crate) arrived: Vec<(String, u64)>,
     /// The writes that it has answered since its last bulletin.
     pub(crate) answers: Counts,
-    /// The end of the uptime that it knows.
-    pub(crate) uptime: Uptime,
+    /// The latest times of accepted writes that it knows, and its observations that the log lacks.
+    pub(crate) uptime: UptimeRecord,
     /// The source, if it is the node that reads one.
     pub(crate) source: Option<SourceStatus>,
 }

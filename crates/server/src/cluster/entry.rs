@@ -36,7 +36,7 @@ pub(crate) enum Change {
     Erasure(u32),
     /// The text of new definitions.
     Definitions(String),
-    /// A measured failover, as JSON. Any other text has no effect.
+    /// A failover as JSON, as earlier releases wrote it. Any other text has no effect.
     Incident(String),
     /// The secrets in these slots are to be destroyed together.
     Erasures(Vec<u32>),

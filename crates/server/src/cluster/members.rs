@@ -17,6 +17,7 @@ use super::Bulletin;
 use super::Mode;
 use super::erasures::{ClusterErasures, ErasureNotice};
 use crate::log::LogError;
+use crate::metrics::Fact;
 pub(crate) use roster::Roster;
 
 /// The longest that a node leaves the next entry to one that was refused before.
@@ -84,11 +85,9 @@ pub(crate) struct Members {
     pub(crate) store: StoreStatus,
     /// This node's next bulletin.
     pub(crate) unsent: Option<Bulletin>,
-    /// The number of requests that wait for the log.
-    pub(crate) requests: u64,
-    /// The number of events that this node had, and the store has lost.
-    pub(crate) lost: u64,
-    /// The same since the start, also after an incident has reported them.
+    /// The takeovers and lost events that the observer has not recorded yet.
+    pub(crate) new_facts: Vec<Fact>,
+    /// The number of events that this node had since its start, and the store has lost.
     pub(crate) all_lost: u64,
     /// The streams that this node has erased again, until the audit has them.
     pub(crate) erased_again: Vec<String>,
@@ -97,14 +96,14 @@ pub(crate) struct Members {
     pub(super) announced: u64,
     /// The last time at which this node had the whole log.
     pub(crate) touched: Option<Instant>,
-    /// The last renewal of a lease that expired, and when this node set out to replace it.
-    pub(super) claimed: Option<(Instant, Instant)>,
     /// Since when this node could have heard the leader.
     pub(super) listening: Instant,
     /// It has this node's own name while another node has a better right to that.
     others: BTreeMap<String, (MemberReport, Instant)>,
     /// The other nodes that the log lists, and the time since which they have been silent at least.
     listed: BTreeMap<String, (MemberReport, Instant)>,
+    /// The URLs of the listed nodes that ran within the last hour.
+    listed_urls: Vec<String>,
     created: Instant,
     waiting: BTreeMap<String, (u64, Instant)>,
     /// Since when the store has answered this node without a gap.
@@ -133,17 +132,16 @@ impl Members {
             facts: ClusterReport::default(),
             store: StoreStatus::default(),
             unsent: None,
-            requests: 0,
-            lost: 0,
+            new_facts: Vec::new(),
             all_lost: 0,
             erased_again: Vec::new(),
             erasures: ClusterErasures::default(),
             announced: 0,
             touched: None,
-            claimed: None,
             listening: now,
             others: BTreeMap::new(),
             listed: BTreeMap::new(),
+            listed_urls: Vec::new(),
             created: now,
             waiting: BTreeMap::new(),
             connected: now,
@@ -321,12 +319,6 @@ impl Members {
         Reading { grant, revision: epoch, remaining_ms: remaining_ms.unwrap_or(0) }
     }
 
-    /// Records that this node sets out to lead.
-    pub(super) fn claim(&mut self, now: Instant) {
-        let renewed = |leader: &String| self.heard(leader).unwrap_or(self.listening);
-        self.claimed = self.leader.as_ref().map(|leader| (renewed(leader), now));
-    }
-
     /// Returns the other nodes that have missed no heartbeat, by name.
     pub(crate) fn alive(&self, now: Instant) -> impl Iterator<Item = &MemberReport> {
         let patience = 2 * timing(|of| of.heartbeat_ms);
@@ -350,6 +342,7 @@ impl Members {
     /// Returns true if the address of a node has this origin. It may have a path after that.
     pub(crate) fn has_origin(&self, origin: &str) -> bool {
         let addresses = self.others.values().filter_map(|(node, _)| node.address.as_deref());
+        let addresses = addresses.chain(self.listed_urls.iter().map(String::as_str));
         let mut paths = addresses.filter_map(|address| address.strip_prefix(origin));
         origin.contains("://") && paths.any(|path| path.is_empty() || path.starts_with('/'))
     }

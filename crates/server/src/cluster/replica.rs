@@ -80,6 +80,8 @@ pub(crate) struct Replica {
     /// The number of the entry since which this node has been waiting for its turn.
     waiting_since: Option<u64>,
     next_heartbeat: Instant,
+    /// The time at which this node found the lease expired, until it knows whether it has taken over.
+    claimed_ms: Option<u64>,
     /// Tells how far the copy is, until it is up to date for the first time.
     starting: Option<watch::Sender<Copied>>,
 }
@@ -164,6 +166,7 @@ impl Replica {
             sent: SentEntry::default(),
             waiting_since: None,
             next_heartbeat: Instant::now(),
+            claimed_ms: None,
             starting: Some(progress.unwrap_or_default()),
         };
         replica.read_notes()?;

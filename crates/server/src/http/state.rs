@@ -63,8 +63,9 @@ pub(super) async fn cluster(
     State(node): State<Arc<Node>>,
     Limited(is_limited): Limited,
 ) -> Json<ClusterReport> {
-    let report = node.report();
+    let mut report = node.report();
     if !is_limited {
+        report.incidents = node.failovers().await.unwrap_or(report.incidents);
         return Json(report);
     }
     // A follower of a slice needs the addresses. Digests and incidents tell of others.

@@ -53,13 +53,13 @@ pub(super) async fn followers(
     Json(node.followers_report(!is_no_operator))
 }
 
-/// Returns writes, answer times and lag of the last hour, and the times of the last 30 days in which
-/// writes were accepted or were not.
+/// Returns writes, answer times and lag of the last hour, the times of the last 30 days in which
+/// writes were accepted or were not, and the incidents.
 #[utoipa::path(
     get,
     path = "/status/history",
     responses((status = 200, description = "The measurements", body = HistoryReport))
 )]
 pub(super) async fn history(State(node): State<Arc<Node>>) -> Json<HistoryReport> {
-    Json(node.history_report())
+    Json(node.history_report().await)
 }

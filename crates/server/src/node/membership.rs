@@ -4,14 +4,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_protocol::wire::{ClusterReport, MemberReport};
-use serde_json::json;
 
 use super::{Action, Node};
-use crate::cluster::{Cluster, Recorder};
-use crate::writer::ClusterJob;
-use crate::{clock, logging};
+use crate::cluster::Cluster;
 
-/// The number of moments that are recorded in a second.
+/// How often in a second the heartbeat is brought up to date.
 const MOMENTS: u32 = 20;
 
 impl Node {
@@ -41,37 +38,16 @@ impl Node {
         own
     }
 
-    /// Keeps the node's heartbeat up to date, and reports failovers.
+    /// Keeps the node's heartbeat up to date.
     pub(crate) async fn watch_cluster(self: Arc<Self>, cluster: Arc<Cluster>) {
-        let (mut recorder, mut counts) = (Recorder::default(), [0; MOMENTS as usize]);
+        let mut counts = [0; MOMENTS as usize];
         for moment in (0..counts.len()).cycle() {
             let (mut own, count) = (self.own_report(), self.metrics.events.get());
             own.written = count - std::mem::replace(&mut counts[moment], count);
-            let incident = {
+            {
                 let mut members = cluster.members();
                 own.address = members.own.address.take();
                 members.own = own;
-                recorder.record(&mut members, Instant::now(), clock::now().millis().unsigned_abs())
-            };
-            if let Some(incident) = incident {
-                let (failover, cause) = (&incident.failover, &*incident.cause);
-                if failover.to.as_ref() != Some(&failover.from) {
-                    let (from, to, ms) =
-                        (&*failover.from, failover.to.as_deref(), failover.total_ms);
-                    logging::warn!(from, to, ms, cause, "a failover is complete");
-                }
-                let node = Arc::clone(&self);
-                tokio::spawn(async move {
-                    // If the log is gone again, the next report covers that.
-                    let _ = node
-                        .writer
-                        .in_cluster(ClusterJob::Report(json!(incident).to_string()))
-                        .await;
-                    let (from, cause) = (incident.failover.from, incident.cause);
-                    if let Some(to) = incident.failover.to.filter(|to| *to != from) {
-                        node.audit.record(&Action::LeaderChanged { from, to, cause }).await;
-                    }
-                });
             }
             for stream in std::mem::take(&mut cluster.members().erased_again) {
                 let node = Arc::clone(&self);

@@ -325,7 +325,7 @@ impl Running {
         let node = self.everview.node();
         let stopping = async {
             self.working.stop().await;
-            node.save_uptime().await;
+            node.record_shutdown().await;
             // If this fails, a standby takes over when the lease has expired.
             if node.is_in_touch() {
                 let _ = node.writer.in_cluster(ClusterJob::HandOver).await;

@@ -125,9 +125,11 @@ impl Followers {
         Connected { number, follower, register: Arc::clone(&self.0) }
     }
 
-    pub(super) fn forget_old(&self, now: Instant) {
+    /// Forgets the followers that left long ago, or before the time at which all nodes were still
+    /// heard. Otherwise a similar follower of a node that is lost later would pass for one of them.
+    pub(super) fn forget_old(&self, now: Instant, all_heard: Instant) {
         lock(&self.0).left.retain(|_, times| {
-            times.retain(|(_, left)| now - *left < RETURN);
+            times.retain(|(_, left)| now - *left < RETURN && all_heard <= *left);
             !times.is_empty()
         });
     }

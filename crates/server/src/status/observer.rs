@@ -1,23 +1,24 @@
-//! The task that looks at a node: for proof that writes are accepted, and for the last hour.
+//! The task that samples a node and its peers, and gossips what it has found.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_protocol::wire::{Liveness, MemberRole};
+use everview_protocol::wire::{Liveness, MemberRole, Takeover};
 
+use super::recorder::{ClusterSample, Recorder};
 use super::report::Peer;
-use super::{lock, millis, now_ms, shortened};
+use super::{MAX_GAP, SINGLE_NODE, lock, millis, now_ms, shortened};
 use crate::cluster::Bulletin;
-use crate::metrics::{Counts, Uptime};
-use crate::node::Node;
+use crate::logging;
+use crate::metrics::{Counts, Fact, Interval, UptimeRecord};
+use crate::node::{Action, Node};
 
-const TICK: Duration = Duration::from_millis(100);
+pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The longest time between two proofs that counts as up, and between two looks that counts as
-/// observed. Heartbeats come four times as often.
-pub(super) const GAP: Duration = Duration::from_secs(1);
+const BULLETIN_INTERVAL: Duration = Duration::from_secs(1);
 
-const BULLETIN_PAUSE: Duration = Duration::from_secs(1);
+/// The time after a freeze or a broken line in which heartbeats may come from a buffer, and so be old.
+const BUFFER_DRAIN_TIME: Duration = Duration::from_millis(250);
 
 /// The time without any answer after which waiting writes count as not accepted.
 const STALL: Duration = Duration::from_secs(10);
@@ -25,83 +26,50 @@ const STALL: Duration = Duration::from_secs(10);
 /// The most bytes of a bulletin. `PostgreSQL` passes on 8,000, which has them in Base64.
 const BULLETIN_BYTES: usize = 5_600;
 const BULLETIN_FOLLOWERS: usize = 50;
-const BULLETIN_PERIODS: usize = 4;
 
-/// The result of a look for a node that accepts writes.
+/// The most bytes of observations in a bulletin. The others follow once these are in the log.
+const BULLETIN_OBSERVATION_BYTES: usize = 2_000;
+
+/// Measures for how long the process has run without a freeze.
 #[derive(Debug)]
-enum Finding {
-    /// This node did so, so many milliseconds ago.
-    Proof(String, u64),
-    /// None does, for this reason.
-    Trouble(&'static str),
-    Nobody,
+pub(super) struct AwakeTime {
+    since: Instant,
+    sampled: Instant,
 }
 
-/// Turns findings into periods.
-#[derive(Debug, Default)]
-struct Judge {
-    /// The time of the last look.
-    looked_ms: u64,
-    /// The time up to which there is a verdict, and the node that accepted writes then.
-    settled_ms: u64,
-    writer: Option<String>,
-    /// The first trouble since then.
-    trouble: Option<&'static str>,
-}
-
-impl Judge {
-    fn record(&mut self, finding: Finding, now_ms: u64, uptime: &mut Uptime) {
-        let looked_ms = std::mem::replace(&mut self.looked_ms, now_ms);
-        // A node that was frozen, or whose clock has jumped, cannot tell what happened meanwhile.
-        if !(looked_ms..=looked_ms + millis(GAP)).contains(&now_ms) {
-            *self = Self { looked_ms: now_ms, settled_ms: now_ms, ..Self::default() };
-        }
-        let (end_ms, next) = match finding {
-            Finding::Proof(node, age_ms) if self.settled_ms + age_ms < now_ms => {
-                // The last heartbeat of a new leader may be from before its term.
-                let is_heir =
-                    self.writer.as_ref() != Some(&node) && millis(GAP) < now_ms - self.settled_ms;
-                (if is_heir { now_ms } else { now_ms - age_ms }, Some(node))
-            }
-            Finding::Trouble(trouble) => {
-                self.trouble.get_or_insert(trouble);
-                (now_ms, None)
-            }
-            _ => (now_ms, None),
-        };
-        if millis(GAP) < end_ms - self.settled_ms {
-            uptime.add_down(self.settled_ms, end_ms, self.cause(next.as_deref()));
-        } else if next.is_some() && self.writer.is_some() {
-            uptime.add_up(self.settled_ms, end_ms);
-        }
-        if next.is_some() {
-            (self.settled_ms, self.writer, self.trouble) = (end_ms, next, None);
-        }
+impl Default for AwakeTime {
+    fn default() -> Self {
+        Self { since: Instant::now(), sampled: Instant::now() }
     }
+}
 
-    fn cause(&self, next: Option<&str>) -> String {
-        match (self.trouble, self.writer.as_deref(), next) {
-            (Some(trouble), ..) => trouble.into(),
-            (None, Some(from), Some(to)) if from != to => {
-                format!("{from} fell silent, {to} took over")
-            }
-            (None, Some(from), _) => format!("{from} fell silent"),
-            (None, None, _) => "No node took writes".into(),
+impl AwakeTime {
+    pub(super) fn at(&mut self, now: Instant) -> Duration {
+        if MAX_GAP < now - self.sampled {
+            self.since = now;
         }
+        self.sampled = self.sampled.max(now);
+        now - self.since
     }
 }
 
 /// The state of the task.
 struct Observer {
     node: Arc<Node>,
-    judge: Judge,
-    /// The time and the head of the log at the last look.
-    last: (Instant, u64),
+    name: String,
+    recorder: Recorder,
+    /// The time and the head of the log at the last sample.
+    sampled: Instant,
+    head: u64,
+    /// The time from which a heartbeat that arrives proves that its sender runs.
+    trusts_heartbeats_from: Instant,
     /// The last time at which a write was answered, or none waited.
     answered: Instant,
     /// The answers that the other nodes have not been told.
     untold: Counts,
     told: Instant,
+    /// True if the last bulletin said that the log refuses this node's writes.
+    told_write_failure: bool,
 }
 
 impl Node {
@@ -109,20 +77,38 @@ impl Node {
     pub(crate) async fn observe(self: Arc<Self>) {
         let _seat = self.status.seat.lock().await;
         let now = Instant::now();
+        let started_ms = now_ms();
+        let name = self.observed_name();
+        *lock(&self.status.awake) = AwakeTime::default();
+        self.read_uptime_file(started_ms).await;
+        let started = Fact::Started { node: name.clone() };
+        lock(&self.status.observations).all.add(started, Interval::at(started_ms));
         let mut observer = Observer {
             node: Arc::clone(&self),
-            judge: Judge::default(),
-            last: (now, self.feed.head().get()),
+            recorder: Recorder::new(name.clone(), started_ms),
+            name,
+            sampled: now,
+            head: self.feed.head().get(),
+            trusts_heartbeats_from: now,
             answered: now,
             untold: Counts::default(),
             told: now,
+            told_write_failure: false,
         };
-        tokio::spawn(self.supervisor.watch("uptime", Arc::clone(&self).keep_uptime()));
-        tokio::spawn(self.supervisor.watch("roster", Arc::clone(&self).keep_roster()));
+        let supervisor = &self.supervisor;
+        tokio::spawn(supervisor.watch("uptime", Arc::clone(&self).sync_observations(started_ms)));
+        tokio::spawn(supervisor.watch("uptime file", Arc::clone(&self).keep_uptime_file()));
+        tokio::spawn(supervisor.watch("roster", Arc::clone(&self).keep_roster()));
         loop {
-            observer.look(Instant::now(), now_ms());
-            tokio::time::sleep(TICK).await;
+            observer.sample(Instant::now(), now_ms());
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
         }
+    }
+
+    /// Returns the name that this node has in observations.
+    pub(super) fn observed_name(&self) -> String {
+        let cluster = self.cluster.as_ref();
+        cluster.map_or_else(|| SINGLE_NODE.into(), |cluster| cluster.members().own.node.clone())
     }
 
     /// Returns true if this is the first by name of the nodes that accept writes.
@@ -134,7 +120,7 @@ impl Node {
 }
 
 impl Observer {
-    fn look(&mut self, now: Instant, now_ms: u64) {
+    fn sample(&mut self, now: Instant, now_ms: u64) {
         let node = Arc::clone(&self.node);
         let (mut answers, is_waiting) = node.metrics.answers.take();
         if !is_waiting || !answers.is_empty() {
@@ -145,20 +131,25 @@ impl Observer {
         self.untold.add(&answers);
         let news = node.cluster.as_ref().map(|cluster| cluster.members().take_bulletins());
         let peers = node.peers(now);
-        {
-            let mut uptime = lock(&node.status.uptime);
-            for bulletin in news.iter().flatten() {
-                answers.add(&bulletin.answers);
-                uptime.merge(&bulletin.uptime, now_ms);
-            }
-            self.judge.record(self.find(&peers, now), now_ms, &mut uptime);
+        for bulletin in news.iter().flatten() {
+            answers.add(&bulletin.answers);
+            lock(&node.status.observations).all.merge(&bulletin.uptime, now_ms);
         }
+        let elapsed = now - std::mem::replace(&mut self.sampled, now);
         let head = node.feed.head().get();
-        let (looked, before) = std::mem::replace(&mut self.last, (now, head));
+        let written = head.saturating_sub(std::mem::replace(&mut self.head, head));
+        let is_interrupted = MAX_GAP < elapsed || node.store_silence(now).is_some();
+        if is_interrupted {
+            self.trusts_heartbeats_from = now + BUFFER_DRAIN_TIME;
+        }
+        self.record_store_facts(now, now_ms);
+        let facts = self.node_facts(&peers, now, now_ms);
+        let sample = ClusterSample { now_ms, elapsed_ms: millis(elapsed), head, facts };
+        self.recorder.record(sample, &mut lock(&node.status.observations).all);
         let mut hour = lock(&node.status.hour);
-        // After a pause, the new events may be those of any time before.
-        if now - looked <= GAP && node.store_silence(now).is_none() {
-            hour.count(now_ms, head.saturating_sub(before), millis(now - looked));
+        // After an interruption, the new events may be those of any time before.
+        if !is_interrupted {
+            hour.count(now_ms, written, millis(elapsed));
         }
         hour.add_answers(now_ms, &answers);
         for Peer { status, .. } in peers.iter().filter(|it| it.status.state != Liveness::Unknown) {
@@ -167,9 +158,14 @@ impl Observer {
             }
         }
         drop(hour);
-        if BULLETIN_PAUSE <= now - self.told {
+        let all_heard = peers.iter().map(|peer| peer.heard).min().unwrap_or(now);
+        node.status.followers.forget_old(now, all_heard);
+        // The others take this node's heartbeats as proof of accepted writes, until it says otherwise.
+        let has_write_failure = peers.first().is_some_and(|own| own.status.write_trouble.is_some());
+        if BULLETIN_INTERVAL <= now - self.told || has_write_failure != self.told_write_failure {
             self.told = now;
-            node.status.followers.forget_old(now);
+            self.told_write_failure = has_write_failure;
+            node.record_follower_moves(&peers, now, now_ms);
             if let Some(cluster) = &node.cluster {
                 let bulletin = self.bulletin(&peers, now);
                 cluster.members().unsent = bulletin;
@@ -178,17 +174,76 @@ impl Observer {
         }
     }
 
-    fn find(&self, peers: &[Peer], now: Instant) -> Finding {
+    /// Returns the facts about this node and its peers, each with the time of its latest evidence.
+    fn node_facts(&self, peers: &[Peer], now: Instant, now_ms: u64) -> Vec<(Fact, u64)> {
+        let awake = lock(&self.node.status.awake).at(now);
+        let mut facts = Vec::new();
         if self.node.store_silence(now).is_some() {
-            return Finding::Trouble("The log did not answer");
+            return facts;
         }
-        let latest = peers.iter().filter(|peer| peer.accepts()).max_by_key(|peer| peer.heard);
-        let refuses = |peer: &Peer| peer.writes() && peer.status.write_trouble.is_some();
-        match latest {
-            Some(peer) => Finding::Proof(peer.status.node.clone(), millis(now - peer.heard)),
-            None if peers.iter().any(refuses) => Finding::Trouble("The log took no writes"),
-            None => Finding::Nobody,
+        for peer in peers {
+            let node = if peer.is_own { &self.name } else { &peer.status.node }.clone();
+            let is_trusted = peer.is_own || self.trusts_heartbeats_from <= peer.heard;
+            let heard_ms = now_ms.saturating_sub(millis(awake.min(now - peer.heard)));
+            match peer.status.state {
+                Liveness::Down => {
+                    facts.push((Fact::Missed { node, by: self.name.clone() }, now_ms))
+                }
+                Liveness::Running if is_trusted => {
+                    facts.push((Fact::Heard { node: node.clone() }, heard_ms));
+                    if peer.accepts() {
+                        facts.push((Fact::Writes { node }, heard_ms));
+                    } else if peer.writes() {
+                        facts.push((Fact::Refused { node }, heard_ms));
+                    }
+                }
+                Liveness::Running | Liveness::Unknown => {}
+            }
         }
+        facts
+    }
+
+    /// Records a store that does not respond, and what the replica has found in the shared log.
+    fn record_store_facts(&self, now: Instant, now_ms: u64) {
+        let Some(cluster) = &self.node.cluster else { return };
+        let facts = std::mem::take(&mut cluster.members().new_facts);
+        let silence = self.node.store_silence_while_awake(now);
+        let observations = &mut lock(&self.node.status.observations).all;
+        if let Some(silence) = silence {
+            let cut_off = Interval::new(now_ms.saturating_sub(millis(silence)), now_ms);
+            observations.add(Fact::CutOff { node: self.name.clone() }, cut_off);
+        }
+        for fact in facts {
+            let mut at_ms = now_ms;
+            if let Fact::TookOver(takeover) = &fact {
+                at_ms = takeover.at_ms;
+                let old_leader = observations.of(&Fact::Writes { node: takeover.from.clone() });
+                self.announce(takeover, old_leader.end_ms());
+            }
+            observations.add(fact, Interval::at(at_ms));
+        }
+    }
+
+    /// Logs and audits that this node has taken over from a leader that was last heard at a time.
+    fn announce(&self, takeover: &Takeover, last_heard_ms: Option<u64>) {
+        let Takeover { from, to, at_ms, claimed_ms, .. } = takeover.clone();
+        let what = if claimed_ms.is_some() { "fell silent" } else { "handed over, as planned" };
+        let cause = format!("{from} {what}");
+        let ms = last_heard_ms.map(|heard_ms| at_ms.saturating_sub(heard_ms));
+        logging::warn!(from = &*from, to = &*to, ms, cause = &*cause, "a failover is complete");
+        let node = Arc::clone(&self.node);
+        let action = Action::LeaderChanged { from, to, cause };
+        tokio::spawn(async move { node.audit.record(&action).await });
+    }
+
+    fn observations_to_gossip(&self) -> UptimeRecord {
+        let known = lock(&self.node.status.observations);
+        let mut bytes = 0;
+        let fitting = known.latest_up().chain(known.news(now_ms())).take_while(|observation| {
+            bytes += serde_json::json!(observation).to_string().len() + 1;
+            bytes <= BULLETIN_OBSERVATION_BYTES
+        });
+        fitting.collect()
     }
 
     fn bulletin(&mut self, peers: &[Peer], now: Instant) -> Option<Bulletin> {
@@ -207,7 +262,7 @@ impl Observer {
             followers: Vec::new(),
             arrived: down.map(arrived).take(8).collect(),
             answers: std::mem::take(&mut self.untold),
-            uptime: lock(&status.uptime).since(0, BULLETIN_PERIODS),
+            uptime: self.observations_to_gossip(),
             source: self.node.source.own_status().map(|mut source| {
                 source.problem = source.problem.map(|problem| shortened(&problem, 600));
                 source.notices =
@@ -234,55 +289,5 @@ impl Peer {
 
     fn accepts(&self) -> bool {
         self.writes() && self.status.write_trouble.is_none()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Returns the periods after a look at each of these tenths of a second.
-    fn observed(
-        tenths: impl IntoIterator<Item = u64>,
-        find: impl Fn(u64) -> Finding,
-    ) -> (Vec<(u64, u64)>, Vec<String>) {
-        let (mut judge, mut uptime) = (Judge::default(), Uptime::default());
-        for now_ms in tenths.into_iter().map(|tenth| tenth * 100) {
-            judge.record(find(now_ms), now_ms, &mut uptime);
-        }
-        let outages = uptime.outages().into_iter();
-        let outages = outages.map(|it| format!("{}..{} {}", it.from_ms, it.to_ms, it.cause));
-        (uptime.up.iter().map(|it| (it.from_ms, it.to_ms)).collect(), outages.collect())
-    }
-
-    #[test]
-    fn an_outage_lasts_from_the_last_heartbeat_until_another_node_leads() {
-        let (up, down) = observed(100..=200, |now_ms| match now_ms {
-            ..=15_000 => Finding::Proof("A".into(), 0),
-            15_001..=16_000 => Finding::Proof("A".into(), now_ms - 15_000),
-            16_001..16_400 => Finding::Nobody,
-            _ => Finding::Proof("B".into(), if now_ms == 16_400 { 200 } else { 0 }),
-        });
-
-        assert_eq!(up, [(10_100, 15_000), (16_400, 20_000)]);
-        assert_eq!(down, ["15000..16400 A fell silent, B took over"]);
-    }
-
-    #[test]
-    fn the_time_in_which_a_node_was_frozen_is_unknown() {
-        let (up, down) = observed((100..=120).chain(500..=520), |_| Finding::Proof("A".into(), 0));
-
-        assert_eq!((up, down), (vec![(10_100, 12_000), (50_100, 52_000)], Vec::new()));
-    }
-
-    #[test]
-    fn an_outage_counts_while_it_goes_on() {
-        let (up, down) = observed(100..=200, |now_ms| match now_ms {
-            ..=12_000 => Finding::Proof("A".into(), 0),
-            _ => Finding::Trouble("The log did not answer"),
-        });
-
-        assert_eq!(up, [(10_100, 12_000)]);
-        assert_eq!(down, ["12000..20000 The log did not answer"]);
     }
 }

@@ -7,14 +7,15 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 use everview_protocol::wire::{
-    FollowerStatus, FollowersReport, HistoryReport, IncidentReport, Liveness, NodeStatus,
-    SourceStatus, StatusReport, StoreStatus,
+    FollowerStatus, FollowersReport, Liveness, NodeStatus, SourceStatus, StatusReport, StoreStatus,
 };
 
 use super::followers::trace;
-use super::observer::GAP;
-use super::{lag, lock, millis, now_ms};
+use super::incidents::{FollowerMoves, follower_moves, losses};
+use super::observer::SAMPLE_INTERVAL;
+use super::{MAX_GAP, lag, lock, millis, now_ms};
 use crate::cluster::{Bulletin, Heard};
+use crate::metrics::{Fact, Interval};
 use crate::node::{Node, NodeTrouble};
 
 /// The most followers of its own that a node lists.
@@ -52,6 +53,22 @@ impl Node {
     /// Returns for how long the shared log has not answered, if it does not.
     pub(super) fn store_silence(&self, now: Instant) -> Option<Duration> {
         self.cluster.as_ref()?.members().store_silence(now)
+    }
+
+    /// Returns the part of that silence in which this node ran. Its own freeze says nothing about the store.
+    pub(super) fn store_silence_while_awake(&self, now: Instant) -> Option<Duration> {
+        let awake = lock(&self.status.awake).at(now);
+        self.store_silence(now).filter(|_| MAX_GAP < awake).map(|silence| silence.min(awake))
+    }
+
+    /// Waits until a node that has just started or woken up knows whether the store responds.
+    async fn wait_for_store_verdict(&self) {
+        let is_open = |now| {
+            self.store_silence(now).is_some() && self.store_silence_while_awake(now).is_none()
+        };
+        while is_open(Instant::now()) {
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+        }
     }
 
     /// Returns this node, and then the others by name.
@@ -167,6 +184,44 @@ impl Node {
         moved.into_iter().filter(|(_, count)| 0 < *count).collect()
     }
 
+    /// Records where the followers of lost nodes are, whenever more of them have moved.
+    pub(super) fn record_follower_moves(&self, peers: &[Peer], now: Instant, now_ms: u64) {
+        // Of a member that only the log lists, the followers are not known.
+        let is_lost = |it: &&Peer| it.status.state == Liveness::Down && it.status.address.is_some();
+        for lost in peers.iter().filter(is_lost) {
+            let node = lost.status.node.clone();
+            let had = lost.status.followers;
+            let silence = Interval::new(now_ms.saturating_sub(lost.status.silent_ms), now_ms);
+            let recorded = follower_moves(&lock(&self.status.observations).all, &node, silence);
+            let recorded = recorded.map(|moves| moves.total());
+            if Some(had) <= recorded {
+                continue;
+            }
+            let moves =
+                FollowerMoves { had, moved: self.moved(lost, peers, &self.traced(peers, now)) };
+            if recorded < Some(moves.total()) {
+                let fact = Fact::Followers { node, had, moved: moves.moved };
+                lock(&self.status.observations).all.add(fact, Interval::at(now_ms));
+            }
+        }
+    }
+
+    /// Completes the status of a silent node from the observations, so that it agrees with its incident.
+    fn with_observations(&self, mut status: NodeStatus, now_ms: u64) -> NodeStatus {
+        let observations = &lock(&self.status.observations).all;
+        let heard_ms = observations.of(&Fact::Heard { node: status.node.clone() }).end_ms();
+        status.last_heard_ms =
+            heard_ms.filter(|ms| status.state != Liveness::Running && *ms <= now_ms);
+        let Some(heard_ms) = status.last_heard_ms else { return status };
+        status.silent_ms = now_ms - heard_ms;
+        let silence = Interval::new(heard_ms, now_ms);
+        if let Some(moves) = follower_moves(observations, &status.node, silence) {
+            status.followers = moves.had;
+            status.moved = moves.moved;
+        }
+        status
+    }
+
     /// Returns the events that views have refused. While those are busy, it is an earlier count.
     async fn refused(&self) -> Refused {
         let refusals = self.views.state().quarantined;
@@ -187,6 +242,7 @@ impl Node {
     /// Returns the health of the nodes. A limited key learns nothing of the events of others.
     pub(crate) async fn status_report(&self, is_limited: bool) -> StatusReport {
         self.wait_for_roster().await;
+        self.wait_for_store_verdict().await;
         let mut report = StatusReport::default();
         if !is_limited {
             let Refused { events, first } = self.refused().await;
@@ -196,6 +252,7 @@ impl Node {
         let peers = self.peers(now);
         report.is_limited = is_limited;
         if let Some(cluster) = &self.cluster {
+            let silence = self.store_silence_while_awake(now);
             let (members, mut store) = (cluster.members(), StoreStatus::default());
             if !is_limited {
                 store = members.store.clone();
@@ -203,25 +260,23 @@ impl Node {
                 let incidents = members.facts.incidents.iter();
                 let recent =
                     incidents.filter(|it| now_ms.saturating_sub(it.failover.at_ms) < DAY_MS);
-                report.lost = members.lost + recent.map(|it| it.course.lost).sum::<u64>();
+                report.lost = recent.map(|it| it.course.lost).sum::<u64>();
                 report.has_faults = members.facts.faults.is_some();
             }
-            store.silent_ms = members.store_silence(now).map(millis);
+            store.silent_ms = silence.map(millis);
             report.store = Some(store);
         }
         if is_limited {
             report.nodes = peers.into_iter().map(|peer| discreet(peer.status)).collect();
             return report;
         }
-        let is_down = |peer: &Peer| peer.status.state == Liveness::Down;
-        let traced = if peers.iter().any(is_down) { self.traced(&peers, now) } else { Vec::new() };
-        for peer in &peers {
-            let mut status = peer.status.clone();
-            if is_down(peer) {
-                status.moved = self.moved(peer, &peers, &traced);
-            }
-            report.nodes.push(status);
-        }
+        self.record_follower_moves(&peers, now, now_ms);
+        report.nodes =
+            peers.into_iter().map(|it| self.with_observations(it.status, now_ms)).collect();
+        let losses = losses(&lock(&self.status.observations).all);
+        let recent = losses.iter().filter(|loss| now_ms.saturating_sub(loss.at_ms) < DAY_MS);
+        // A node of an earlier release may have reported the same loss.
+        report.lost = report.lost.max(recent.fold(0, |sum, loss| loss.events.saturating_add(sum)));
         report.now_ms = now_ms;
         (report.written, report.counted_ms) = lock(&self.status.hour).last_minute();
         report.source = self.source_status();
@@ -247,23 +302,6 @@ impl Node {
             let order = (it.node.is_some(), it.from.is_none(), Reverse(it.lag.events));
             (order, it.name.clone(), it.node.clone(), Reverse(it.connected_ms))
         });
-        report
-    }
-
-    /// Returns the last hour and the uptime.
-    pub(crate) fn history_report(&self) -> HistoryReport {
-        let mut report = HistoryReport::default();
-        (report.now_ms, report.hour) = (now_ms(), lock(&self.status.hour).samples());
-        let incidents = self.cluster.as_ref().map(|it| it.members().facts.incidents.clone());
-        let mut uptime = lock(&self.status.uptime);
-        // The log has an incident also if the nodes that saw it were killed before they saved their uptime.
-        for IncidentReport { failover, cause, .. } in incidents.unwrap_or_default() {
-            if let Some(ms) = failover.total_ms.filter(|ms| millis(GAP) < *ms) {
-                uptime.add_missed(failover.at_ms, failover.at_ms.saturating_add(ms), cause);
-            }
-        }
-        uptime.forget_old(report.now_ms);
-        (report.up, report.down) = (uptime.up.clone(), uptime.outages());
         report
     }
 }

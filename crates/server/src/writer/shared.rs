@@ -40,8 +40,6 @@ pub(crate) enum ClusterJob {
     /// Do the same if the log still has these definitions, and lacks the memo of the next version.
     /// Otherwise the answer is [`WriteError::Precondition`].
     Replace { text: String, replaced: Option<String>, next_memo: String },
-    /// Give all nodes the JSON of an incident.
-    Report(String),
 }
 
 /// A job that is not answered yet.
@@ -80,8 +78,6 @@ impl WriterThread<Replica> {
                 Err(TryRecvError::Empty) => {
                     self.sort_for_trial(&mut new, |pending| &pending.job);
                     queue.extend(new.drain(..));
-                    let writes = queue.iter().filter(|pending| pending.job.needs_leader()).count();
-                    self.log.cluster.members().requests = writes as u64;
                     match self.step(&mut queue).inspect(|_| self.log.trouble.pass()) {
                         Ok(true) => {}
                         Ok(false) => thread::park_timeout(TICK),
@@ -180,9 +176,6 @@ impl WriterThread<Replica> {
                     return Ok(vec![Err(WriteError::Precondition { stream, found: 1 })]);
                 }
                 (Change::Definitions(text.clone()), Done::Cluster)
-            }
-            Job::Cluster(ClusterJob::Report(json), _) => {
-                (Change::Incident(json.clone()), Done::Cluster)
             }
             Job::Cluster(job, _) => return self.change_leader(job),
             Job::Source(..) => return self.write_group(&jobs[..1]),

@@ -31,12 +31,14 @@ fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
         .args(options)
         .env("CHROMIUM", chromium::require()?.browser)
         .env("NATS", cluster::nats()?)
+        .env("POSTGRES", cluster::postgres()?)
+        .env("PACKAGE", gate.package()?)
         .env("DASHBOARD_PORT", http::free_address()?.port().to_string())
         // Before the server, which contains it.
         .env("DASHBOARD", gate.dashboard()?)
         .env("EVERVIEW", rust::server()?);
     if gate.is_full {
-        playwright.env("NGINX", nginx()?).env("PACKAGE", gate.package()?);
+        playwright.env("NGINX", nginx()?);
     }
     gate.run(Runner::Playwright, &mut playwright)
 }

@@ -1,5 +1,6 @@
 // Faults of nodes, stores and the receiver.
 
+import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -34,20 +35,30 @@ export const frozenLeader = {
     const frozen = await bank.leader();
     const node = bank.nodes.find((other) => other !== frozen);
     frozen.freeze();
+    const frozenAt = Date.now();
     await eventually("the other node misses it", async () =>
       (await node.ask("/cluster")).nodes.some(({ is_down }) => is_down),
     );
     await bank.leader();
+    const absenceAt = async (asked) => {
+      const absences = (await bank.demand("/status/history", { node: asked })).incidents.flatMap((it) => it.absences);
+      return absences.find((it) => it.node === frozen.name && frozenAt < (it.back_ms ?? Infinity)) ?? false;
+    };
+    await eventually("the other node reports an incident", () => absenceAt(node));
     await frozen.mend();
+    await eventually("both nodes tell the same absence", async () => {
+      const [own, seen] = await Promise.all([frozen, node].map(absenceAt));
+      assert.ok(own.back_ms);
+      assert.deepEqual(own, seen);
+    });
   },
 };
 
 export const crashedStore = {
   needs: inCluster,
-  async run({ bank, setup }, dice) {
+  async run({ bank }, dice) {
     await pause(dice.below(300));
-    // After SIGKILL, the other processes of PostgreSQL would go on.
-    await bank.store.machines[0].kill(setup.store === "PostgreSQL" ? "SIGQUIT" : "SIGKILL");
+    await bank.store.kill();
     await bank.store.mend();
   },
 };

@@ -45,3 +45,12 @@ fn an_outage_belongs_to_the_days_of_the_time_zone() {
 
     assert_eq!([last_two(0), last_two(7_200_000)], [[1_000, 2_000], [0, 3_000]]);
 }
+
+#[test]
+fn the_objective_is_surely_missed_only_by_downtime_that_is_certain() {
+    let mut report = report(&[(40 * DAY_MS, DAY_MS)], &[(DAY_MS, 0)]);
+    assert!(Uptime::of_month(&report).is_surely_missed());
+
+    report.uncertain_ms = DAY_MS - ALLOWED_MS;
+    assert!(!Uptime::of_month(&report).is_surely_missed());
+}

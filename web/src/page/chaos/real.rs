@@ -1,13 +1,11 @@
 //! Faults for the real processes of `cargo xtask cluster`.
 
-use everview_protocol::wire::{ClusterReport, IncidentReport};
+use everview_protocol::wire::ClusterReport;
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 
-use super::Lab;
-use crate::model::axis::float;
 use crate::model::incident::deed;
-use crate::page::cluster::{Failovers, Members};
+use crate::page::cluster::{Members, RealIncidents};
 use crate::store::{Store, post};
 
 /// The faults, each with the text of its button and its path.
@@ -21,26 +19,12 @@ const FAULTS: [(&str, &str); 7] = [
     ("Mend everything", "mend"),
 ];
 
-/// The longest time between a fault and the last heartbeat before it, in milliseconds.
-const CAUSE_MS: f64 = 1_500.0;
-
 const PAUSE_MS: u32 = 400;
-
-impl Lab {
-    /// Returns the cause of an incident. Only this page knows why a node fell silent.
-    pub(crate) fn cause(self, incident: &IncidentReport) -> String {
-        let is_cause =
-            |(at, _): &&(f64, String)| (at - float(incident.failover.at_ms)).abs() < CAUSE_MS;
-        self.done.with(|done| {
-            done.iter().rfind(is_cause).map_or(&incident.cause, |(_, deed)| deed).clone()
-        })
-    }
-}
 
 /// The nodes, a button for each fault, and the failovers that followed.
 #[component]
 pub(super) fn RealFaults() -> impl IntoView {
-    let (store, lab) = (expect_context::<Store>(), expect_context::<Lab>());
+    let store = expect_context::<Store>();
     let report = store.report::<ClusterReport>("/cluster", PAUSE_MS, Signal::stored(true));
     let said = RwSignal::new(String::new());
     let is_known = Signal::derive(move || report.with(|report| report.faults.is_some()));
@@ -48,11 +32,7 @@ pub(super) fn RealFaults() -> impl IntoView {
         let address = format!("{}/{path}", report.get_untracked().faults.unwrap_or_default());
         spawn_local(async move {
             let done = post(&address).await.ok().map(|step| deed(&step, "The log's leader"));
-            said.try_set(
-                done.clone().unwrap_or_else(|| "That failed. Does the cluster still run?".into()),
-            );
-            let fault = done.filter(|_| path != "mend").map(|deed| (js_sys::Date::now(), deed));
-            lab.done.update(|all| all.extend(fault));
+            said.try_set(done.unwrap_or_else(|| "That failed. Does the cluster still run?".into()));
         });
     };
     let button = |&(words, path): &(&'static str, &'static str)| {
@@ -65,6 +45,6 @@ pub(super) fn RealFaults() -> impl IntoView {
             <p role="status" class="hint">{Signal::<String>::from(said)}</p>
         </section>
         <Members />
-        <Failovers cluster=store.shown_cluster() />
+        <RealIncidents />
     }
 }

@@ -7,7 +7,7 @@ use crate::component::badge::{Badge, Tone};
 use crate::model::format::{grouped, host, position};
 use crate::reactive::part;
 
-/// The server's role, its last event, and its views compared with those of the page.
+/// The connection to the server, its last event, and its views compared with those of the page.
 #[component]
 pub(crate) fn NodeCard(
     /// The connection to the server.
@@ -37,10 +37,7 @@ pub(crate) fn NodeCard(
 
 fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
     let (tone, word) = match connection.condition {
-        Condition::Live if node.role != "leader" => {
-            (Tone::Ok, format!("{} has a copy of the log", node.name))
-        }
-        Condition::Live => (Tone::Info, format!("{} takes writes", node.name)),
+        Condition::Live => (Tone::Ok, format!("Connected to {}", node.name)),
         Condition::Reconnecting if connection.progress.is_some() && connection.silent_s == 0 => {
             (Tone::Info, format!("{} sends its log", node.name))
         }

@@ -3,15 +3,16 @@
 mod database;
 mod followers;
 mod hour;
+mod incidents;
 mod map;
 mod uptime;
 
-use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, HistoryReport, StatusReport};
+use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, StatusReport};
 use leptos::prelude::*;
 
 use super::server_conflicts::ServerConflicts;
 use super::watch_failover::WatchFailover;
-use super::{Failovers, NodeCard, TABS, tab};
+use super::{NodeCard, TABS, tab};
 use crate::component::health::HealthFacts;
 use crate::model::address::{Page, Section};
 use crate::model::health::Contact;
@@ -21,12 +22,12 @@ use crate::zone::Zone;
 use database::Database;
 use followers::Followers;
 use hour::LastHour;
+pub(crate) use incidents::RealIncidents;
 use map::NodeMap;
 use uptime::UptimePart;
 
-/// The milliseconds between two requests for a report that changes slowly, and for one that does not.
+/// The milliseconds between two requests for a report that changes slowly.
 const SLOWLY: u32 = 3_000;
-const QUICKLY: u32 = 500;
 
 /// The tabs, and the chosen one. The parts that only the simulation has lead to the nodes.
 #[component]
@@ -47,21 +48,28 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
             let words = if status.with(|status| status.is_limited) {
                 format!("This login reads a slice, and cannot see {what}.")
             } else {
-                "The server has not told it.".into()
+                "The server has not reported this.".into()
             };
             view! { <p class="empty">{words}</p> }
         }
     };
     let is_open = Signal::derive(move || reads_all(status));
     let content = match section {
-        Section::Failovers => view! { <Failovers cluster=store.shown_cluster() /> }.into_any(),
+        Section::Failovers => view! {
+            <When is_true=is_open otherwise=move || part(closed("the failovers"))>
+                <Moment status />
+                <RealIncidents />
+                <WatchFailover />
+            </When>
+        }
+        .into_any(),
         Section::Conflicts => view! { <ServerConflicts has_regions /> }.into_any(),
         Section::Availability => {
-            let (history, cluster) = slow_reports(store, status);
+            let history = store.report("/status/history", SLOWLY, is_open);
             view! {
                 <When is_true=is_open otherwise=move || part(closed("the uptime"))>
                     <Moment status />
-                    <UptimePart history cluster is_whole=true />
+                    <UptimePart history is_whole=true />
                 </When>
             }
             .into_any()
@@ -75,7 +83,7 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
         .into_any(),
         _ => return view! { {sections(tabs)} <Nodes status /> }.into_any(),
     };
-    view! { <h1 class="visually-hidden">"Cluster"</h1> {sections(tabs)} {content} }.into_any()
+    view! { <h1 class="visually-hidden">"Status"</h1> {sections(tabs)} {content} }.into_any()
 }
 
 fn sections<V: IntoView + 'static>(tabs: impl Fn() -> V + Send + 'static) -> AnyView {
@@ -102,17 +110,6 @@ fn reads_all(status: Memo<StatusReport>) -> bool {
     status.with(|status| !status.nodes.is_empty() && !status.is_limited)
 }
 
-fn slow_reports(
-    store: Store,
-    status: Memo<StatusReport>,
-) -> (RwSignal<HistoryReport>, RwSignal<ClusterReport>) {
-    let is_wanted = Signal::derive(move || reads_all(status));
-    (
-        store.report("/status/history", SLOWLY, is_wanted),
-        store.report("/cluster", SLOWLY, is_wanted),
-    )
-}
-
 /// Returns the link to a part of the cluster page.
 fn link(store: Store, section: Section) -> String {
     store.address.with(|address| address.on(Page::Cluster(section)).to_string())
@@ -125,12 +122,8 @@ fn Moment(status: Memo<StatusReport>) -> impl IntoView {
     let words = Memo::new(move |_| {
         let (is_known, at_ms) = status.with(|it| (!it.nodes.is_empty(), it.now_ms.cast_signed()));
         if is_known && store.with_status(|_| ()).is_none() {
-            let at =
-                (0 < at_ms).then(|| format!(", at {} {}", zone.date(at_ms).clock, zone.name()));
-            return Some(format!(
-                "Everything below is as it was last told{}.",
-                at.unwrap_or_default()
-            ));
+            let updated = format!("Last updated {} {}.", zone.date(at_ms).with_time(), zone.name());
+            return Some(if 0 < at_ms { updated } else { "This is not up to date.".into() });
         }
         (!store.is_following())
             .then(|| "This page shows now, not the moment of the time bar.".into())
@@ -142,8 +135,9 @@ fn Moment(status: Memo<StatusReport>) -> impl IntoView {
 #[component]
 fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
     let store = expect_context::<Store>();
-    let (history, cluster) = slow_reports(store, status);
     let is_open = Memo::new(move |_| reads_all(status));
+    let history = store.report("/status/history", SLOWLY, is_open.into());
+    let cluster = store.report("/cluster", SLOWLY, is_open.into());
     view! {
         <HealthFacts />
         <Moment status />
@@ -156,7 +150,7 @@ fn Nodes(status: Memo<StatusReport>) -> impl IntoView {
         <When is_true=is_open>
             <div class="call-lower">
                 <Followers status is_whole=false />
-                <UptimePart history cluster is_whole=false />
+                <UptimePart history is_whole=false />
             </div>
         </When>
         <Details status cluster />
@@ -183,7 +177,7 @@ fn Details(status: Memo<StatusReport>, cluster: RwSignal<ClusterReport>) -> impl
     view! {
         <div class="stops server-parts">
             <section class="stop node" aria-label="Node">
-                <h2>"This page follows"</h2>
+                <h2>"This page's connection"</h2>
                 <NodeCard connection=store.connection() has_facts=true />
             </section>
             <section class="stop" aria-label="Log">

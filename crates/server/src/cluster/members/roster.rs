@@ -8,15 +8,18 @@ use serde::{Deserialize, Serialize};
 
 use super::{FORGOTTEN, Members, millis};
 
-/// The members of a cluster by name. It has no URLs: a client must not take its key to one that is long given up.
+/// The members of a cluster by name.
 pub(crate) type Roster = BTreeMap<String, ListedMember>;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ListedMember {
     /// A leader is listed as a standby.
     role: MemberRole,
     /// The time of its last heartbeat, once it has been down for a while.
     silent_since_ms: Option<u64>,
+    /// It lets a restarted node accept the dashboard that this member has served. Clients are not
+    /// told it, since they must not take their keys to a URL that may be long given up.
+    url: Option<String>,
 }
 
 /// The silence from which the log records it. Restarts and pauses would only fill the log.
@@ -26,6 +29,7 @@ impl Members {
     /// Takes in the list of the log. `now_ms` is `now` by the wall clock.
     pub(crate) fn set_roster(&mut self, roster: &Roster, now: Instant, now_ms: u64) {
         let before = std::mem::take(&mut self.listed);
+        self.listed_urls.clear();
         for removed in before.keys().filter(|name| !roster.contains_key(*name)) {
             self.forget(removed, now);
         }
@@ -33,6 +37,7 @@ impl Members {
             let age =
                 member.silent_since_ms.map(|ms| Duration::from_millis(now_ms.saturating_sub(ms)));
             let heard = age.and_then(|age| now.checked_sub(age)).unwrap_or(self.created);
+            self.listed_urls.extend(member.url.clone().filter(|_| now - heard < FORGOTTEN));
             let mut report = MemberReport::default();
             report.node.clone_from(name);
             report.role = member.role;
@@ -49,14 +54,14 @@ impl Members {
 
     /// Adds the nodes that run to a list, and notes since when others are down.
     pub(crate) fn update_roster(&self, roster: &mut Roster, now: Instant, now_ms: u64) {
-        let running = |role| {
+        let running = |role, url| {
             let role = if role == MemberRole::Leader { MemberRole::Standby } else { role };
-            ListedMember { role, silent_since_ms: None }
+            ListedMember { role, silent_since_ms: None, url }
         };
-        roster.insert(self.own.node.clone(), running(self.role()));
+        roster.insert(self.own.node.clone(), running(self.role(), self.own.address.clone()));
         for node in self.heard_nodes(now) {
             if node.state == Liveness::Running {
-                roster.insert(node.report.node, running(node.report.role));
+                roster.insert(node.report.node, running(node.report.role, node.report.address));
             } else if let Some(member) = roster.get_mut(&node.report.node)
                 && node.state == Liveness::Down
                 && LASTING < now - node.at

@@ -14,6 +14,7 @@ use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
 use crate::log::{EventLog as _, GroupRows, LogError};
 use crate::logging;
+use crate::metrics::Fact;
 use crate::traces::Spans;
 
 /// The names of the notes in the copy.
@@ -124,8 +125,13 @@ impl Replica {
         self.start_over()?;
         self.read_to(head)?;
         let shared = history.parting(end, self.copy.history()).min(self.copy.head());
-        let (mut members, events) = (self.cluster.members(), end.get() - shared.get());
-        (members.lost, members.all_lost) = (members.lost + events, members.all_lost + events);
+        let events = end.get() - shared.get();
+        let position = shared.next().get();
+        let epoch = history.terms().iter().rfind(|term| term.first.get() <= position);
+        let epoch = epoch.map_or(0, |term| term.epoch.get());
+        let mut members = self.cluster.members();
+        members.all_lost += events;
+        members.new_facts.extend((0 < events).then_some(Fact::Lost { position, epoch, events }));
         logging::warn!(events, "the log is copied anew, without the lost events");
         Ok(())
     }
@@ -199,16 +205,11 @@ impl Replica {
             Change::Term { lineage, epoch, leader } => {
                 let (lineage, epoch) = (Lineage::new(lineage), Epoch::new(epoch));
                 self.copy.begin(Term { lineage, epoch, first: self.copy.head().next() })?;
-                self.highest = self.highest.max(epoch);
                 self.publisher.begin_term(&self.copy);
                 if leader != mark.leader {
-                    let mut members = self.cluster.members();
-                    (members.leader, members.listening) = (leader.clone(), Instant::now());
-                    if self.starting.is_none() {
-                        let (from, to) = (mark.leader.as_deref(), leader.as_deref());
-                        logging::info!(from, to, epoch = epoch.get(), "the leader has changed");
-                    }
+                    self.change_leader(leader.as_deref());
                 }
+                self.highest = self.highest.max(epoch);
                 mark.leader = leader;
             }
             Change::Erasure(slot) => self.erase(&[slot])?,

@@ -79,7 +79,7 @@ fn a_follower_that_takes_nothing_falls_behind() {
 }
 
 #[test]
-fn uptime_outlives_a_restart_and_the_time_between_is_unknown() {
+fn uptime_outlives_a_restart_and_the_time_between_is_down() {
     let mut node = Node::without_definitions();
     let before = node.once("/status/history", |history| !all(history, "up").is_empty());
 
@@ -90,7 +90,10 @@ fn uptime_outlives_a_restart_and_the_time_between_is_unknown() {
     let after = node.once("/status/history", |history| {
         all(history, "up").iter().any(is_new) && all(history, "up").iter().any(is_old)
     });
-    assert_eq!(after["down"], json!([]));
+    let restart = &after["incidents"][0];
+    assert_eq!(restart["cause"], "The server was stopped");
+    assert_eq!(all(&after, "down").last().unwrap()["to_ms"], restart["outage"]["to_ms"]);
+    assert_eq!(all(&after, "up").last().unwrap()["from_ms"], restart["outage"]["to_ms"]);
 }
 
 #[test]

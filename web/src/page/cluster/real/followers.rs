@@ -59,7 +59,7 @@ pub(super) fn Followers(status: Memo<StatusReport>, is_whole: bool) -> impl Into
         let part = (listed < total)
             .then(|| format!("The {} furthest behind are listed. ", grouped(listed)));
         format!(
-            "{}{names}“Behind” is the age of the first event that the node has not sent yet. A follower of \
+            "{}{names}The lag is the age of the first event that the node has not sent yet. A follower of \
              a lost node is recognised by its login, its program and what it reads.",
             part.unwrap_or_default()
         )
@@ -74,7 +74,7 @@ pub(super) fn Followers(status: Memo<StatusReport>, is_whole: bool) -> impl Into
                         <th scope="col">"Reads"</th>
                         <th scope="col">"Groups"</th>
                         <th scope="col">"Node"</th>
-                        <th scope="col" class="number">"Behind"</th>
+                        <th scope="col" class="number">"Lag"</th>
                         <th scope="col">"Client"</th>
                     </tr>
                 </thead>

@@ -34,8 +34,8 @@ pub(super) fn LastHour(
         caption("Writes", format!("{} /s", rate_text(rate)), "last minute".into())
     };
     let answers = move || match hour.with(|hour| hour.answer_us) {
-        Some(micros) => caption("Answer time", micros_text(micros), "for 99 of 100".into()),
-        None => caption("Answer time", "–".into(), "no recent write".into()),
+        Some(micros) => caption("Response time", micros_text(micros), "p99".into()),
+        None => caption("Response time", "–".into(), "no recent write".into()),
     };
     let lag = move || status.with(worst_lag);
     let figure = move |label: &'static str, pick: fn(&Hour) -> &Plot, is_last: bool| {
@@ -46,7 +46,7 @@ pub(super) fn LastHour(
         <section class="call-hour" id="last-hour" aria-label="The last hour">
             <div class="call-cap"><h2>"The last hour"</h2><small>{Signal::derive(since)}</small></div>
             <figure class="call-bars">{part(writes)}{figure("Events written in a second", |it| &it.writes, false)}</figure>
-            <figure>{part(answers)}{figure("Answer times of writes", |it| &it.answers, false)}</figure>
+            <figure>{part(answers)}{figure("Response times of writes", |it| &it.answers, false)}</figure>
             <figure>{part(lag)}{figure("Greatest lag of each node", |it| &it.lag, true)}</figure>
         </section>
     }

@@ -6,6 +6,7 @@ use everview_protocol::wire::{
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 
+use super::incidents::time_text;
 use super::link;
 use crate::component::badge::Tone;
 use crate::component::dialog::Dialog;
@@ -136,7 +137,7 @@ fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
     view! {
         <dl>
             <div><dt>{if is_running { "At event" } else { "Last at event" }}</dt><dd>{grouped(node.position)}</dd></div>
-            <div><dt>"Behind by"</dt><dd class:call-urgent={ is_known && is_behind(node.lag) }>{behind}</dd></div>
+            <div><dt>{if is_known && 0 < node.lag.events { "Behind by" } else { "Views" }}</dt><dd class:call-urgent={ is_known && is_behind(node.lag) }>{behind}</dd></div>
             <div>
                 <dt>"Followers"</dt>
                 <dd><span class="call-dots">{(0..dots).map(|_| view! { <i></i> }).collect_view()}</span>{followers}</dd>
@@ -160,13 +161,10 @@ fn card(
     let address = node.address.clone().or_else(followed).unwrap_or_default();
     // Of a member that only the log lists, nothing else is known.
     let has_figures = !status.is_limited && (is_own || node.address.is_some());
-    let about = match node.state {
-        Liveness::Running => host(address.trim_end_matches('/')).to_owned(),
-        _ if !has_figures => format!("silent for {} at least", age(node.silent_ms)),
-        _ => format!(
-            "silent since {}",
-            zone.date(status.now_ms.saturating_sub(node.silent_ms).cast_signed()).clock
-        ),
+    let about = match (node.state, node.last_heard_ms) {
+        (Liveness::Running, _) => host(address.trim_end_matches('/')).to_owned(),
+        (_, Some(heard_ms)) => format!("last heard {}", time_text(heard_ms, zone)),
+        (_, None) => format!("silent for {} at least", age(node.silent_ms)),
     };
     let trouble = node.write_trouble.as_ref().or(node.trouble.as_ref());
     let said = match (node.state, trouble) {

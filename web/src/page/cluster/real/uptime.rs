@@ -1,12 +1,14 @@
 //! The measured uptime of writes: its share, its days and its outages.
 
-use everview_protocol::wire::{ClusterReport, HistoryReport, Period};
+use everview_protocol::wire::{HistoryReport, Period};
 use leptos::prelude::*;
 
+use super::incidents::time_text;
 use crate::component::badge::Tone;
 use crate::component::health::mark;
 use crate::model::address::{Address, Page, Section};
 use crate::model::format::{duration, percent};
+use crate::model::real_incident::{bounds_text, outage_length};
 use crate::model::uptime::{ALLOWED_MS, Uptime};
 use crate::reactive::part;
 use crate::store::Store;
@@ -16,16 +18,9 @@ use crate::zone::Zone;
 const FEW: usize = 3;
 const MANY: usize = 200;
 
-/// The longest time between the starts of an outage and of the failover that tells it.
-const NEAR_MS: u64 = 1_500;
-
 /// The uptime of 30 days, beside other parts or as a page of its own.
 #[component]
-pub(super) fn UptimePart(
-    history: RwSignal<HistoryReport>,
-    cluster: RwSignal<ClusterReport>,
-    is_whole: bool,
-) -> impl IntoView {
+pub(super) fn UptimePart(history: RwSignal<HistoryReport>, is_whole: bool) -> impl IntoView {
     let (store, zone) = (expect_context::<Store>(), Zone::of_page());
     let all = move || {
         let report = history.get();
@@ -33,8 +28,7 @@ pub(super) fn UptimePart(
         let days = Uptime::of_days(&report, zone.ahead(report.now_ms.cast_signed()));
         let first = days.first().map(|day| zone.date(day.start.cast_signed()).short());
         let outages = report.down.iter().rev().take(if is_whole { MANY } else { FEW });
-        let outages = cluster
-            .with(|it| outages.map(|one| outage(one, it, (store, zone), is_whole)).collect_view());
+        let outages = outages.map(|period| outage(period, &report, store, zone)).collect_view();
         let observed = match month.unknown_ms() {
             0..60_000 => None,
             _ => Some(format!("{} observed, the rest unknown", duration(month.observed_ms()))),
@@ -44,7 +38,7 @@ pub(super) fn UptimePart(
             <div class="call-sum">
                 {if is_whole { verdict(month) } else { view! { <b>{month.share().unwrap_or_else(|| "–".into())}</b> }.into_any() }}
                 <p>
-                    {format!("down {} of {} allowed", down_text(month.down_ms), duration(ALLOWED_MS))}
+                    {format!("down {}; {} allowed", down_text(month), duration(ALLOWED_MS))}
                     <span class="call-budget" style:--spent=format!("{}%", percent(month.down_ms, ALLOWED_MS))></span>
                 </p>
             </div>
@@ -60,15 +54,15 @@ pub(super) fn UptimePart(
         view! {
             <p class="hint">
                 "Time is up while a node that takes writes reaches the log, and down after more than a second without one. "
-                "Time in which no node ran is unknown: it is hatched, and counts neither way. A mark shows a day with an outage."
+                "Time in which no node ran is down too. Time before the first start is unknown: it is hatched, and counts neither way. A mark shows a day with an outage."
             </p>
         }
     });
     view! { <section class="call-uptime" class:call-whole=is_whole id="uptime" aria-label="Uptime">{part(all)}{hint}</section> }
 }
 
-fn down_text(ms: u64) -> String {
-    if ms == 0 { "0 s".into() } else { duration(ms) }
+fn down_text(month: Uptime) -> String {
+    if month.down_ms == 0 { "0 s".into() } else { bounds_text(month.min_down_ms(), month.down_ms) }
 }
 
 fn verdict(month: Uptime) -> AnyView {
@@ -76,6 +70,7 @@ fn verdict(month: Uptime) -> AnyView {
     let (tone, words) = match month.is_met() {
         None => (Tone::Idle, "too early to judge".into()),
         Some(true) => (Tone::Ok, format!("meets 99.99 %{so_far}")),
+        Some(false) if !month.is_surely_missed() => (Tone::Warn, "may be below 99.99 %".into()),
         Some(false) => (Tone::Warn, format!("below 99.99 %{so_far}")),
     };
     view! { <span class="call-verdict">{mark(tone)}{words}</span> }.into_any()
@@ -100,7 +95,7 @@ fn answer(month: Uptime) -> AnyView {
         || view! { " "<span class="health-clause"><b>{duration(month.unknown_ms())}</b>" of the last 30 days are unknown."</span> },
     );
     view! {
-        <p class="answer">"Writes were accepted for "<b>{share}</b>" of the observed time."{unknown}</p>
+        <p class="answer">"Writes were accepted for "{(0 < month.down_ms).then_some("at least ")}<b>{share}</b>" of the observed time."{unknown}</p>
     }
     .into_any()
 }
@@ -111,7 +106,11 @@ fn day(day: Uptime, zone: Zone) -> AnyView {
         (0, _) => format!("{date}: unknown"),
         (observed, 0) => format!("{date}: no outage in {} observed", duration(observed)),
         (observed, down) => {
-            format!("{date}: {} without writes in {} observed", duration(down), duration(observed))
+            format!(
+                "{date}: {} without writes in {} observed",
+                bounds_text(0, down),
+                duration(observed)
+            )
         }
     };
     // A day with any observation shows some of it.
@@ -123,28 +122,25 @@ fn day(day: Uptime, zone: Zone) -> AnyView {
         .into_any()
 }
 
-fn outage(
-    period: &Period,
-    cluster: &ClusterReport,
-    (store, zone): (Store, Zone),
-    is_whole: bool,
-) -> AnyView {
-    let date = zone.date(period.from_ms.cast_signed());
-    let when = format!("{}, {}", date.short(), if is_whole { &date.clock } else { date.minute() });
-    let mut starts = cluster.incidents.iter().map(|incident| incident.failover.at_ms);
-    let cause = match starts.find(|at| at.abs_diff(period.from_ms) < NEAR_MS) {
-        None => period.cause.clone().into_any(),
-        incident => {
+/// Draws an outage. One of the latest incidents has a link, and both of its bounds.
+fn outage(period: &Period, report: &HistoryReport, store: Store, zone: Zone) -> AnyView {
+    let mut outages = report.incidents.iter().flatten().filter_map(|incident| incident.outage);
+    let (cause, length) = match outages.find(|outage| outage.from_ms == period.from_ms) {
+        Some(outage) => {
             let page = store.address.with(|address| address.on(Page::Cluster(Section::Failovers)));
-            view! { <a href=Address { incident, ..page }.to_string()>{period.cause.clone()}</a> }
-                .into_any()
+            let link = Address { incident: Some(outage.from_ms), ..page }.to_string();
+            (view! { <a href=link>{period.cause.clone()}</a> }.into_any(), outage_length(outage))
         }
+        None => (
+            period.cause.clone().into_any(),
+            bounds_text(0, period.to_ms.saturating_sub(period.from_ms)),
+        ),
     };
     view! {
         <tr>
-            <th scope="row">{when}</th>
+            <th scope="row">{time_text(period.from_ms, zone)}</th>
             <td>{cause}</td>
-            <td class="number">{duration(period.to_ms.saturating_sub(period.from_ms))}</td>
+            <td class="number">{length}</td>
         </tr>
     }
     .into_any()

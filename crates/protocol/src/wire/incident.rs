@@ -1,0 +1,115 @@
+//! The incidents in the response to `GET /status/history`.
+//!
+//! An incident holds only what nodes have measured. Times are milliseconds since 1970.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+/// An outage, the loss of a node, or a change of the leader.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Incident {
+    /// Its start.
+    pub at_ms: u64,
+    /// What happened, such as `A fell silent, B took over`.
+    pub cause: String,
+    /// The time without writes; none if other nodes carried on.
+    pub outage: Option<WriteOutage>,
+    /// The nodes that were lost, by name.
+    pub absences: Vec<NodeAbsence>,
+    /// The changes of the leader, in order. An active-active cluster has none.
+    pub takeovers: Vec<Takeover>,
+    /// The number of acknowledged events that a node had, and that the store has lost.
+    pub lost_events: u64,
+}
+
+/// A time in which no node accepted writes. It lasted from `min_ms` to `to_ms - from_ms`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct WriteOutage {
+    /// The last time before it at which a node is known to have accepted writes.
+    pub from_ms: u64,
+    /// The first such time after it, or the latest observation while it goes on.
+    pub to_ms: u64,
+    /// The lower bound of its length. It is 0 if a node that has not reported may have accepted writes.
+    pub min_ms: u64,
+    /// True until writes are accepted again.
+    pub is_ongoing: bool,
+}
+
+impl WriteOutage {
+    /// Returns the upper bound of its length, in milliseconds.
+    pub const fn max_ms(self) -> u64 {
+        self.to_ms.saturating_sub(self.from_ms)
+    }
+}
+
+/// A time in which a node sent no heartbeats.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct NodeAbsence {
+    /// The name of the node.
+    pub node: String,
+    /// The time of its last heartbeat.
+    pub last_heard_ms: u64,
+    /// What the node itself has reported about that time.
+    pub reason: AbsenceReason,
+    /// The first node that missed it, if any did.
+    pub noticed_by: Option<String>,
+    /// The time at which that node missed it.
+    pub noticed_ms: Option<u64>,
+    /// The time at which it was heard again.
+    pub back_ms: Option<u64>,
+    /// The number of followers that it had, if another node has counted them.
+    pub followers: Option<u64>,
+    /// The nodes that those followers moved to, with their numbers.
+    pub moved: Vec<(String, u64)>,
+}
+
+/// The reason why a node sent no heartbeats. Only the node itself can know it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum AbsenceReason {
+    /// It was shut down.
+    Stopped,
+    /// Its process ended without a shutdown.
+    Crashed,
+    /// Its process was suspended, or got no processor time.
+    Frozen,
+    /// It ran, but did not reach the shared log.
+    CutOff,
+    /// It has not reported a reason.
+    #[default]
+    #[serde(other)]
+    Unknown,
+}
+
+/// A change of the leader.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Takeover {
+    /// The time at which the new leader found its term in the log.
+    pub at_ms: u64,
+    /// The old leader.
+    pub from: String,
+    /// The new leader.
+    pub to: String,
+    /// The time at which the new leader found the lease expired; none for a planned handover.
+    pub claimed_ms: Option<u64>,
+    /// The epoch of the new term.
+    pub epoch: u64,
+    /// The position of the last event before that term.
+    pub position: u64,
+}
