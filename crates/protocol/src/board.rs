@@ -7,6 +7,7 @@ mod alert;
 mod answer;
 mod calendar;
 mod error;
+mod filter;
 mod outline;
 mod period;
 mod plan;
@@ -30,10 +31,12 @@ pub use answer::{
     BoardAnswer, BoardQuery, BoardReply, BoardRequest, Contributor, Explanation, Figure, Point,
     Question, Reading, Series, TableRow, TileContent, TileTable,
 };
+pub use filter::{BoardFilter, MAX_FILTERS};
 pub use outline::{ColumnFacts, ColumnKind, Outline, ViewFacts};
 pub use period::Period;
 pub use question::{
-    BoardRange, BoardReading, Threshold, TileAnswer, TileFigure, TileQuestion, TileReading,
+    BoardRange, BoardReading, BoardSpan, Threshold, TileAlert, TileAnswer, TileFigure,
+    TileQuestion, TileReading,
 };
 pub use reader::TileReader;
 pub use released::{BoardReader, Effort};

@@ -1,5 +1,8 @@
 //! Alerts: a view with a row for each period and group beyond a limit, and a reaction that calls a webhook for it.
 
+mod lookup;
+mod message;
+
 use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -16,6 +19,8 @@ use super::plan::{Formula, TilePlan, table, view, writes};
 use super::reader::Pass;
 use super::{Divisor, Kind, Measure, Reach, Threshold, TileAnswer, TileSpec};
 use crate::definitions::to_toml;
+pub(super) use lookup::alerts_of;
+use message::AlertMessage;
 
 /// A wish to be told when the total of a measure, or of one of its groups, passes a limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,17 +56,29 @@ impl Alert {
             quote_name(view),
             by.map(|by| format!(" GROUP BY {by}")).unwrap_or_default(),
         );
-        let name = free_name(&self.measure, *is_above, &|name| definitions.contains(name));
+        let name =
+            free_name(&name_stem(&self.measure, *is_above), &|name| definitions.contains(name));
         (format!("{}\n\n{}", definitions.trim_end(), reaction(&name, &sql, address)), name)
     }
 }
 
-fn free_name(measure: &Measure, is_above: bool, is_taken: &dyn Fn(&str) -> bool) -> String {
-    let side = if is_above { "above" } else { "below" };
-    let stem = format!("alert_{}_{side}", measure.column.as_ref().unwrap_or(&measure.view));
-    let stem = stem.replace(|sign: char| !sign.is_ascii_alphanumeric(), "_");
+const fn side(is_above: bool) -> &'static str {
+    if is_above { "above" } else { "below" }
+}
+
+fn name_stem(measure: &Measure, is_above: bool) -> String {
+    let stem =
+        format!("alert_{}_{}", measure.column.as_ref().unwrap_or(&measure.view), side(is_above));
+    stem.replace(|sign: char| !sign.is_ascii_alphanumeric(), "_")
+}
+
+fn free_name(stem: &str, is_taken: &dyn Fn(&str) -> bool) -> String {
     let numbered = (2..=u16::MAX).map(|number| format!("{stem}_{number}"));
-    [stem.clone()].into_iter().chain(numbered).find(|name| !is_taken(name)).unwrap_or_default()
+    [String::from(stem)]
+        .into_iter()
+        .chain(numbered)
+        .find(|name| !is_taken(name))
+        .unwrap_or_default()
 }
 
 /// Returns a view and its reaction in TOML.
@@ -73,45 +90,66 @@ fn reaction(name: &str, sql: &str, url: &str) -> String {
     text + "\n"
 }
 
-/// Returns the definitions that watch the figures of a tile.
-pub(super) fn of_tile(
-    pass: &Pass<'_>,
-    tile: &TileSpec,
-    threshold: &Threshold,
-) -> Result<TileAnswer, TileError> {
-    let Threshold { is_above, limit, url } = threshold;
-    let limit: Decimal = limit.parse().ok().ok_or_else(|| TileError::NotNumber(limit.clone()))?;
-    let beyond = format!("{} {limit}", if *is_above { '>' } else { '<' });
-    let name = free_name(&tile.measure, *is_above, &|name| pass.engine.view(name).is_some());
+/// Returns the plan of the figures that an alert on a tile watches. A reader's filters are no part of it.
+fn watched_plan(pass: &Pass<'_>, tile: &TileSpec) -> Result<TilePlan, TileError> {
     let mut tile = tile.clone();
     if tile.reach == Reach::Total {
         // A running total ends at the total.
         tile.kind = if tile.split_by().is_some() { Kind::Bars } else { Kind::Number };
     }
-    let mut plan = pass.plan(&tile)?;
+    let mut plan = TilePlan::of(pass.engine, &tile)?.date(pass.engine, &tile, &pass.calendar)?;
     plan.value_name = "alert_value".into();
-    let is_sum = plan.is_sum();
-    if plan.dating.is_none() {
-        if is_sum {
-            plan.formula = Formula::Other(format!("COALESCE({}, 0)", plan.value()));
-        }
-        let sql = format!("{}\nHAVING {} {beyond}", plan.select(None), plan.value());
-        return Ok(TileAnswer::Alert { toml: reaction(&name, &sql, url), name });
+    if plan.dating.is_none() && plan.is_sum() {
+        plan.formula = Formula::Other(format!("COALESCE({}, 0)", plan.value()));
     }
-    let grain = pass.grain(&tile);
+    Ok(plan)
+}
+
+/// Returns the definitions that watch the figures of a tile.
+pub(super) fn of_tile(
+    pass: &mut Pass<'_>,
+    tile: &TileSpec,
+    threshold: &Threshold,
+) -> Result<TileAnswer, TileError> {
+    let Threshold { is_above, limit, url, title } = threshold;
+    let limit: Decimal = limit.parse().ok().ok_or_else(|| TileError::NotNumber(limit.clone()))?;
+    let beyond = format!("{} {limit}", if *is_above { '>' } else { '<' });
+    let mut stem = name_stem(&tile.measure, *is_above);
+    let mut message = None;
+    if !title.is_empty() {
+        message = Some(AlertMessage::new(pass, threshold, limit, tile.shown_unit())?);
+        // With the name of an alert that was ended, the reaction would inherit its finished work and stay silent.
+        stem = format!("{stem}_{}", pass.times().map_or(0, |times| times.now.unsigned_abs()));
+    }
+    let name = free_name(&stem, &|name| pass.engine.view(name).is_some());
+    let posting = |sql: &str, columns: &str| {
+        let with_message = message.as_ref().map(|it| it.add_to(sql, columns));
+        reaction(&name, with_message.as_deref().unwrap_or(sql), url)
+    };
+    let plan = watched_plan(pass, tile)?;
     let group = plan.group.as_ref().map(|it| sql_name(&it.name) + ", ").unwrap_or_default();
+    if plan.dating.is_none() {
+        let sql = format!("{}\nHAVING {} {beyond}", plan.select(None), plan.value());
+        return Ok(TileAnswer::Alert { toml: posting(&sql, &group), name });
+    }
+    let grain = pass.grain(tile);
     let mut toml = String::new();
     let mut periods = plan.select(Some(&plan.period(&pass.calendar, grain)?));
     if plan.reads_changes() {
-        let sums = sums_by_period(pass, &plan, grain, format!("{name}_periods"));
-        toml = to_toml(&sums.ok_or_else(|| TileError::NoAlert(plan.view.clone()))?) + "\n";
+        let no_alert = || TileError::NoAlert(plan.view.clone());
+        let sums = sums_by_period(pass, &plan, grain).ok_or_else(no_alert)?;
+        let views = vec![(format!("{name}_periods"), ViewDefinition::Table(sums))];
+        let definitions = Definitions { views, ..Definitions::default() };
+        // It is refused if an expression reads a column of the original.
+        Engine::default().define(&definitions).ok().ok_or_else(no_alert)?;
+        toml = to_toml(&definitions) + "\n";
         periods = format!("SELECT period_start, {group}alert_value FROM {name}_periods");
     }
     let first = sql_literal(&moment(pass.calendar.start(grain, pass.times()?.now)));
     let later = format!("period_start + INTERVAL '{} seconds'", grain.stride_ms() / 1_000);
     let next = pass.calendar.start_sql(grain, &later);
     let mut rows = vec![String::from("SELECT * FROM alert_periods")];
-    if is_sum && !is_above {
+    if plan.is_sum() && !is_above {
         // A period without rows is below the limit too. No clock reaches a view, so the one before it adds its row.
         rows.push(format!("SELECT {next}, {group}0 FROM alert_periods"));
         rows.extend(group.is_empty().then(|| format!("SELECT {first}, 0")));
@@ -121,7 +159,7 @@ pub(super) fn of_tile(
          FROM ({})\nWHERE period_start >= {first}\nGROUP BY ALL HAVING SUM(alert_value) {beyond}",
         rows.join(" UNION ALL "),
     );
-    toml += &reaction(&name, &sql, url);
+    toml += &posting(&sql, &format!("period_start, period_end, {group}"));
     if !is_above {
         // Every period begins below the limit.
         toml += "at = \"period_end\"\n";
@@ -131,12 +169,7 @@ pub(super) fn of_tile(
 
 /// Returns a table view that adds up by period what a plan reads from `changes`, which views cannot read.
 /// There is one if events only add to the column, and do so without regard to the row.
-fn sums_by_period(
-    pass: &Pass<'_>,
-    plan: &TilePlan,
-    grain: Grain,
-    name: String,
-) -> Option<Definitions> {
+fn sums_by_period(pass: &Pass<'_>, plan: &TilePlan, grain: Grain) -> Option<TableDefinition> {
     let view = view(pass.engine, &plan.view).ok()?;
     let original = table(pass.engine, &plan.view)?;
     let column = view.columns().iter().find(|it| plan.formula == Formula::Sum(sql_name(it)))?;
@@ -178,14 +211,10 @@ fn sums_by_period(
             },
         ))
     });
-    let sums = TableDefinition {
+    Some(TableDefinition {
         key,
         each: original.each.clone(),
         on: on.collect(),
         ..TableDefinition::default()
-    };
-    let definitions =
-        Definitions { views: vec![(name, ViewDefinition::Table(sums))], ..Definitions::default() };
-    // It is refused if an expression reads a column of the original.
-    Engine::default().define(&definitions).ok().map(|()| definitions)
+    })
 }

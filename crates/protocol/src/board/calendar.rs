@@ -7,6 +7,7 @@ use core::iter::successors;
 use everview_core::{TimeZone, Timestamp, Value, sql_literal};
 
 use super::error::TileError;
+use super::times::TimeForm;
 use super::{BoardRange, Period};
 
 /// The time that a point or a column of a chart covers.
@@ -74,14 +75,14 @@ impl Calendar {
         Ok(Self::Zone(zone, sql_literal(&Value::text(name))))
     }
 
-    fn local(&self, time: i64) -> i64 {
+    pub(super) fn local(&self, time: i64) -> i64 {
         match self {
             Self::Zone(zone, _) => zone.local(Timestamp::from_millis(time)).millis(),
             Self::Offset(minutes) => time + i64::from(*minutes) * 60_000,
         }
     }
 
-    fn first_moment(&self, local: i64) -> i64 {
+    pub(super) fn first_moment(&self, local: i64) -> i64 {
         match self {
             Self::Zone(zone, _) => zone.first_moment(Timestamp::from_millis(local)).millis(),
             Self::Offset(minutes) => local - i64::from(*minutes) * 60_000,
@@ -112,10 +113,11 @@ impl Calendar {
         Span { from: self.start(grain, first), to }
     }
 
-    /// Returns the starts of the periods in a span.
+    /// Returns the starts of the periods that overlap a span.
     pub(super) fn starts(&self, grain: Grain, span: Span) -> impl Iterator<Item = i64> {
         let next = move |start: &i64| Some(self.around(grain, *start).to).filter(|it| start < it);
-        successors(Some(span.from), next).take_while(move |start| *start < span.to)
+        successors(Some(self.start(grain, span.from)), next)
+            .take_while(move |start| *start < span.to)
     }
 
     /// Returns the same time of the previous period.
@@ -140,9 +142,10 @@ impl Calendar {
         }
     }
 
-    /// Returns SQL for the moment of a date, or of a time without an offset.
-    pub(super) fn moment_sql(&self, local: &str) -> String {
+    /// Returns SQL for a time as a moment. A date, or a time without an offset, is a local one.
+    pub(super) fn moment_sql(&self, local: &str, form: TimeForm) -> String {
         match self {
+            _ if form == TimeForm::Moment => local.into(),
             Self::Zone(_, name) => format!("({local} AT TIME ZONE {name})"),
             Self::Offset(0) => format!("{local}::TIMESTAMPTZ"),
             Self::Offset(minutes) => {

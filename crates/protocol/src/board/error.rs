@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 
 use everview_core::{ReadError, WhyError};
 
-use super::BoardsError;
+use super::{BoardsError, MAX_FILTERS};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum TileError {
@@ -53,6 +53,16 @@ pub(super) enum TileError {
     Points(usize),
     #[error("Expected a number, found `{0}`.")]
     NotNumber(String),
+    #[error("Expected a date such as 2026-01-31, found `{0}`.")]
+    NotDate(String),
+    #[error("Expected a range of at least 1 hour or day, found 0.")]
+    EmptySpan,
+    #[error("Expected at most {MAX_FILTERS} filters, found more.")]
+    Filters,
+    #[error(
+        "Expected at most {max} {unit}, found more. Filter the board, or download the rows from the page of the view."
+    )]
+    CsvSize { unit: &'static str, max: usize },
     #[error("Write a SELECT in the menu of this tile.")]
     NoSelect,
     #[error("The query fails: {0}.")]

@@ -143,7 +143,7 @@ fn has_word(text: &str, word: &str) -> bool {
 }
 
 /// Returns true if the definition of a view adds up or counts in a column.
-fn is_added(definition: Option<&ViewDefinition>, column: &str) -> bool {
+pub(super) fn is_added(definition: Option<&ViewDefinition>, column: &str) -> bool {
     match definition {
         Some(ViewDefinition::Table(table)) => {
             table.on.iter().flat_map(|(_, clause)| &clause.add).any(|(name, _)| name == column)

@@ -17,8 +17,10 @@ use everview_core::{
 
 use super::calendar::{Span, moment};
 use super::error::TileError;
-use super::{Divisor, TileSpec, TileTime};
+use super::filter::Narrowing;
+use super::{BoardFilter, Divisor, TileSpec, TileTime};
 use dating::Dating;
+pub(super) use dating::is_exact_time;
 
 /// Words in the names of columns whose values cannot be added up.
 const RATIOS: [&str; 5] = ["average", "avg", "mean", "median", "ratio"];
@@ -29,6 +31,10 @@ pub(super) struct TilePlan {
     /// The view that is read, and the name that qualifies its columns.
     pub(super) view: String,
     alias: String,
+    /// The view's `SELECT` over the rows that the board's filters keep, if that is read in its place.
+    recomputed: Option<String>,
+    /// The columns of the board's filters that do not reach it.
+    pub(super) ignored_filters: Vec<String>,
     pub(super) conditions: Vec<String>,
     pub(super) formula: Formula,
     /// The name of the column with the result.
@@ -78,6 +84,18 @@ pub(super) fn rollup(engine: &Engine, view: &str) -> Option<Rollup> {
     if let ViewDefinition::Query(sql) = definition(engine, view)? { Rollup::of(sql) } else { None }
 }
 
+/// Returns the columns by which a view groups; none if it has a row for each stream or event.
+pub(super) fn row_groups(engine: &Engine, name: &str) -> Vec<String> {
+    if let Some(rollup) = rollup(engine, name) {
+        let groups = rollup.columns.into_iter().filter(|it| it.kind == RollupKind::Group);
+        return groups.map(|column| column.name).collect();
+    }
+    let is_single = |part: &String| ["subject", "id", "position"].contains(&part.as_str());
+    let is_grouped = table(engine, name).is_some_and(|it| !it.key.iter().any(is_single));
+    let view = engine.view(name).filter(|_| is_grouped);
+    view.map(|view| view.columns()[..view.key_columns()].into()).unwrap_or_default()
+}
+
 /// Returns the expressions with which one part of a view's clauses, such as `add`, changes a column.
 pub(super) fn writes<'a>(
     table: &'a TableDefinition,
@@ -89,7 +107,7 @@ pub(super) fn writes<'a>(
 }
 
 /// Returns an expression so that it can be a part of another.
-fn enclosed(sql: &str) -> String {
+pub(super) fn enclosed(sql: &str) -> String {
     let is_word = sql.chars().all(|sign| sign.is_alphanumeric() || sign == '_');
     let after_comment = if sql.contains("--") { "\n" } else { "" };
     if is_word { sql.into() } else { format!("({sql}{after_comment})") }
@@ -105,6 +123,16 @@ impl Term {
 impl TilePlan {
     /// Plans the measure of a tile. [`TilePlan::date`] adds the time.
     pub(super) fn of(engine: &Engine, tile: &TileSpec) -> Result<Self, TileError> {
+        Self::filtered(engine, tile, &[])
+    }
+
+    /// Does the same for the rows that the filters of a board keep.
+    pub(super) fn filtered(
+        engine: &Engine,
+        tile: &TileSpec,
+        filters: &[BoardFilter],
+    ) -> Result<Self, TileError> {
+        let mut narrowing = Narrowing::new(engine, filters);
         let measure = &tile.measure;
         let view = view(engine, &measure.view)?;
         let group =
@@ -114,6 +142,8 @@ impl TilePlan {
         let mut plan = Self {
             view: measure.view.clone(),
             alias: measure.view.clone(),
+            recomputed: None,
+            ignored_filters: Vec::new(),
             conditions: Vec::new(),
             formula: Formula::Sum("1".into()),
             value_name: format!("{}{value_name}", if is_taken { "all_" } else { "" }),
@@ -123,6 +153,9 @@ impl TilePlan {
         let mut filter = String::from(tile.filter.trim());
         if let Some(rollup) = rollup(engine, &measure.view)
             && let Some(formula) = formula_below(&rollup, tile)
+            && (tile.needs_time()
+                || matches!(formula, Formula::Other(_))
+                || !filters.is_empty() && rollup.condition(&filter).is_ok())
         {
             filter = rollup
                 .condition(&filter)
@@ -133,6 +166,7 @@ impl TilePlan {
                 group.sql.clone_from(&column.sql);
             }
             plan.conditions.extend(rollup.filter.as_deref().map(enclosed));
+            plan.conditions.extend(narrowing.take_for_groups(&rollup));
             plan = Self { view: rollup.view, alias: rollup.alias, formula, ..plan };
         } else if let Some(name) = &measure.column {
             let sql = column(view, name)?;
@@ -148,6 +182,9 @@ impl TilePlan {
         if !filter.is_empty() {
             plan.conditions.push(sql_enclosed(&filter).ok_or(TileError::Parenthesis)?);
         }
+        plan.conditions.extend(narrowing.take_for_view(&plan.view, None));
+        plan.recomputed = narrowing.rewrite_view(&plan.view, 1);
+        plan.ignored_filters = narrowing.ignored_filters();
         Ok(plan)
     }
 
@@ -215,11 +252,11 @@ impl TilePlan {
         let mut items: Vec<String> = first.into_iter().chain(&self.group).map(Term::item).collect();
         let keys = ["1", "2"][..items.len()].join(", ");
         items.push(format!("{} AS {}", self.value(), sql_name(&self.value_name)));
-        let mut from = sql_name(&self.view);
+        let mut from = self.recomputed.as_deref().map_or_else(|| sql_name(&self.view), enclosed);
         if self.reads_changes() {
             from = format!("changes({from})");
         }
-        if self.alias != self.view {
+        if self.alias != self.view || self.recomputed.is_some() {
             from = format!("{from} AS {}", sql_name(&self.alias));
         }
         let mut lines = vec![format!("SELECT {}", items.join(",\n  ")), format!("FROM {from}")];
@@ -231,7 +268,7 @@ impl TilePlan {
     }
 }
 
-/// Returns the formula over the rows that a rollup reads, if the tile needs those and can use them.
+/// Returns the formula over the rows that a rollup reads, if the tile can use them.
 fn formula_below(rollup: &Rollup, tile: &TileSpec) -> Option<Formula> {
     let is_group = |name: &str| rollup.column(name).is_some_and(|it| it.kind == RollupKind::Group);
     let aggregate = |name: &str| rollup.column(name).filter(|_| !is_group(name));
@@ -252,7 +289,7 @@ fn formula_below(rollup: &Rollup, tile: &TileSpec) -> Option<Formula> {
             )),
         },
     };
-    (tile.needs_time() || matches!(formula, Formula::Other(_))).then_some(formula)
+    Some(formula)
 }
 
 /// Returns the formula that combines a column over rows as the view combines it over events.

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Outline, Period, TileContent, TileSpec, TileTime};
+use super::{BoardFilter, Outline, Period, TileContent, TileSpec, TileTime};
 use crate::session::WhyPage;
 
 /// A question about tiles.
@@ -49,9 +49,17 @@ pub enum TileQuestion {
         /// The limit, and who is told.
         threshold: Threshold,
     },
+    /// Returns all rows of a tile as CSV, also those for which it has no room.
+    Csv {
+        /// The tile.
+        tile: TileSpec,
+        /// The period that it shows.
+        #[serde(default)]
+        range: BoardRange,
+    },
 }
 
-/// The period that a board shows. Times are milliseconds since 1970.
+/// The period and the rows that a board shows. Times are milliseconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
@@ -67,6 +75,31 @@ pub struct BoardRange {
     pub zone: Option<String>,
     /// Without a zone, the minutes by which the calendar is ahead of UTC.
     pub ahead_minutes: i16,
+    /// A range in place of `period` and `within_ms`. It also limits totals and tables whose rows have a time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub span: Option<BoardSpan>,
+    /// The filters of all tiles.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub filters: Vec<BoardFilter>,
+}
+
+/// A range that is no period of the calendar.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[non_exhaustive]
+pub enum BoardSpan {
+    /// So many hours, up to the end of the present minute.
+    LastHours(u16),
+    /// So many days, of which the last is today.
+    LastDays(u16),
+    /// Two days, such as `2026-01-31`, and all between them.
+    Dates {
+        /// The first day.
+        first: String,
+        /// The last day.
+        last: String,
+    },
 }
 
 /// One of the figures that a tile shows.
@@ -79,7 +112,7 @@ pub enum TileFigure {
     Group(Option<String>),
     /// The figure of the column that begins at a time.
     Column(i64),
-    /// A cell of a query.
+    /// A cell of a query, or of a table that is computed anew.
     Cell {
         /// The index of its row.
         row: u32,
@@ -100,6 +133,24 @@ pub struct Threshold {
     pub limit: String,
     /// The URL of the webhook.
     pub url: String,
+    /// The title to post. With one, the webhook also gets the limit and the formatted value.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+}
+
+/// An alert that watches the figures of a tile.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[non_exhaustive]
+pub struct TileAlert {
+    /// The name of its view and its reaction.
+    pub name: String,
+    /// True for values above the limit, false for those below.
+    pub is_above: bool,
+    /// The limit as a decimal, in the numbers of the view.
+    pub limit: String,
+    /// The time to which the limit applies, such as `day`; none for a total.
+    pub period: Option<String>,
 }
 
 /// The answer to a [`TileQuestion`].
@@ -130,6 +181,8 @@ pub enum TileAnswer {
     Later,
     /// The reason why there is no answer, as a sentence.
     Problem(String),
+    /// The rows of a tile, after a line with the names of their columns.
+    Csv(String),
 }
 
 impl TileAnswer {
@@ -148,7 +201,7 @@ pub struct BoardReading {
     pub position: u64,
     /// The time that counts as now; none if there is no clock and no event has a time.
     pub now_ms: Option<i64>,
-    /// The length of the range.
+    /// The length of the range. With a span, the length of a column or of a step in a line.
     pub period: Period,
     /// The start of the range, and that of the next period.
     pub range_ms: Option<(i64, i64)>,
@@ -174,4 +227,19 @@ pub struct TileReading {
     /// Sentences about what its figures leave out.
     #[serde(default)]
     pub caveats: Vec<String>,
+    /// The columns of the board's filters that do not reach it.
+    #[serde(default)]
+    pub ignored_filters: Vec<String>,
+    /// The columns of a table or query by whose cells it can be filtered.
+    #[serde(default)]
+    pub filter_columns: Vec<String>,
+    /// True if a table is computed anew from fewer rows, so that its cells are not those of its view.
+    #[serde(default)]
+    pub is_recomputed: bool,
+    /// The columns by which its view groups. An average or median is one of these groups.
+    #[serde(default)]
+    pub row_groups: Vec<String>,
+    /// Its alerts.
+    #[serde(default)]
+    pub alerts: Vec<TileAlert>,
 }

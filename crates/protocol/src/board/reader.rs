@@ -1,6 +1,7 @@
 //! Computes what tiles show, by running their `SELECT`s.
 
 mod chart;
+mod range;
 mod selects;
 mod table;
 mod why;
@@ -13,11 +14,11 @@ use everview_core::{Engine, Timestamp};
 
 use super::calendar::{Calendar, Grain, Span};
 use super::error::TileError;
-use super::plan::TilePlan;
+use super::plan::{TilePlan, row_groups};
 use super::times::{log_sample, time_at, usual_span};
 use super::{
-    BoardRange, BoardReading, BoardsError, Kind, MOST_TILES, Outline, Period, TileAnswer,
-    TileContent, TileQuestion, TileReading, TileSpec, alert,
+    BoardFilter, BoardRange, BoardReading, BoardSpan, BoardsError, Kind, MAX_FILTERS, MOST_TILES,
+    Outline, Period, TileAnswer, TileContent, TileQuestion, TileReading, TileSpec, TileTime, alert,
 };
 use selects::OpenSelects;
 pub(super) use selects::STEP_ROWS;
@@ -42,8 +43,9 @@ const BUDGET: u64 = 256 << 20;
 /// ```
 #[derive(Debug)]
 pub struct TileReader {
-    of_tiles: OpenSelects,
-    of_why: OpenSelects,
+    tiles: OpenSelects,
+    why: OpenSelects,
+    csv: OpenSelects,
 }
 
 impl Default for TileReader {
@@ -69,6 +71,8 @@ pub(super) struct Pass<'a> {
     pub(super) calendar: Calendar,
     pub(super) period: Period,
     times: Option<Times>,
+    chosen_span: Option<BoardSpan>,
+    filters: Vec<BoardFilter>,
     is_complete: bool,
     /// The `SELECT` to show for the tile that is being read.
     shown_sql: String,
@@ -79,7 +83,11 @@ pub(super) struct Pass<'a> {
 impl TileReader {
     /// Creates a reader each of whose `SELECT`s may take so many bytes. A tile has up to three.
     pub const fn with_budget(bytes: u64) -> Self {
-        Self { of_tiles: OpenSelects::new(bytes), of_why: OpenSelects::new(bytes) }
+        Self {
+            tiles: OpenSelects::new(bytes),
+            why: OpenSelects::new(bytes),
+            csv: OpenSelects::new(bytes),
+        }
     }
 
     /// Answers a question at the playhead. Once `is_due` returns true, large views are not read any further, and the
@@ -95,17 +103,25 @@ impl TileReader {
                 Ok(TileAnswer::Outline(Outline::of(engine, *is_live, clock_ms.map(in_calendar))))
             }
             TileQuestion::Read { tiles, range } => {
-                Pass::new(engine, &mut self.of_tiles, range, is_due).and_then(|it| it.read(tiles))
+                Pass::new(engine, &mut self.tiles, range, is_due).and_then(|it| it.read(tiles))
             }
-            TileQuestion::Why { tile, range, figure } => {
-                self.aside(engine, range, is_due).and_then(|mut it| it.why(tile, figure))
-            }
-            TileQuestion::Alert { tile, range, threshold } => self
+            TileQuestion::Why { tile, range, figure } => self
                 .aside(engine, range, is_due)
-                .and_then(|it| alert::of_tile(&it, tile, threshold)),
+                .and_then(|mut it| it.why(&it.in_range(tile), figure)),
+            TileQuestion::Alert { tile, range, threshold } => self
+                .aside(engine, &BoardRange { span: None, ..range.clone() }, is_due)
+                .and_then(|mut it| alert::of_tile(&mut it, tile, threshold)),
+            TileQuestion::Csv { tile, range } => {
+                let csv = Pass::new(engine, &mut self.csv, range, is_due)
+                    .and_then(|mut it| it.csv(&it.in_range(tile)));
+                if csv != Err(TileError::Later) {
+                    self.csv.close_unused();
+                }
+                csv
+            }
         };
         if matches!(question, TileQuestion::Read { tiles, .. } if tiles.is_empty()) {
-            self.of_why.close_unused();
+            self.why.close_unused();
         }
         answer.unwrap_or_else(Into::into)
     }
@@ -117,7 +133,7 @@ impl TileReader {
         range: &BoardRange,
         is_due: &'a mut dyn FnMut() -> bool,
     ) -> Result<Pass<'a>, TileError> {
-        Pass::new(engine, &mut self.of_why, range, is_due)
+        Pass::new(engine, &mut self.why, range, is_due)
     }
 }
 
@@ -145,12 +161,15 @@ impl<'a> Pass<'a> {
         range: &BoardRange,
         is_due: &'a mut dyn FnMut() -> bool,
     ) -> Result<Self, TileError> {
+        if MAX_FILTERS < range.filters.len() {
+            return Err(TileError::Filters);
+        }
         let calendar = Calendar::of(range)?;
         let log = engine.log();
         let suited = || usual_span(log_sample(log)).map(|it| Period::of_span(it.to - it.from));
-        let period = range.period.or_else(suited).unwrap_or_default();
+        let mut period = range.period.or_else(suited).unwrap_or_default();
         let time = |position| range.clock_ms.map(in_calendar).or_else(|| time_at(log, position));
-        let times = time(engine.position()).zip(time(log.head())).map(|(now, last)| {
+        let mut times = time(engine.position()).zip(time(log.head())).map(|(now, last)| {
             let within = range.within_ms.map_or(now, in_calendar);
             Times {
                 now,
@@ -158,6 +177,10 @@ impl<'a> Pass<'a> {
                 range: calendar.around(Grain::Period(period), within),
             }
         });
+        if let Some((times, span)) = times.as_mut().zip(range.span.as_ref()) {
+            times.range = range::bounds(span, &calendar, times.now)?;
+            period = range::step(times.range);
+        }
         Ok(Self {
             engine,
             selects,
@@ -165,6 +188,8 @@ impl<'a> Pass<'a> {
             calendar,
             period,
             times,
+            chosen_span: range.span.clone(),
+            filters: range.filters.clone(),
             is_complete: true,
             shown_sql: String::new(),
             caveats: Vec::new(),
@@ -176,7 +201,11 @@ impl<'a> Pass<'a> {
     }
 
     pub(super) fn plan(&self, tile: &TileSpec) -> Result<TilePlan, TileError> {
-        TilePlan::of(self.engine, tile)?.date(self.engine, tile, &self.calendar)
+        TilePlan::filtered(self.engine, tile, &self.filters)?.date(
+            self.engine,
+            tile,
+            &self.calendar,
+        )
     }
 
     fn read(mut self, tiles: &[TileSpec]) -> Result<TileAnswer, TileError> {
@@ -194,31 +223,50 @@ impl<'a> Pass<'a> {
         }))
     }
 
-    fn reading(&mut self, tile: &TileSpec) -> TileReading {
-        let plan = tile.needs_time().then(|| TilePlan::of(self.engine, tile).ok()).flatten();
-        let times: Vec<_> = plan.map(|plan| plan.times(self.engine, tile)).unwrap_or_default();
-        let chosen = tile.time.as_ref().or(times.first()).filter(|_| tile.needs_time()).cloned();
-        let content = match tile.kind {
+    fn content(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
+        match tile.kind {
             Kind::Number => self.number(tile),
             Kind::Lines => self.lines(tile),
             Kind::Columns => self.columns(tile),
             Kind::Bars => self.bars(tile),
-            Kind::Table => self.table(tile),
-            Kind::Query => self.query(tile),
-        };
-        let content = content.unwrap_or_else(|error| match error {
+            Kind::Table | Kind::Query => self.table(tile),
+        }
+    }
+
+    fn reading(&mut self, saved: &TileSpec) -> TileReading {
+        let tile = &self.in_range(saved);
+        let content = self.content(tile).unwrap_or_else(|error| match error {
             TileError::Later => TileContent::Later,
             error => TileContent::Problem(error.to_string()),
         });
         self.note_refused(tile);
-        let caveats = core::mem::take(&mut self.caveats);
-        TileReading {
+        let mut reading = TileReading {
             content,
             sql: core::mem::take(&mut self.shown_sql),
-            time: chosen,
-            times,
-            caveats,
+            time: None,
+            times: Vec::new(),
+            caveats: core::mem::take(&mut self.caveats),
+            ignored_filters: Vec::new(),
+            filter_columns: Vec::new(),
+            is_recomputed: false,
+            row_groups: row_groups(self.engine, &tile.measure.view),
+            alerts: alert::alerts_of(self, saved),
+        };
+        if let TileContent::Table(table) = &reading.content
+            && let Ok(plan) = self.table_plan(tile)
+        {
+            reading.filter_columns = self.filter_columns(tile, table);
+            reading.time = plan.time_column.map(TileTime::Column);
+            reading.ignored_filters = plan.ignored_filters;
+            reading.is_recomputed = plan.is_recomputed;
+        } else if let Ok(plan) = TilePlan::filtered(self.engine, tile, &self.filters) {
+            if tile.needs_time() {
+                reading.times = plan.times(self.engine, tile);
+                reading.time = tile.time.as_ref().or(reading.times.first()).cloned();
+            }
+            reading.ignored_filters = plan.ignored_filters;
         }
+        reading
     }
 
     /// Notes the events up to the playhead that the views of a tile have in quarantine.

@@ -128,7 +128,7 @@ impl TileReader {
             }),
             TileAnswer::Why { why, .. } => BoardAnswer::Explanation(explanation(&why)),
             TileAnswer::Problem(problem) => BoardAnswer::Problem(problem),
-            TileAnswer::Later | TileAnswer::Alert { .. } => {
+            TileAnswer::Later | TileAnswer::Alert { .. } | TileAnswer::Csv(_) => {
                 BoardAnswer::Problem(TileError::Later.to_string())
             }
         }

@@ -94,6 +94,16 @@ impl TileSpec {
         self.measure.by.as_deref().filter(|_| matches!(self.kind, Kind::Lines | Kind::Bars))
     }
 
+    /// Returns its own unit, or the one that the name of its column suggests.
+    pub fn shown_unit(&self) -> Unit {
+        self.unit.or(self.measure.column.as_deref().map(Unit::of_column)).unwrap_or_default()
+    }
+
+    /// Returns true if it is a query that names a bound of the range.
+    pub fn names_range(&self) -> bool {
+        self.kind == Kind::Query && (self.sql.contains(":from") || self.sql.contains(":to"))
+    }
+
     /// Returns true if it puts rows into periods.
     pub fn needs_time(&self) -> bool {
         match self.kind {

@@ -25,20 +25,23 @@ pub(in crate::board) struct Dating {
     form: TimeForm,
 }
 
+/// Returns true if a column with times is neither rounded nor moves on.
+pub(in crate::board) fn is_exact_time(engine: &Engine, view: View<'_>, name: &String) -> bool {
+    // A key such as `date(time)` knows neither hours nor time zones.
+    let is_rounded = table(engine, view.name())
+        .is_some_and(|it| it.key.iter().any(|part| part.contains('(')))
+        && view.columns()[..view.key_columns()].contains(name);
+    !is_rounded && !MOVING.iter().any(|word| name.to_lowercase().contains(word))
+}
+
 impl TilePlan {
     /// Returns the times by which it can group, the most suitable first.
     pub(in crate::board) fn times(&self, engine: &Engine, tile: &TileSpec) -> Vec<TileTime> {
         let Some(view) = engine.view(&self.view) else { return Vec::new() };
         let table = table(engine, &self.view);
-        let has_computed_key = table.is_some_and(|it| it.key.iter().any(|part| part.contains('(')));
-        // A key such as `date(time)` knows neither hours nor time zones.
-        let is_exact = |name: &String| {
-            let is_rounded =
-                has_computed_key && view.columns()[..view.key_columns()].contains(name);
-            !is_rounded && !MOVING.iter().any(|word| name.to_lowercase().contains(word))
-        };
         let names = time_columns(view, None).into_iter().map(|column| column.name);
-        let (exact, others): (Vec<_>, Vec<_>) = names.partition(is_exact);
+        let (exact, others): (Vec<_>, Vec<_>) =
+            names.partition(|name| is_exact_time(engine, view, name));
         let summed = view.columns().iter().find(|name| {
             matches!(&self.formula, Formula::Sum(sql) | Formula::Ratio(sql, _) if *sql == sql_name(name))
         });
@@ -84,8 +87,7 @@ impl TilePlan {
                 let found = time_columns(view, Some(name)).into_iter().find(|it| it.name == *name);
                 let TimeColumn { form, .. } =
                     found.ok_or_else(|| TileError::NotTimes(name.clone()))?;
-                let sql = if form == TimeForm::Moment { sql } else { calendar.moment_sql(&sql) };
-                Dating { time: chosen, sql, form }
+                Dating { time: chosen, sql: calendar.moment_sql(&sql, form), form }
             }
         };
         Ok(Self { dating: Some(dating), ..self })

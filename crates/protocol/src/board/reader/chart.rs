@@ -61,6 +61,7 @@ impl Pass<'_> {
         // A period that has just begun would leave the chart almost empty.
         let is_young = (range.from..range.from + self.period.length_ms() / 4).contains(&now);
         Ok(Some(match (tile.kind, tile.reach) {
+            _ if self.chosen_span.is_some() => range,
             (Kind::Columns, _) => ending(COLUMNS, range.from),
             (Kind::Lines, Reach::Period) if is_young => ending(2, range.from),
             (Kind::Lines, Reach::Total | Reach::EachPeriod) => ending(PERIODS, last),
@@ -76,7 +77,7 @@ impl Pass<'_> {
     ) -> Result<TilePlan, TileError> {
         let plan = self.plan(tile)?;
         let Some(span) = span else { return Ok(plan) };
-        plan.period(&self.calendar, Grain::Period(self.period))?;
+        plan.period(&self.calendar, self.bounds_grain())?;
         Ok(match tile.reach {
             Reach::Total if !plan.is_sum() => return Err(TileError::NoRunningTotal),
             Reach::Total => plan.before(span.to),
@@ -154,14 +155,20 @@ impl Pass<'_> {
             return Ok(TileContent::Number { line, earlier: None, before: Vec::new() });
         };
         let plan = self.plan(tile)?;
-        let grain = Grain::within(self.period);
+        let grain = self.inner_grain();
         let now = self.times()?.now.min(range.to);
-        let mut previous = self.calendar.around(Grain::Period(self.period), range.from - 1);
-        let both = plan.within(Span { from: previous.from, to: range.to });
+        let mut previous = match self.chosen_span {
+            Some(_) => Span { from: self.earlier(range, range.from), to: range.from },
+            None => self.calendar.around(Grain::Period(self.period), range.from - 1),
+        };
+        // If the range begins within a step of the curve, that step would mix its rows with earlier ones.
+        let has_earlier_curve = self.calendar.start(grain, range.from) == range.from;
+        let from = if has_earlier_curve { previous.from } else { range.from };
+        let both = plan.within(Span { from, to: range.to });
         if now < range.to {
             // Each new bound starts the SELECT anew, so it moves on by whole minutes or seconds.
             let step = grain.length_ms().min(Period::Minute.length_ms());
-            let then = self.calendar.earlier(self.period, now);
+            let then = self.earlier(range, now);
             previous.to = (then - then.rem_euclid(step) + step).clamp(previous.from, previous.to);
         }
         // The number stands also without its comparison and its curves.
@@ -179,7 +186,7 @@ impl Pass<'_> {
         let curve = |span, last| Some(self.curve(&plan, values.as_ref()?, span, last));
         let value = value?;
         let points = curve(Span { from: range.from, to: now }, value).unwrap_or_default();
-        let mut before = curve(previous, earlier).unwrap_or_default();
+        let mut before = curve(previous, earlier).filter(|_| has_earlier_curve).unwrap_or_default();
         for (time, _) in &mut before {
             *time = (*time + range.from - previous.from).min(now);
         }
@@ -193,7 +200,7 @@ impl Pass<'_> {
 
     /// Returns the small curve of a number. That of a sum rises to `last`.
     fn curve(&self, plan: &TilePlan, values: &Values, span: Span, last: Option<f64>) -> Vec<Point> {
-        let starts = self.calendar.starts(Grain::within(self.period), span);
+        let starts = self.calendar.starts(self.inner_grain(), span);
         let value = |start| values.get(&start).copied().flatten();
         if !plan.is_sum() {
             return starts.filter_map(|start| Some((start, value(start)?))).collect();
@@ -221,7 +228,7 @@ impl Pass<'_> {
         let mut groups = self.periods(&plan, &self.periods_sql(&plan, grain, tile.reach)?)?;
         let now = self.times()?.now;
         let starts = || groups.values().flat_map(Values::keys).copied();
-        if tile.reach != Reach::Period {
+        if tile.reach != Reach::Period && self.chosen_span.is_none() {
             span.from = starts().min().unwrap_or(self.calendar.start(grain, now)).max(span.from);
         }
         let drawn = Span { from: span.from, to: (starts().fold(now, i64::max) + 1).min(span.to) };
@@ -256,7 +263,7 @@ impl Pass<'_> {
     /// Returns the time that each point, column or figure of a tile covers.
     pub(in crate::board) fn grain(&self, tile: &TileSpec) -> Grain {
         let is_within = tile.kind == Kind::Lines && tile.reach == Reach::Period;
-        if is_within { Grain::within(self.period) } else { Grain::Period(self.period) }
+        if is_within { self.inner_grain() } else { Grain::Period(self.period) }
     }
 
     pub(super) fn columns(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
@@ -267,12 +274,13 @@ impl Pass<'_> {
         self.shown_sql.clone_from(&sql);
         self.note_undated(tile)?;
         let values = self.periods(&plan, &sql)?.remove(&Value::Null).unwrap_or_default();
-        span.from = values.keys().next().map_or(span.from, |first| span.from.max(*first));
+        if self.chosen_span.is_none() {
+            span.from = values.keys().next().map_or(span.from, |first| span.from.max(*first));
+        }
         let starts: Vec<i64> = self.calendar.starts(grain, span).collect();
-        let columns =
-            filled(values, &starts, &plan, tile.reach).into_iter().map(|(start, value)| {
-                (start, self.figure(tile, Some(self.calendar.around(grain, start)), value))
-            });
+        let columns = filled(values, &starts, &plan, tile.reach)
+            .into_iter()
+            .map(|(start, value)| (start, self.figure(tile, Some(self.column_span(start)), value)));
         Ok(TileContent::Columns(columns.collect()))
     }
 

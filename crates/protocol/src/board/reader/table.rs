@@ -1,17 +1,39 @@
-//! The first rows of a view or of a query.
+//! The first rows of a view or of a query, and all rows of a tile as CSV.
 
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use alloc::{format, vec};
 
-use everview_core::{Found, Selection, Value, sql_name};
+use everview_core::{Found, Row, Selection, Value, sql_enclosed, sql_name, write_csv};
 
 use super::Pass;
 use crate::board::error::TileError;
+use crate::board::filter::{Narrowing, Restriction};
 use crate::board::plan::{column, view};
-use crate::board::{Size, TableRow, TileContent, TileSpec, TileTable};
+use crate::board::times::time_of;
+use crate::board::{
+    BoardFilter, Kind, Size, TableRow, TileAnswer, TileContent, TileSpec, TileTable, Unit,
+};
 use crate::inquiry::key::text_from_key;
 use crate::inquiry::rows::text;
+use crate::inquiry::saved::without_formulas;
+
+/// The most rows and bytes of a CSV file.
+const MAX_CSV_ROWS: usize = 100_000;
+const MAX_CSV_BYTES: usize = 32_000_000;
+
+/// The last words in the names of columns whose numbers name something.
+const ID_WORDS: [&str; 9] = ["id", "no", "nr", "number", "code", "zip", "sku", "invoice", "year"];
+
+/// The rows of a table or query, as far as the board's filters and span keep them.
+pub(super) struct TablePlan {
+    pub(super) selection: Selection,
+    /// The same as a `SELECT`.
+    pub(super) sql: String,
+    pub(super) is_recomputed: bool,
+    pub(super) time_column: Option<String>,
+    pub(super) ignored_filters: Vec<String>,
+}
 
 /// Returns the number of rows for which a tile has room.
 pub(super) const fn room(size: Size) -> usize {
@@ -22,10 +44,30 @@ pub(super) const fn room(size: Size) -> usize {
     }
 }
 
+/// Returns true if a column has ids or groups, which are no quantities even if they are written with digits.
+fn is_label(found: &Found, index: usize) -> bool {
+    let names = found.columns.names();
+    let name = &names[index];
+    let last_word = name.rsplit(['_', ' ']).next().unwrap_or(name).to_lowercase();
+    let is_id = ID_WORDS.contains(&last_word.as_str()) && !name.contains("per_")
+        || ["Id", "ID", "No"].iter().any(|end| name.ends_with(end));
+    let column_of_key = |part: usize| {
+        (0..names.len()).find(|at| {
+            found.keys.iter().zip(&found.rows).all(|(key, row)| key.get(part) == row.get(*at))
+        })
+    };
+    let key_parts = found.keys.first().map_or(0, |key| key.len());
+    Unit::of_column(name) == Unit::Plain
+        && (is_id || (0..key_parts).any(|part| column_of_key(part) == Some(index)))
+}
+
 fn table_of(found: &Found) -> TileTable {
     let columns = found.columns.names().iter().enumerate().map(|(index, name)| {
         let first = found.rows.iter().map(|row| &row[index]).find(|cell| !cell.is_null());
-        (name.clone(), matches!(first, Some(Value::Int(_) | Value::Decimal(_))))
+        (
+            name.clone(),
+            matches!(first, Some(Value::Int(_) | Value::Decimal(_))) && !is_label(found, index),
+        )
     });
     let rows = found.keys.iter().zip(&found.rows).map(|(key, row)| TableRow {
         key: text_from_key(key),
@@ -40,27 +82,69 @@ fn table_of(found: &Found) -> TileTable {
 }
 
 impl Pass<'_> {
-    /// Returns the rows with the largest values in the column of a tile, or else the first ones.
-    pub(super) fn table(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
-        let name = &tile.measure.view;
-        let view = view(self.engine, name)?;
-        // A selection of the view gives the rows of this SELECT without copying all others.
-        let mut selection = Selection::new(name).limit(room(tile.size)).counted();
-        let mut lines: Vec<String> = vec![format!("SELECT * FROM {}", sql_name(name))];
-        if !tile.filter.trim().is_empty() {
-            selection = selection.filter(&tile.filter);
-            lines.push(format!("WHERE {}", tile.filter.trim()));
+    /// Plans a query, or the rows of a view with the largest values in the column of a tile.
+    pub(super) fn table_plan(&self, tile: &TileSpec) -> Result<TablePlan, TileError> {
+        let mut narrowing = Narrowing::new(self.engine, &self.filters);
+        if self.chosen_span.is_some()
+            && !tile.names_range()
+            && let Some(times) = self.times
+        {
+            narrowing.pending.push(Restriction::Range(&self.calendar, times.range));
         }
-        if let Some(sorted) = &tile.measure.column {
-            let order = column(view, sorted)? + " DESC";
-            lines.push(format!("ORDER BY {order}"));
+        let name = &tile.measure.view;
+        let mut conditions = Vec::new();
+        let mut order = None;
+        let select = if tile.kind == Kind::Table {
+            let view = view(self.engine, name)?;
+            if !tile.filter.trim().is_empty() {
+                conditions.push(sql_enclosed(tile.filter.trim()).ok_or(TileError::Parenthesis)?);
+            }
+            if let Some(sorted) = &tile.measure.column {
+                order = Some(column(view, sorted)? + " DESC");
+            }
+            conditions.extend(narrowing.take_for_view(name, None));
+            narrowing.rewrite_view(name, 1)
+        } else if tile.sql.trim().is_empty() {
+            return Err(TileError::NoSelect);
+        } else {
+            narrowing.rewrite_select(&tile.sql, 0).or_else(|| Some(tile.sql.clone()))
+        };
+        let mut selection = match &select {
+            Some(select) => self.selection(select, room(tile.size)),
+            // A selection of the view gives its first rows without copying all others.
+            None => Selection::new(name).limit(room(tile.size)).counted(),
+        };
+        let mut sql = match &select {
+            Some(select) if conditions.is_empty() && order.is_none() => select.clone(),
+            Some(select) => format!("SELECT * FROM ({select})"),
+            None => format!("SELECT * FROM {}", sql_name(name)),
+        };
+        if !conditions.is_empty() {
+            let all = conditions.join("\n  AND ");
+            sql = format!("{sql}\nWHERE {all}");
+            selection = selection.filter(all);
+        }
+        if let Some(order) = order {
+            sql = format!("{sql}\nORDER BY {order}");
             selection = selection.order(order);
         }
-        self.shown_sql = lines.join("\n");
-        let found = self.find(&selection, &tile.filter)?;
+        Ok(TablePlan {
+            selection,
+            sql,
+            is_recomputed: select.is_some(),
+            ignored_filters: narrowing.ignored_filters(),
+            time_column: narrowing.time_column,
+        })
+    }
+
+    pub(super) fn table(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
+        let name = &tile.measure.view;
+        let plan = self.table_plan(tile)?;
+        self.shown_sql.clone_from(&plan.sql);
+        let found = self.find(&plan.selection, &plan.sql)?;
         let mut table = table_of(&found);
         let position = self.engine.position();
-        if self.engine.log().base() < position {
+        if !plan.is_recomputed && self.engine.log().base() < position {
             let last = self.engine.diff(name, position.previous(), position);
             let last = last.map_err(|error| TileError::of_select("", error))?;
             for (key, shown) in found.keys.iter().zip(&mut table.rows) {
@@ -72,12 +156,49 @@ impl Pass<'_> {
         Ok(TileContent::Table(table))
     }
 
-    /// Returns the first rows of a query, whose text takes the room of two.
-    pub(super) fn query(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
-        if tile.sql.trim().is_empty() {
-            return Err(TileError::NoSelect);
+    /// Returns the columns with names or ids on which a filter would reach the tile itself.
+    pub(super) fn filter_columns(&self, tile: &TileSpec, table: &TileTable) -> Vec<String> {
+        let is_reached = |name: &str| {
+            let filters = [BoardFilter::new(name, "")];
+            let mut narrowing = Narrowing::new(self.engine, &filters);
+            if tile.kind == Kind::Table {
+                return !narrowing.take_for_view(&tile.measure.view, None).is_empty();
+            }
+            // The cells of `upper(city) AS city` are not those of the view.
+            let is_computed =
+                tile.sql.to_lowercase().contains(&format!(" as {}", name.to_lowercase()));
+            !is_computed && narrowing.rewrite_select(&tile.sql, 0).is_some()
+        };
+        let has_times = |index: usize| {
+            table.rows.iter().any(|row| time_of(&Value::text(&row.cells[index])).is_some())
+        };
+        let columns = table.columns.iter().enumerate();
+        let columns = columns.filter(|(index, (name, is_number))| {
+            !is_number && !has_times(*index) && is_reached(name)
+        });
+        columns.map(|(_, (name, _))| name.clone()).collect()
+    }
+
+    pub(super) fn csv(&mut self, tile: &TileSpec) -> Result<TileAnswer, TileError> {
+        let found = if matches!(tile.kind, Kind::Table | Kind::Query) {
+            let plan = self.table_plan(tile)?;
+            let selection = plan.selection.limit(MAX_CSV_ROWS);
+            self.find(&selection, &plan.sql)?
+        } else {
+            self.content(tile)?;
+            self.select(&self.shown_sql.clone(), MAX_CSV_ROWS)?
+        };
+        if Some(MAX_CSV_ROWS) < found.matching {
+            return Err(TileError::CsvSize { unit: "rows", max: MAX_CSV_ROWS });
         }
-        self.shown_sql.clone_from(&tile.sql);
-        Ok(TileContent::Table(table_of(&self.select(&tile.sql, room(tile.size).max(3) - 2)?)))
+        let names: Row = found.columns.names().iter().map(|name| Value::text(name)).collect();
+        let mut csv = String::new();
+        for row in [&names].into_iter().chain(&found.rows) {
+            write_csv(&without_formulas(row), &mut csv);
+            if MAX_CSV_BYTES < csv.len() {
+                return Err(TileError::CsvSize { unit: "bytes", max: MAX_CSV_BYTES });
+            }
+        }
+        Ok(TileAnswer::Csv(csv))
     }
 }

@@ -4,11 +4,10 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::{Position, Timestamp, Value};
+use everview_core::{Position, Selection, Timestamp, Value};
 
-use super::table::room;
+use super::table::{TablePlan, room};
 use super::{Pass, in_calendar};
-use crate::board::calendar::Grain;
 use crate::board::error::TileError;
 use crate::board::plan::{Formula, Term, TilePlan};
 use crate::board::{Size, TileAnswer, TileFigure, TileSpec};
@@ -30,11 +29,12 @@ impl Pass<'_> {
     ) -> Result<TileAnswer, TileError> {
         let plan = match figure {
             TileFigure::Cell { row, column } => {
-                let why = self.rows_behind(&tile.sql, *row as usize, column)?;
-                return Ok(TileAnswer::Why { sql: tile.sql.clone(), why });
+                let TablePlan { selection, sql, .. } = self.table_plan(tile)?;
+                let why = self.rows_behind(selection, &sql, *row as usize, column)?;
+                return Ok(TileAnswer::Why { sql, why });
             }
             TileFigure::Column(start) => {
-                let span = self.calendar.around(Grain::Period(self.period), in_calendar(*start));
+                let span = self.column_span(in_calendar(*start));
                 self.plan_in(tile, Some(span))?.ungrouped()
             }
             TileFigure::Group(group) => {
@@ -45,7 +45,7 @@ impl Pass<'_> {
         let mut why = if plan.reads_changes() {
             self.events_behind(&plan)?
         } else {
-            self.rows_behind(&sql, 0, &plan.value_name)?
+            self.rows_behind(self.selection(&sql, 1), &sql, 0, &plan.value_name)?
         };
         if plan.is_sum() && why.value == text(&Value::Null) {
             why.value = "0".into();
@@ -79,8 +79,14 @@ impl Pass<'_> {
         }
     }
 
-    fn rows_behind(&mut self, sql: &str, row: usize, column: &str) -> Result<WhyPage, TileError> {
-        let selection = self.selection(sql, room(Size::Large)).explained();
+    fn rows_behind(
+        &mut self,
+        selection: Selection,
+        sql: &str,
+        row: usize,
+        column: &str,
+    ) -> Result<WhyPage, TileError> {
+        let selection = selection.limit(room(Size::Large)).explained();
         let found = self.find(&selection, sql)?;
         let key = found.keys.get(row).ok_or(TileError::Gone)?;
         let list = self.selects.list(&selection).ok_or(TileError::Gone)?;

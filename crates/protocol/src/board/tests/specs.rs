@@ -273,3 +273,124 @@ fn a_running_total_says_that_it_lacks_events_without_a_time() {
     assert_eq!(shown["content"]["columns"][1][1]["value"], 5426.0);
     assert_eq!(shown["caveats"], json!(["Without the part that has no time."]));
 }
+
+fn reading(more_views: &str, tile: &Value, range: &Value) -> Value {
+    let question =
+        serde_json::from_value(json!({ "read": { "tiles": [tile], "range": range } })).unwrap();
+    json!(TileReader::default().answer(&mut engine(more_views), &question, &mut || false))["reading"]["tiles"][0].take()
+}
+
+/// Returns the name and the definitions of an alert for values above a limit.
+fn alert(tile: &Value, limit: &str, title: &str) -> [String; 2] {
+    let threshold =
+        json!({ "is_above": true, "limit": limit, "url": "http://localhost/told", "title": title });
+    let answer =
+        ask(json!({ "alert": { "tile": tile, "range": berlin(), "threshold": threshold } }));
+    ["name", "toml"]
+        .map(|field| answer["alert"][field].as_str().unwrap_or_else(|| panic!("{answer}")).into())
+}
+
+#[test]
+fn an_alert_posts_its_title_its_limit_and_its_formatted_value() {
+    for (unit, limit, limit_text, value_text) in [
+        ("euro_cents", "5", "€0.05", "€54.26"),
+        ("dollar", "-1000000.999", "−$1,000,001.00", "$5,426.00"),
+        ("plain", "0", "0", "5,426"),
+        ("share", "0.125", "12.5 %", "542,600 %"),
+        ("milliseconds", "100", "0.1 s", "5.426 s"),
+        ("plain", "-9000000000000000000", "−9000000000000000000", "5,426"),
+    ] {
+        let [name, toml] =
+            alert(&tile("sales", "cents", json!({ "unit": unit })), limit, "Ann's \"till\"");
+        let row = engine(&toml).view(&name).unwrap().rows().next().unwrap();
+        let cells: Vec<_> = row.iter().map(ToString::to_string).collect();
+        assert_eq!(
+            cells,
+            ["Ann's \"till\"", limit, &format!("above {limit_text}"), "5426", value_text]
+        );
+    }
+}
+
+#[test]
+fn an_alert_shows_on_the_tile_whose_figures_it_watches_and_on_no_other() {
+    let tiles = [
+        tile("sales", "cents", json!({})),
+        tile("sales", "cents", json!({ "filter": "cents > 5" })),
+        tile("sales", "cents", json!({ "reach": "period" })),
+        tile("sales", "cents", json!({ "reach": "period", "time": { "column": "day" } })),
+        tile(
+            "sales",
+            "cents",
+            json!({ "reach": "period", "kind": "bars", "measure": { "by": "till" } }),
+        ),
+        tile("tills", "cents", json!({ "reach": "period" })),
+        tile(
+            "tills",
+            "cents",
+            json!({ "reach": "period", "kind": "bars", "measure": { "by": "subject" } }),
+        ),
+    ];
+    let elsewhere =
+        json!({ "span": { "last_days": 7 }, "filters": [{ "column": "till", "value": "a" }] });
+    for (watched, title) in tiles.iter().flat_map(|tile| [(tile, ""), (tile, "day > 1")]) {
+        let [name, toml] = alert(watched, "-2.5", title);
+        let period = watched.get("reach").map(|_| "day");
+        let expected = json!({ "name": name, "is_above": true, "limit": "-2.5", "period": period });
+        for tile in &tiles {
+            let expected = Vec::from_iter((tile == watched).then_some(&expected));
+            assert_eq!(
+                reading(&toml, tile, &elsewhere)["alerts"],
+                json!(expected),
+                "{tile} {toml}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_filter_reaches_a_query_or_is_named_as_ignored() {
+    let range = json!({ "filters": [{ "column": "till", "value": "a" }] });
+    for (sql, expected, is_reached) in [
+        ("SELECT SUM(cents) FROM \"sales\" -- all", "33", true),
+        ("SELECT COUNT(*) FROM sales WHERE(cents IS DISTINCT FROM 1)LIMIT 1;", "2", true),
+        ("SELECT MAX(best) FROM tills, sales AS s WHERE s.till = subject", "30", true),
+        ("SELECT COUNT(*) AS sales FROM tills", "2", false),
+        ("WITH sales AS (SELECT 1 AS n) SELECT n FROM sales", "1", false),
+        ("SELECT COUNT(*) FROM sales UNION ALL SELECT 7", "6", false),
+    ] {
+        let tile = json!({ "kind": "query", "sql": sql });
+        assert_eq!(shown(&tile, &range), expected, "{sql}");
+        assert_eq!(reading("", &tile, &range)["ignored_filters"] == json!([]), is_reached, "{sql}");
+    }
+}
+
+#[test]
+fn a_filter_means_the_groups_of_a_view_and_never_its_sums() {
+    let total = |column, value| {
+        shown(
+            &tile("by_till", "cents", json!({})),
+            &json!({ "filters": [{ "column": column, "value": value }] }),
+        )
+    };
+    assert_eq!(total("till", "A"), "33");
+    assert_eq!(total("cents", "30"), "30");
+}
+
+#[test]
+fn ids_and_groups_are_no_numbers() {
+    let sql =
+        "SELECT cents + 9 AS size, MAX(cents) AS order_id, COUNT(*) AS n FROM sales GROUP BY 1";
+    let shown = reading("", &json!({ "kind": "query", "sql": sql }), &berlin());
+    assert_eq!(
+        shown["content"]["table"]["columns"],
+        json!([["size", false], ["order_id", false], ["n", true]])
+    );
+}
+
+#[test]
+fn a_span_may_be_the_whole_calendar_and_is_refused_if_it_is_none() {
+    let dates = |first| json!({ "span": { "dates": { "first": first, "last": "0000-01-01" } } });
+    assert_eq!(shown(&tile("sales", "cents", json!({})), &dates("9999-12-31")), "5426 0");
+    let answer = ask(json!({ "read": { "tiles": [], "range": dates("2026-02-30") } }));
+    assert_eq!(answer["problem"], "Expected a date such as 2026-01-31, found `2026-02-30`.");
+}

@@ -2,6 +2,8 @@
 //!
 //! SQLite does not run the `SELECT`s of the tiles, but has its own account of what each view means.
 
+mod narrowed;
+
 use everview_core::{Engine, Epoch, NewEvent, Rng, Timestamp};
 use everview_protocol::board::{
     BoardSpec, Divisor, Figure, Kind, Reach, TileAnswer, TileContent, TileReader, TileSpec,
@@ -97,6 +99,19 @@ fn log(untidy: Untidy, rng: &mut Rng) -> Vec<NewEvent> {
     events
 }
 
+fn rows(sqlite: &Connection, sql: &str) -> Vec<Vec<String>> {
+    let mut statement = sqlite.prepare(sql).unwrap();
+    let width = statement.column_count();
+    let text = |cell| match cell {
+        Cell::Integer(number) => number.to_string(),
+        Cell::Real(number) => number.to_string(),
+        Cell::Text(text) => text,
+        Cell::Null | Cell::Blob(_) => "–".into(),
+    };
+    let rows = statement.query_map([], |row| (0..width).map(|at| row.get(at).map(text)).collect());
+    rows.unwrap().map(Result::unwrap).collect()
+}
+
 struct Oracle {
     sqlite: Connection,
     midnight: i64,
@@ -124,20 +139,6 @@ impl Oracle {
         Self { sqlite, midnight: NOW - NOW % DAY - ahead_minutes * 60_000 }
     }
 
-    fn rows(&self, sql: &str) -> Vec<Vec<String>> {
-        let mut statement = self.sqlite.prepare(sql).unwrap();
-        let width = statement.column_count();
-        let text = |cell| match cell {
-            Cell::Integer(number) => number.to_string(),
-            Cell::Real(number) => number.to_string(),
-            Cell::Text(text) => text,
-            Cell::Null | Cell::Blob(_) => "–".into(),
-        };
-        let rows =
-            statement.query_map([], |row| (0..width).map(|at| row.get(at).map(text)).collect());
-        rows.unwrap().map(Result::unwrap).collect()
-    }
-
     /// Returns the groups with their values, the largest first.
     fn groups(&self, tile: &TileSpec, times: Option<[i64; 2]>) -> Vec<(String, Option<f64>)> {
         let view = &tile.measure.view;
@@ -154,7 +155,10 @@ impl Oracle {
             "SELECT {}, {value} FROM {from} GROUP BY 1 ORDER BY 2 DESC, 1",
             tile.split_by().unwrap_or("''")
         );
-        self.rows(&sql).into_iter().map(|row| (row[0].clone(), row[1].parse().ok())).collect()
+        rows(&self.sqlite, &sql)
+            .into_iter()
+            .map(|row| (row[0].clone(), row[1].parse().ok()))
+            .collect()
     }
 
     fn check_value(
@@ -239,8 +243,10 @@ impl Oracle {
                 let order = tile.measure.column.as_deref().unwrap_or("NULL");
                 let of_view =
                     format!("SELECT * FROM {} ORDER BY {order} DESC, 1", tile.measure.view);
-                let expected =
-                    self.rows(if tile.kind == Kind::Query { &tile.sql } else { &of_view });
+                let expected = self::rows(
+                    &self.sqlite,
+                    if tile.kind == Kind::Query { &tile.sql } else { &of_view },
+                );
                 assert_eq!(
                     rows.iter().map(|row| row.cells.clone()).collect::<Vec<_>>(),
                     expected[..rows.len().max(1)]
