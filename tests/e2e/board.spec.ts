@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -54,13 +54,13 @@ async function openShop(page: Page, orders = 120, seconds = 3600): Promise<void>
 test("a file opens on a board that follows the time bar and answers Why", async ({ page }) => {
   await openShop(page);
   const revenue = tile(page, "Revenue");
-  await expect(revenue).toContainText(/in total€1,200\.00$/);
-  await expect(tile(page, "Revenue by day and region")).toContainText("north €400.00");
+  await expect(revenue).toContainText(/all time€1,200\.00$/);
+  await expect(tile(page, "Revenue by day and region")).toContainText("north: €400.00");
   await expect(page.locator(".board")).not.toContainText(/not yet|so far/);
 
   await revenue.getByRole("button", { name: "€1,200" }).click();
   const why = page.getByRole("complementary", { name: "Why" });
-  await expect(why).toContainText(/3 rows made it.*SELECT SUM\(revenue_cents\).*north €400\.00/s);
+  await expect(why).toContainText(/3 rows.*SELECT SUM\(revenue_cents\).*north €400\.00/s);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
   await page.keyboard.press("Escape");
   await expect(revenue.getByRole("button", { name: "€1,200" })).toBeFocused();
@@ -71,7 +71,7 @@ test("a file opens on a board that follows the time bar and answers Why", async 
   await expect(revenue).toContainText("€1,190.00");
   await press(page, "Home");
   await expect(revenue).toContainText("€0.00");
-  await expect(tile(page, "All orders by region")).toContainText("No rows at this moment.");
+  await expect(tile(page, "Top customers")).toContainText("No rows at this moment.");
 });
 
 test("the range says which period, and the time bar as of when", { tag: "@quick" }, async ({ page }) => {
@@ -81,30 +81,67 @@ test("the range says which period, and the time bar as of when", { tag: "@quick"
   await menu(page).getByLabel("Only where").fill("region <> 'west'");
   await page.getByRole("button", { name: "Previous period" }).click();
   const revenue = tile(page, "Revenue");
-  await expect(revenue).toContainText("Thu 5 Mar 2026, where region <> 'west', by “placed at”€160.00");
+  await expect(revenue).toContainText("placed Thu 5 Mar 2026, where region <> 'west'€160.00");
+  await expect(page).toHaveURL(/range=day@2026-03-05/);
 
   await page.goto(`${page.url()}&at=${(3 * 24 + 6) * 5}`);
 
   await expect(page.locator(".board-past")).toContainText("Thu 5 Mar 2026, 05:00");
-  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 from €40\.00 at this time a day earlier/);
+  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 vs €40\.00 for the same part of the day before, as counted now/);
+});
+
+async function csvOf(page: Page, title: string): Promise<string[]> {
+  const download = page.waitForEvent("download");
+  await page.getByRole("button", { name: `Download ${title} as CSV` }).click();
+  return readFileSync(await (await download).path(), "utf8").trimEnd().split(/\r?\n/);
+}
+
+test("a pressed group and a range narrow the board, its Why and its CSV", { tag: "@quick" }, async ({ page }) => {
+  await openShop(page);
+  const revenue = tile(page, "Revenue").locator(".tile-value");
+  const customers = tile(page, "Top customers");
+  await page.locator(".chart-key").getByRole("button", { name: "Filter by south" }).click();
+  await expect(revenue).toHaveText("€400.00");
+  await expect(customers).toContainText(/all time.*c-1.*c-10.*c-100.*c-103/);
+  await page.getByLabel("Period", { exact: true }).selectOption("Two dates");
+  await page.getByLabel("First day").fill("2026-03-03");
+  await page.getByLabel("Last day").fill("2026-03-04");
+  await expect(page).toHaveURL(/range=2026-03-03\.\.2026-03-04&where=region:south/);
+  await expect(revenue).toHaveText("€160.00");
+  expect(await csvOf(page, "Revenue by day")).toEqual(["period_start,revenue_cents", "2026-03-03T00:00:00.000Z,8000", "2026-03-04T00:00:00.000Z,8000"]);
+  await revenue.click();
+  const why = page.getByRole("complementary", { name: "Why" });
+  await expect(why).toContainText(/region: south.*16 rows/s);
+  await customers.getByRole("button", { name: "€10.00" }).first().click();
+  await expect(why.getByRole("link")).toHaveText(["o-25"]);
+  expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
+
+  await page.goto(`${page.url()}&at=${30 * 5}`);
+  await expect(revenue).toHaveText("€20.00");
+  await customers.getByRole("button", { name: "Filter by c-28" }).click();
+  await expect(revenue).toHaveText("€10.00");
+  await page.getByRole("button", { name: "Remove the filter Customer: c-28" }).click();
+  await page.getByRole("button", { name: "Remove the filter Region: south" }).click();
+  await expect(revenue).toHaveText("€60.00");
+  await expect(saved(page)).toHaveText("Proposed from the views");
 });
 
 test("tiles are moved and removed by keys and by the pointer", async ({ page }) => {
   await openShop(page);
-  await page.getByRole("button", { name: "Menu of Orders", exact: true }).focus();
+  await page.getByRole("button", { name: "Menu of Revenue per order", exact: true }).focus();
   await page.keyboard.press("Alt+ArrowLeft");
-  await expect(titles(page).nth(2)).toHaveText("Orders");
-  await expect(page.getByRole("button", { name: "Menu of Orders", exact: true })).toBeFocused();
+  await expect(titles(page).nth(1)).toHaveText("Revenue per order");
+  await expect(page.getByRole("button", { name: "Menu of Revenue per order", exact: true })).toBeFocused();
   await page.keyboard.press("Delete");
-  await expect(tile(page, "Orders")).toHaveCount(0);
+  await expect(tile(page, "Revenue per order")).toHaveCount(0);
   await expect(page.getByRole("button", { name: "Undo" })).toBeFocused();
   await page.keyboard.press("Enter");
 
-  await tile(page, "Orders").getByRole("heading").dragTo(tile(page, "Revenue"));
-  await expect(titles(page).first()).toHaveText("Orders");
+  await tile(page, "Revenue per order").getByRole("heading").dragTo(tile(page, "Revenue"));
+  await expect(titles(page).first()).toHaveText("Revenue per order");
   await expect(saved(page)).toHaveText("Saved with the file");
   await page.reload();
-  await expect(titles(page).first()).toHaveText("Orders");
+  await expect(titles(page).first()).toHaveText("Revenue per order");
 });
 
 test("a query says where it is wrong, and its numbers lead to their rows", async ({ page }) => {
@@ -124,7 +161,7 @@ test("a query says where it is wrong, and its numbers lead to their rows", async
 });
 
 test.describe("on a server", () => {
-  const views = '[views.sales]\nkey = "data.region"\non.Sold.add = { price_cents = "data.cents" }\n';
+  const views = '[views.sales]\nkey = "data.region"\non.Sold.add = { revenue_cents = "data.cents" }\n';
   let server: Server;
 
   async function start(...options: string[]): Promise<void> {
@@ -168,11 +205,46 @@ test.describe("on a server", () => {
     await second.getByRole("button", { name: "Replace it with mine" }).click();
     await expect(titles(first).first()).toHaveText("Second");
 
-    await define(views.replace("price_cents", "other"));
-    await expect(tile(first, "Second")).toContainText("has no column `price_cents` any more");
+    await define(views.replace("revenue_cents", "other"));
+    await expect(tile(first, "Second")).toContainText("has no column `revenue_cents` any more");
     await define(views.replace("sales", "other"));
     await expect(tile(first, "Second")).toContainText("There is no view `sales` any more");
   });
+
+  for (const reader of ["tab", "node"]) {
+    test(`the link has the range and the filters, and the ${reader} computes them`, async ({ page, context }) => {
+      await start();
+      await define(`${views}[views.receipts]\nkey = "id"\non.Sold.set = { card = "data.card", cents = "data.cents", sold_at = "time" }`);
+      const sale = (days: number, cents: number, card: string | null) => ({
+        ...event(`${cents}`, "Sold", "till", { region: "north", cents, card }),
+        time: new Date(Date.now() - days * 86_400_000).toISOString(),
+      });
+      await server.post(sale(20, 100, null), sale(3, 200, null), sale(0, 400, "visa"));
+      const measure = { view: "receipts", column: "cents", by: "card" };
+      const tiles = [
+        { title: "Takings", measure },
+        { title: "Cards", measure, kind: "bars", size: "wide" },
+        { title: "Regions", measure: { view: "sales" }, kind: "table", size: "medium" },
+      ];
+      await fetch(`${server.url}/boards`, { method: "POST", body: JSON.stringify({ version: 0, boards: [{ name: "Shop", tiles }] }) });
+      if (reader === "node") await context.route(/worker.*\.js$/, () => {});
+      await page.goto(server.url);
+      const takings = page.locator(".tile-value");
+
+      for (const [range, sum] of Object.entries({ "24 hours": "€4.00", "30 days": "€7.00", "7 days": "€6.00" })) {
+        await page.getByLabel("Period", { exact: true }).selectOption(`Last ${range}`);
+        await expect(takings).toHaveText(sum);
+      }
+      await page.getByRole("button", { name: "Filter by (no value)" }).click();
+      await expect(page).toHaveURL(/range=7d&where=card:/);
+      await page.reload();
+
+      await expect(tile(page, "Takings")).toContainText("sold in the last 7 days€2.00");
+      await expect(tile(page, "Regions")).toContainText("Not filtered by card. The range does not apply to this tile.");
+      expect(await csvOf(page, "Cards")).toEqual(["card,cents", ",200"]);
+      expect(await (await fetch(`${server.url}/boards`)).json()).toMatchObject({ version: 1 });
+    });
+  }
 
   test("the node's numbers do not wait for the worker", async ({ page, context }) => {
     await start();
@@ -225,7 +297,7 @@ test.describe("on a server", () => {
     rmSync(folder, { recursive: true });
   });
 
-  test("Tell me when posts once the total passes the limit", async ({ page }) => {
+  test("an alert posts once the total passes the limit, and is ended on its tile", async ({ page }) => {
     const posts: string[] = [];
     const receiver = createServer(async (request, answer) => {
       posts.push((await request.toArray()).join(""));
@@ -238,15 +310,43 @@ test.describe("on a server", () => {
     await server.post(sold("1", 1250));
     await page.goto(server.url);
 
-    await page.locator("#tile-menu-0").click();
-    await menu(page).getByText("Tell me when…").click();
-    await menu(page).getByLabel("Limit").fill("€20");
-    await menu(page).getByLabel("Webhook").fill(`http://${host}/told`);
-    await menu(page).getByRole("button", { name: "Set alert" }).click();
-    await expect(menu(page).getByRole("status")).toContainText("Published as the reaction");
-    await server.post(sold("2", 700), sold("3", 100));
+    const watched = page.locator(".tile").first();
+    const read = async (path: string) => (await fetch(`${server.url}${path}`)).text();
+    async function setAlert(side: string): Promise<void> {
+      await page.locator("#tile-menu-0").click();
+      await menu(page).getByText("Tell me when…").click();
+      await menu(page).getByLabel("When it").selectOption(`is ${side}`);
+      await menu(page).getByLabel("Limit").fill("€20");
+      await menu(page).getByLabel("Webhook").fill(`http://${host}/told`);
+      await menu(page).getByRole("button", { name: "Set alert" }).click();
+      await expect(watched).toContainText(`Alert ${side} €20.00`);
+      await page.keyboard.press("Escape");
+    }
+    async function endAlert(): Promise<void> {
+      await watched.getByRole("button", { name: "End alert" }).click();
+      await expect(watched).not.toContainText("Alert");
+      expect(await read("/definitions?original=true")).toBe(views);
+      await expect.poll(() => read("/reactions")).not.toContain("alert_");
+    }
 
-    await expect.poll(() => posts).toEqual([expect.stringContaining('"alert_value":2050')]);
+    await rename(page, "Takings");
+    await setAlert("above");
+    await server.post(sold("2", 700), sold("3", 100));
+    const message = '"alert_title":"Takings","alert_limit":2000,"alert_limit_text":"above €20.00","alert_value":2050,"alert_value_text":"€20.50"';
+    await expect.poll(() => posts).toEqual([expect.stringContaining(message)]);
+    await endAlert();
+
+    await setAlert("above");
+    await expect.poll(() => posts.length).toBe(2);
+    await endAlert();
+
+    // This one has a call that waits for the end of the day.
+    await page.locator("#tile-menu-0").click();
+    await menu(page).getByLabel("Show").selectOption("The chosen day");
+    await page.keyboard.press("Escape");
+    await setAlert("below");
+    await expect.poll(() => read("/reactions")).toMatch(/"waiting":[1-9]/);
+    await endAlert();
     receiver.close();
   });
 });

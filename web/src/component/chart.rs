@@ -42,7 +42,7 @@ fn pointed(bar: &Pointed) -> impl IntoView + use<> {
     view! {
         <span class="chart-pointed" class:chart-late=bar.is_late style:--at=format!("{}%", bar.at)>
             <b>{bar.name.clone()}</b>
-            {format!(" {}", bar.value)}
+            {format!(": {}", bar.value)}
         </span>
     }
 }
@@ -58,18 +58,25 @@ pub(crate) struct NamedBar {
     pub(crate) is_pointed: bool,
     /// Explains the value.
     pub(crate) explain: Box<dyn Fn()>,
+    /// Filters the board by the group, or ends that filter if the bar is pointed out.
+    pub(crate) filter: Option<Box<dyn Fn()>>,
 }
 
 /// Draws groups as bars, one below the other, so that each has its name.
 pub(crate) fn named_bars(bars: Vec<NamedBar>) -> AnyView {
     let longest = bars.iter().map(|bar| bar.value.abs()).fold(f64::MIN_POSITIVE, f64::max);
-    let row = |NamedBar { name, value, text, share, is_pointed, explain }| {
+    let row = |NamedBar { name, value, text, share, is_pointed, explain, filter }| {
         let label = format!("{name}: {text}. Why?");
+        let filter = filter.map(|filter| {
+            let action = format!("Filter by {name}");
+            view! { <button type="button" class="bar-filter" aria-label=action.clone() title=action aria-pressed=is_pointed.to_string() on:click=move |_| filter()></button> }
+        });
         view! {
             <li class:bar-here=is_pointed class:bar-negative={ value < 0.0 }>
+                {filter}
                 <span class="bar-name" title=name.clone()>{name.clone()}</span>
                 <span class="bar-length" style:--share=format!("{:.3}", value.abs() / longest)></span>
-                <button type="button" class="ask" aria-label=label on:click=move |_| explain()>{text}</button>
+                <button type="button" class="ask" title="Why?" aria-label=label on:click=move |_| explain()>{text}</button>
                 {share.map(|share| view! { <span class="bar-share">{format!("{:.0} %", share * 100.0)}</span> })}
             </li>
         }

@@ -3,7 +3,9 @@
 use everview_protocol::session::{Filter, Sort, Source};
 
 use super::axis::AxisKind;
+pub(crate) use board::{BoardChoice, RangeChoice};
 
+mod board;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -50,6 +52,8 @@ pub(crate) struct Address {
     pub(crate) edited: Option<String>,
     /// The refused event that a draft is to repair.
     pub(crate) refused: Option<u64>,
+    /// The range and the filters of the boards.
+    pub(crate) board: BoardChoice,
 }
 
 /// The form in which a view is shown.

@@ -1,13 +1,16 @@
 //! The words of tiles, and how changes of boards by two people come together.
 
 use everview_protocol::board::{
-    BoardSpec, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, TileSpec, TileTime, Unit,
-    ViewFacts,
+    BoardSpan, BoardSpec, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, TileSpec,
+    TileTime, Unit, ViewFacts,
 };
 
 use super::date::Date;
+use super::format::counted;
 use super::unit::{amount, capital, change, words};
 
+pub(crate) mod alert;
+pub(crate) mod layout;
 #[cfg(test)]
 mod tests;
 
@@ -30,18 +33,24 @@ pub(crate) const SIZES: [(Size, &str); 5] = [
     (Size::Full, "Full width"),
 ];
 
-/// Returns the unit of a tile.
-pub(crate) fn unit_of(tile: &TileSpec) -> Unit {
-    tile.unit.or(tile.measure.column.as_deref().map(Unit::of_column)).unwrap_or_default()
+/// Returns true if the values of a column are averages already.
+fn is_average(column: &str) -> bool {
+    column.split(['_', ' ']).any(|word| ["average", "avg", "mean", "median"].contains(&word))
 }
 
-/// Returns the name of a tile's number: `revenue per order`.
-pub(crate) fn measure_name(tile: &TileSpec) -> String {
+/// Returns the name of a tile's number: `revenue per order`. Its view has a row for each of the `row_groups`.
+pub(crate) fn measure_name(tile: &TileSpec, row_groups: &[String]) -> String {
     let name = words(&tile.measure.name());
+    let of = if is_average(&name) { "of the " } else { "" };
+    let per = if row_groups.is_empty() {
+        String::new()
+    } else {
+        format!(" per {}", words(&row_groups.join(" and ")))
+    };
     match &tile.measure.per {
-        _ if tile.is_median => format!("median {name}"),
+        _ if tile.is_median => format!("median {of}{name}{per}"),
         Divisor::One => name,
-        Divisor::Rows => format!("average {name}"),
+        Divisor::Rows => format!("average {of}{name}{per}"),
         Divisor::Column(other) => {
             let other = words(other);
             format!("{name} per {}", other.strip_suffix('s').unwrap_or(&other))
@@ -50,8 +59,13 @@ pub(crate) fn measure_name(tile: &TileSpec) -> String {
 }
 
 /// Returns the title of a tile: its own, or one that names what it shows. A point of its lines covers `window_ms`.
-pub(crate) fn title(tile: &TileSpec, period: Period, window_ms: Option<i64>) -> String {
-    let name = measure_name(tile);
+pub(crate) fn title(
+    tile: &TileSpec,
+    period: Period,
+    window_ms: Option<i64>,
+    row_groups: &[String],
+) -> String {
+    let name = measure_name(tile, row_groups);
     let by =
         |word: &str| tile.split_by().map(|by| format!(" {word} {}", words(by))).unwrap_or_default();
     let window = Period::ALL.into_iter().find(|period| Some(period.length_ms()) == window_ms);
@@ -81,22 +95,50 @@ pub(crate) fn period_name(start: &Date, period: Period) -> String {
     }
 }
 
+/// Returns the name of some days in a row: `2 Mar to 4 Mar 2026`.
+pub(crate) fn days_name(first: &Date, last: &Date) -> String {
+    if first.long() == last.long() {
+        return first.long();
+    }
+    let start = if first.year == last.year { first.short() } else { first.with_year() };
+    format!("{start} to {}", last.with_year())
+}
+
+/// Returns the name of a span that moves with the clock: `last 7 days`.
+pub(crate) fn rolling_name(span: &BoardSpan) -> Option<String> {
+    let length = match span {
+        BoardSpan::LastHours(hours) => counted((*hours).into(), "hour"),
+        BoardSpan::LastDays(days) => counted((*days).into(), "day"),
+        _ => return None,
+    };
+    Some(format!("last {length}"))
+}
+
 /// Returns the name of the time by which a tile groups.
 pub(crate) fn time_name(time: &TileTime) -> String {
     match time {
-        TileTime::Events => "time of the change".to_owned(),
-        TileTime::Column(name) => format!("“{}”", words(name)),
+        TileTime::Events => "event time".to_owned(),
+        TileTime::Column(name) => words(name),
     }
 }
 
-/// Returns the moment with which numbers are compared: `an hour earlier`.
-pub(crate) fn earlier(period: Period) -> String {
-    format!("{} {} earlier", if period == Period::Hour { "an" } else { "a" }, period.name())
+/// Joins a range and the time that is within it: `placed today`, or `today, by event time`.
+pub(crate) fn dated(range: &str, time: &TileTime) -> String {
+    let name = time_name(time);
+    let stem = name.strip_suffix(" at").or(name.strip_suffix(" on"));
+    match stem {
+        Some(verb) if verb.ends_with("ed") || ["paid", "sold", "sent", "due"].contains(&verb) => {
+            format!("{verb} {range}")
+        }
+        Some(noun) => format!("{range}, by {noun} time"),
+        None => format!("{range}, by {name}"),
+    }
 }
 
 /// Returns the change of a number: in percent if it is a sum that was above zero.
 pub(crate) fn difference(tile: &TileSpec, now: f64, earlier: f64) -> String {
-    let (unit, by) = (unit_of(tile), now - earlier);
+    let unit = tile.shown_unit();
+    let by = now - earlier;
     let is_relative = tile.measure.per == Divisor::One
         && !tile.is_median
         && 0.0 < earlier
@@ -123,7 +165,9 @@ pub(crate) fn measures(view: &ViewFacts) -> Vec<Measure> {
         || amounts().chain(view.named(ColumnKind::Number)).chain(view.named(ColumnKind::Unknown));
     let mut all = vec![measure(None, Divisor::One)];
     all.extend(numbers().map(|name| measure(Some(name), Divisor::One)));
-    all.extend(numbers().map(|name| measure(Some(name), Divisor::Rows)));
+    all.extend(
+        numbers().filter(|name| !is_average(name)).map(|name| measure(Some(name), Divisor::Rows)),
+    );
     for name in amounts().take(6) {
         let others =
             amounts().take(6).filter(|other| *other != name && !Unit::of_column(other).is_money());

@@ -3,7 +3,7 @@
 use everview_core::Decimal;
 use everview_protocol::board::Unit;
 
-use super::figure::{difference, figure};
+use super::figure::{difference, figure, places};
 
 #[cfg(test)]
 mod tests;
@@ -28,26 +28,9 @@ pub(crate) const UNITS: [(Unit, &str); 12] = [
 const DURATIONS: [(f64, &str); 5] =
     [(86_400.0, " d"), (3_600.0, " h"), (60.0, " min"), (1.0, " s"), (0.001, " ms")];
 
-/// Returns the signs before and after a number, and the number in a view that is shown as 1.
-pub(crate) const fn signs(unit: Unit) -> (&'static str, &'static str, f64) {
-    match unit {
-        Unit::Plain | Unit::Money => ("", "", 1.0),
-        Unit::Euro => ("€", "", 1.0),
-        Unit::EuroCents => ("€", "", 100.0),
-        Unit::Dollar => ("$", "", 1.0),
-        Unit::DollarCents => ("$", "", 100.0),
-        Unit::Pound => ("£", "", 1.0),
-        Unit::Pence => ("£", "", 100.0),
-        Unit::Percent => ("", " %", 1.0),
-        Unit::Share => ("", " %", 0.01),
-        Unit::Seconds => ("", " s", 1.0),
-        Unit::Milliseconds => ("", " s", 1_000.0),
-    }
-}
-
 /// Returns the signs and the size of the unit in which a value is best shown.
 pub(crate) fn signs_for(value: f64, unit: Unit) -> (&'static str, &'static str, f64) {
-    let (before, after, one) = signs(unit);
+    let (before, after, one) = unit.signs();
     let is_duration = matches!(unit, Unit::Seconds | Unit::Milliseconds) && value != 0.0;
     let fits = DURATIONS.into_iter().find(|(seconds, _)| 2.0 * seconds <= value.abs() / one);
     let (seconds, name) = fits.unwrap_or(DURATIONS[4]);
@@ -82,7 +65,7 @@ pub(crate) fn amount(value: f64, unit: Unit) -> String {
 
 /// Returns a value with its unit, and a large sum of money without cents.
 pub(crate) fn rounded(value: f64, unit: Unit) -> String {
-    let (.., one) = signs(unit);
+    let (.., one) = unit.signs();
     let is_large = unit.is_money() && 1_000.0 * one <= value.abs();
     if is_large { parts((value / one).round() * one, unit).0 } else { amount(value, unit) }
 }
@@ -102,6 +85,22 @@ pub(crate) fn cell(text: &str, unit: Unit) -> String {
 pub(crate) fn in_column(text: &str, column: &str, places: usize) -> String {
     let unit = Unit::of_column(column);
     if unit.is_money() && unit != Unit::Money { cell(text, unit) } else { figure(text, places) }
+}
+
+/// Returns the cells of a tile's column with equal decimals, so that their points are below each other.
+pub(crate) fn aligned(cells: &[String], unit: Unit) -> Vec<String> {
+    let is_small = |text: &String| text.trim_start_matches('-').starts_with("0.");
+    let wanted = match cells.iter().map(|text| places(text)).max().unwrap_or(0) {
+        exact @ ..=4 => exact,
+        _ if cells.iter().any(is_small) => 4,
+        _ => 2,
+    };
+    let shown = |text: &String| match text.parse::<f64>() {
+        _ if unit != Unit::Plain => cell(text, unit),
+        Ok(value) if wanted < places(text) => figure(&format!("{value:.wanted$}"), wanted),
+        _ => figure(text, wanted),
+    };
+    cells.iter().map(shown).collect()
 }
 
 /// Returns the change from one text of a cell to another, if both are numbers.
@@ -124,7 +123,7 @@ pub(crate) fn short(value: f64, most: f64, unit: Unit) -> String {
 
 /// Reads a number as it is shown, and returns it as the view has it: 1050 for `€10.50` from cents.
 pub(crate) fn read(text: &str, unit: Unit) -> Option<Decimal> {
-    let (before, after, one) = signs(unit);
+    let (before, after, one) = unit.signs();
     let text = text.replace('−', "-").replace(before, "");
     let text = text.trim().trim_end_matches(after.trim()).trim();
     // `1,5` is no fifteen.

@@ -4,18 +4,22 @@ mod alert;
 mod bar;
 mod content;
 mod menu;
+mod range;
 mod reading;
+mod table;
 mod tile;
 mod why;
 
 use everview_protocol::board::{
-    BoardSpec, Outline, Period, TileAnswer, TileFigure, TileQuestion, TileSpec,
+    BoardSpec, Outline, TileAnswer, TileFigure, TileQuestion, TileSpec,
 };
 use leptos::prelude::*;
 use wasm_bindgen::JsCast as _;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
 
 use crate::dom::{focus, on_window};
+use crate::model::address::BoardChoice;
+use crate::model::board::layout::{TileArea, arrange};
 use crate::page::overview::Summary;
 use crate::reactive::{part, react};
 use crate::store::Store;
@@ -36,10 +40,8 @@ struct Desk {
     /// All boards. While none is saved, this is the proposed one.
     boards: Memo<Vec<BoardSpec>>,
     board: Memo<Option<BoardSpec>>,
-    /// The period that a user who cannot save has chosen.
-    period: RwSignal<Option<Period>>,
-    /// A time in the period that is shown; none for the present one.
-    within_ms: RwSignal<Option<i64>>,
+    /// The range and the filters in the link.
+    choice: Memo<BoardChoice>,
     contents: RwSignal<Contents>,
     /// A new tile after the others, which is not saved before the user confirms it.
     draft: RwSignal<Option<TileSpec>>,
@@ -79,9 +81,8 @@ impl Desk {
             outline,
             boards,
             board,
-            period: RwSignal::new(None),
+            choice: Memo::new(move |_| store.address.with(|address| address.board.clone())),
             contents: RwSignal::default(),
-            within_ms: RwSignal::new(None),
             draft,
             menu: RwSignal::new(None),
             asked: RwSignal::new(None),
@@ -245,6 +246,21 @@ pub(crate) fn BoardPage(name: String) -> impl IntoView {
     desk.keep_asking();
     desk.close_elsewhere();
     let tiles = move || (0..desk.count()).collect::<Vec<_>>();
+    // The style sheet chooses between the layouts for a wide and a narrow board.
+    let layouts = Memo::new(move |_| {
+        let sizes: Vec<_> = desk
+            .board
+            .with(|board| board.iter().flat_map(|it| &it.tiles).map(|tile| tile.size).collect());
+        [4, 2].map(|across| arrange(&sizes, across))
+    });
+    let tile = move |index: usize| {
+        let areas = [0, 1].map(|layout: usize| {
+            Signal::derive(move || {
+                layouts.with(|all| all[layout].get(index).map(TileArea::to_css).unwrap_or_default())
+            })
+        });
+        view! { <TileSlot desk index wide_area=areas[0] narrow_area=areas[1] /> }
+    };
     let note = Memo::new(move |_| {
         let has_views = desk.outline.with(|it| it.as_ref().map(|it| !it.views.is_empty()));
         match desk.board.with(|board| board.as_ref().map(|board| board.tiles.is_empty())) {
@@ -270,7 +286,7 @@ pub(crate) fn BoardPage(name: String) -> impl IntoView {
             <BoardBar desk />
             <Remarks desk />
             <div class="board">
-                <For each=tiles key=|index| *index children=move |index| view! { <TileSlot desk index /> } />
+                <For each=tiles key=|index| *index children=tile />
             </div>
             {part(move || note.get().map(|note| view! { <p class="empty">{note}</p> }))}
         </div>

@@ -1,4 +1,5 @@
 use everview_core::Rng;
+use everview_protocol::board::{BoardFilter, BoardSpan, MAX_FILTERS, Period};
 
 use super::*;
 
@@ -7,6 +8,20 @@ fn some_text(rng: &mut Rng) -> String {
         ['a', 'Z', '0', ' ', '&', '=', '?', '#', '/', '%', '+', '-', 'é', '✓', '"', '\u{1F600}'];
     let length = rng.below(8) + 1;
     (0..length).map(|_| CHARS[usize::try_from(rng.below(16)).unwrap()]).collect()
+}
+
+fn some_choice(rng: &mut Rng) -> BoardChoice {
+    let within_ms = (rng.below(2) == 0).then(|| rng.below(1 << 41).cast_signed());
+    let range = match rng.below(5) {
+        0 => None,
+        1 => Some(RangeChoice::Span(BoardSpan::LastHours(24))),
+        2 => Some(RangeChoice::Span(BoardSpan::LastDays(90))),
+        3 => RangeChoice::of_dates("2026-03-02", "2026-03-04"),
+        _ => Some(RangeChoice::Calendar { period: Period::Month, within_ms }),
+    };
+    let filters = (0..rng.below(3))
+        .map(|index| BoardFilter::new(&format!("{index}:{}", some_text(rng)), &some_text(rng)));
+    BoardChoice { range, filters: filters.collect() }
 }
 
 fn some_address(rng: &mut Rng) -> Address {
@@ -52,6 +67,7 @@ fn some_address(rng: &mut Rng) -> Address {
     Address {
         page,
         selected,
+        board: some_choice(rng),
         pane: [None, Some(Pane::Why), Some(Pane::History)][usize::try_from(rng.below(3)).unwrap()],
         bookmarks,
         breakpoints,
@@ -147,4 +163,14 @@ fn a_mark_is_set_moved_and_removed() {
     marks.toggle(Mark::A, 7);
     marks.toggle(Mark::B, 0);
     assert_eq!(marks, Marks { a: Some(7), b: None });
+}
+
+#[test]
+fn a_link_has_no_invalid_range_and_a_bounded_number_of_filters() {
+    for range in ["0d", "99999h", "2026-02-30..2026-03-01", "..", "decade"] {
+        assert_eq!(Address::from(format!("#/?range={range}").as_str()), Address::default());
+    }
+    let filters: Vec<_> = (0..100).map(|value| format!("where=a:{value}")).collect();
+    let address = Address::from(format!("#/?{}", filters.join("&")).as_str());
+    assert_eq!(address.board.filters.len(), MAX_FILTERS + 1);
 }

@@ -2,9 +2,12 @@
 
 use core::fmt::{self, Write as _};
 
+use everview_protocol::board::BoardFilter;
 use everview_protocol::session::Sort;
 
-use super::{Address, Bookmark, Breakpoint, Page, Pane, Section, Selected, SourceLink, ViewForm};
+use super::{
+    Address, Bookmark, Breakpoint, Page, Pane, RangeChoice, Section, Selected, SourceLink, ViewForm,
+};
 use crate::model::axis::AxisKind;
 
 impl fmt::Display for Address {
@@ -38,6 +41,10 @@ impl Address {
         let mut add = |name, value: Option<String>| fields.extend(value.map(|value| (name, value)));
         add("src", self.source.as_ref().map(ToString::to_string));
         add("at", self.at.map(|at| at.to_string()));
+        add("range", self.board.range.as_ref().map(ToString::to_string));
+        for filter in &self.board.filters {
+            add("where", Some(pair_text(&filter.column, &filter.value)));
+        }
         add("fork", self.fork.map(|fork| fork.to_string()));
         add("a", self.marks.a.map(|at| at.to_string()));
         add("b", self.marks.b.map(|at| at.to_string()));
@@ -55,8 +62,7 @@ impl Address {
             add("bookmark", Some(format!("{}:{}", bookmark.position, bookmark.name)));
         }
         for Breakpoint { view, condition } in &self.breakpoints {
-            let view = encoded(view).replace(':', "%3A");
-            add("break", Some(format!("{view}:{condition}")));
+            add("break", Some(pair_text(view, condition)));
         }
         add("axis", (self.axis != AxisKind::default()).then(|| self.axis.name().into()));
         add("zoom", self.zoom.map(range_text));
@@ -75,6 +81,12 @@ impl Address {
         match name {
             "src" => self.source = source_from_text(&value),
             "at" => self.at = value.parse().ok(),
+            "range" => self.board.range = RangeChoice::from_text(&value),
+            "where" => {
+                if let Some((column, value)) = value.split_once(':') {
+                    self.board.add_filter(BoardFilter::new(&decoded(column), value));
+                }
+            }
             "fork" => self.fork = value.parse().ok(),
             "a" => self.marks.a = value.parse().ok(),
             "b" => self.marks.b = value.parse().ok(),
@@ -143,6 +155,11 @@ fn range_text((from, to): (u64, u64)) -> String {
 fn range_from_text(text: &str) -> Option<(u64, u64)> {
     let (from, to) = text.split_once("..")?;
     Some((from.parse().ok()?, to.parse().ok()?))
+}
+
+/// Joins a name and a text, so that the first colon separates them.
+fn pair_text(name: &str, text: &str) -> String {
+    format!("{}:{text}", encoded(name).replace(':', "%3A"))
 }
 
 fn breakpoint_from_text(text: &str) -> Option<Breakpoint> {

@@ -1,5 +1,9 @@
-use everview_protocol::board::{BoardSpec, Divisor, Kind, Measure, Period, Reach, Tile, TileSpec};
+use everview_protocol::board::{
+    BoardSpec, Divisor, Kind, Measure, Period, Reach, Size, Tile, TileSpec,
+};
 
+use super::alert::without_alert;
+use super::layout::{GRID_COLUMNS, arrange};
 use super::{difference, keywords, merge, title};
 
 fn board(name: &str, tiles: usize) -> BoardSpec {
@@ -37,16 +41,49 @@ fn a_tile_is_named_after_what_it_shows() {
         reach: Reach::Period,
         ..Tile::default()
     });
-    assert_eq!(title(&tile, Period::Day, Some(3_600_000)), "Revenue by hour and region");
+    assert_eq!(title(&tile, Period::Day, Some(3_600_000), &[]), "Revenue by hour and region");
     assert_eq!(difference(&tile, 105.4, 100.0), "+5.4 %");
     assert_eq!(difference(&tile, 250.0, 0.0), "+€2.50");
     (tile.kind, tile.measure.per) = (Kind::Number, Divisor::Column("orders".into()));
-    assert_eq!(title(&tile, Period::Day, None), "Revenue per order");
+    assert_eq!(title(&tile, Period::Day, None, &[]), "Revenue per order");
     assert_eq!(difference(&tile, 3_695.0, 3_953.0), "−€2.58");
+    tile.is_median = true;
+    assert_eq!(title(&tile, Period::Day, None, &["region".into()]), "Median revenue per region");
 }
 
 #[test]
 fn keywords_are_found_outside_of_texts() {
     let pieces = keywords("select 'from é, from_day");
     assert_eq!(pieces, [("select".into(), true), (" 'from é, from_day".into(), false)]);
+}
+
+#[test]
+fn up_to_four_tiles_of_any_sizes_cover_each_cell_once() {
+    const SIZES: [Size; 5] = [Size::Small, Size::Medium, Size::Wide, Size::Large, Size::Full];
+    for number in 0..625 {
+        let sizes = [1, 5, 25, 125].map(|digit| SIZES[number / digit % 5]);
+        for areas in (1..=4).flat_map(|count| [2, 4].map(|across| arrange(&sizes[..count], across)))
+        {
+            let height = areas.iter().map(|area| area.rows.end).max().unwrap();
+            for cell in 0..height * GRID_COLUMNS {
+                let covering = areas.iter().filter(|it| {
+                    it.rows.contains(&(cell / GRID_COLUMNS))
+                        && it.columns.contains(&(cell % GRID_COLUMNS))
+                });
+                assert_eq!(covering.count(), 1, "{sizes:?}: {areas:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn ending_an_alert_leaves_the_other_definitions_as_they_are() {
+    let before = "[views.sales]\nkey = 'id'\n\n";
+    let alert = "[views.a_periods]\nkey = 'id'\n[[views.a_periods.on.Sold]]\n[views.a]\nsql = ''\n[reactions.a]\nview = 'a'\n";
+    let after = "# The second alert.\n[views.a_2]\nsql = ''\n";
+    assert_eq!(
+        without_alert(&[before, alert, after].concat(), "a"),
+        Some([before, after].concat())
+    );
+    assert_eq!(without_alert(after, "a"), None);
 }

@@ -1,18 +1,26 @@
 //! "Tell me when": publishes a view and a reaction that calls a webhook when a figure of a tile passes a limit.
+//! The tile shows its alerts, and ends one by publishing the definitions without it.
 
-use everview_protocol::board::{Reach, Threshold, TileAnswer, TileQuestion};
+use std::time::Duration;
+
+use everview_protocol::board::{Reach, Threshold, TileAlert, TileAnswer, TileQuestion, TileSpec};
+use gloo::timers::future::sleep;
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 
 use super::menu::choice;
 use super::tile::Slot;
 use crate::component::icon::Icon;
-use crate::model::board::unit_of;
-use crate::model::unit::{amount, read, signs};
+use crate::model::board::alert::{limit_text, without_alert};
+use crate::model::unit::{amount, read};
 use crate::reactive::part;
 use crate::store::{NodeError, Store};
 
-/// The reason why an alert was not set.
+/// The most attempts to discard the work of an ended alert, and the time between two.
+const MAX_DISCARDS: usize = 20;
+const DISCARD_BACKOFF: Duration = Duration::from_millis(500);
+
+/// The reason why an alert was not set or ended.
 #[derive(Debug, thiserror::Error)]
 enum AlertError {
     #[error("{}", .0.trim_end_matches('.'))]
@@ -21,14 +29,16 @@ enum AlertError {
     Loading,
     #[error("the definitions are JSON or come from a module; add the reaction there")]
     NotToml,
+    #[error("expected `[views.{0}]` in the definitions; remove its view and its reaction there")]
+    NotFound(String),
     #[error(transparent)]
     Node(#[from] NodeError),
 }
 
-/// Adds an alert to the server's definitions. Returns the name of its reaction.
-async fn publish(store: Store, alert: TileAnswer, reason: &str) -> Result<String, AlertError> {
-    let (name, toml) = match alert {
-        TileAnswer::Alert { name, toml } => (name, toml),
+/// Adds an alert to the server's definitions.
+async fn publish(store: Store, alert: TileAnswer, reason: &str) -> Result<(), AlertError> {
+    let toml = match alert {
+        TileAnswer::Alert { toml, .. } => toml,
         TileAnswer::Problem(problem) => return Err(AlertError::Tile(problem)),
         _ => return Err(AlertError::Loading),
     };
@@ -38,7 +48,61 @@ async fn publish(store: Store, alert: TileAnswer, reason: &str) -> Result<String
     }
     let text = format!("{}\n\n{toml}", now.text.trim_end());
     store.publish(&now, &text, reason).await?;
-    Ok(name)
+    Ok(())
+}
+
+/// Removes an alert from the server's definitions.
+async fn end(store: Store, name: &str, reason: &str) -> Result<(), AlertError> {
+    let now = store.definitions_in_use().await?;
+    let text = without_alert(&now.text, name).ok_or_else(|| AlertError::NotFound(name.into()))?;
+    store.publish(&now, &text, reason).await?;
+    // Calls that wait for the end of a period would stay as a problem of the node. They can be discarded only once
+    // the new definitions are in use. If that fails, the alert has ended all the same, and the node says what is left.
+    let path = format!("/reactions/discard?reaction={}", js_sys::encode_uri_component(name));
+    for _ in 0..MAX_DISCARDS {
+        let is_listed =
+            store.get("/reactions").await.is_ok_and(|it| it.text.contains(&format!("\"{name}\"")));
+        if !is_listed || store.call("POST", &path, &[], None).await.is_err() {
+            break;
+        }
+        sleep(DISCARD_BACKOFF).await;
+    }
+    Ok(())
+}
+
+/// The alerts of a tile. An operator can end them.
+#[component]
+pub(super) fn TileAlerts(slot_of: Slot) -> impl IntoView {
+    let slot = slot_of;
+    let store = slot.desk.store();
+    // Only a node calls webhooks; a capsule merely has the views.
+    let alerts = Memo::new(move |_| {
+        slot.content
+            .get()
+            .filter(|_| store.is_server())
+            .map(|it| it.reading.alerts)
+            .unwrap_or_default()
+    });
+    let ending = RwSignal::new(None::<String>);
+    let line = move |alert: TileAlert| {
+        let limit = limit_text(&alert, slot.tile.with(TileSpec::shown_unit));
+        let reason = format!("End the alert on {} {limit}", slot.title.get());
+        let is_ending = ending.get().as_ref() == Some(&alert.name);
+        let press = move |_| {
+            let name = alert.name.clone();
+            let reason = reason.clone();
+            ending.set(Some(name.clone()));
+            spawn_local(async move {
+                if let Err(error) = end(store, &name, &reason).await {
+                    store.notice.set(Some(format!("The alert was not ended: {error}.")));
+                    ending.try_set(None);
+                }
+            });
+        };
+        let button = store.may_operate().then(|| view! { <button type="button" class="link" disabled=is_ending on:click=press>"End alert"</button> });
+        view! { <p class="tile-watch">{Icon::Bell.draw()}<span>{format!("Alert {limit}")}</span>{button}</p> }
+    };
+    part(move || alerts.get().into_iter().map(line).collect_view())
 }
 
 #[component]
@@ -52,10 +116,14 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
         _ if is_above.get() => "It watches each period of this tile, from the present one on.",
         _ => "It looks at each period of this tile when that ends.",
     };
+    let unaffected = move || {
+        let is_narrowed = slot.desk.choice.with(|it| it.span().is_some() || !it.filters.is_empty());
+        if is_narrowed { " Your range and filters do not apply to it." } else { "" }
+    };
     let sides = ["is above", "is below"];
     let submit = move |event: web_sys::SubmitEvent| {
         event.prevent_default();
-        let unit = slot.tile.with_untracked(unit_of);
+        let unit = slot.tile.with_untracked(TileSpec::shown_unit);
         let Some(number) = read(&limit.get_untracked(), unit) else {
             return outcome.set("Expected a number such as 1,250.50 as the limit.".to_owned());
         };
@@ -63,6 +131,7 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
         threshold.is_above = is_above.get_untracked();
         threshold.limit = number.to_string();
         threshold.url = address.get_untracked().trim().into();
+        threshold.title = slot.title.get_untracked();
         let shown = amount(number.to_string().parse().unwrap_or_default(), unit);
         let reason = format!(
             "Tell when {} {} {shown}",
@@ -78,22 +147,20 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
             Box::new(move |alert| {
                 spawn_local(async move {
                     outcome.try_set(match publish(store, alert, &reason).await {
-                Ok(name) => format!(
-                    "Published as the reaction {name}. To end it, remove it from the definitions."
-                ),
-                Err(problem) => format!("No alert was set: {problem}."),
-            });
+                        Ok(()) => "The alert is set.".to_owned(),
+                        Err(problem) => format!("No alert was set: {problem}."),
+                    });
                     is_busy.try_set(false);
                 });
             }),
         );
     };
-    let sign = move || slot.tile.with(|tile| signs(unit_of(tile)));
+    let sign = move || slot.tile.with(|tile| tile.shown_unit().signs());
     view! {
         <details class="tile-alert">
             <summary>{Icon::Bell.draw()}"Tell me when…"</summary>
             <form on:submit=submit>
-                <p>{Signal::derive(watched)}</p>
+                <p>{Signal::derive(watched)}{Signal::derive(unaffected)}</p>
                 {part(move || choice("When it", sides.map(String::from).into(), usize::from(!is_above.get()), Box::new(move |index| is_above.set(index == 0))))}
                 <label class="field">
                     <span>"Limit"</span>

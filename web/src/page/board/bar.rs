@@ -1,19 +1,16 @@
 //! The line above the tiles: which board, which period, as of when, and where the board is saved.
 
-use everview_protocol::board::{
-    BoardSpec, MOST_CHARACTERS, MOST_TILES, Period, TileSpec, ViewFacts,
-};
+use everview_protocol::board::{BoardSpec, MOST_CHARACTERS, MOST_TILES, TileSpec, ViewFacts};
 use everview_protocol::session::Keeping;
 use leptos::html;
 use leptos::prelude::*;
 
 use super::Desk;
-use super::menu::choice;
+use super::range::{FilterChips, RangeChooser};
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
-use crate::model::address::Page;
-use crate::model::board::{free_name, period_name};
-use crate::model::unit::capital;
+use crate::model::address::{Page, RangeChoice};
+use crate::model::board::free_name;
 use crate::reactive::{When, part};
 use crate::store::Saving;
 
@@ -107,6 +104,7 @@ pub(super) fn BoardBar(desk: Desk) -> impl IntoView {
         <div class="board-bar">
             <Chooser desk />
             <RangeChooser desk />
+            <FilterChips desk />
             {part(flag)}
             <p class="board-saved" role="status">{part(saved)}</p>
             <When is_true=may_add>
@@ -114,43 +112,6 @@ pub(super) fn BoardBar(desk: Desk) -> impl IntoView {
             </When>
         </div>
     }
-}
-
-/// The period that the tiles show, if any of them shows one.
-#[component]
-fn RangeChooser(desk: Desk) -> impl IntoView {
-    let is_used = |tile: &TileSpec| {
-        tile.needs_time() || tile.sql.contains(":from") || tile.sql.contains(":to")
-    };
-    let range = Memo::new(move |_| {
-        let is_used = desk.board.with(|board| board.iter().flat_map(|it| &it.tiles).any(is_used));
-        desk.contents.with(|it| Some((it.last.period, it.last.range_ms.filter(|_| is_used)?)))
-    });
-    let choose = move |index: usize| {
-        let period = Period::ALL.get(index).copied();
-        if untrack(|| desk.store().may_change_boards()) {
-            desk.change(&|board| board.period = period);
-        } else {
-            desk.period.set(period);
-        }
-    };
-    part(move || {
-        let (period, (from, to)) = range.get()?;
-        let chosen = Period::ALL.iter().position(|it| *it == period)?;
-        let go = move |label: &'static str, icon: Icon, time: i64| {
-            view! { <button type="button" class="icon" aria-label=label title=label on:click=move |_| desk.within_ms.set(Some(time))>{icon.draw()}</button> }
-        };
-        Some(view! {
-            <div class="board-range" role="group" aria-label="Range">
-                {choice("Period", Period::ALL.map(|it| capital(it.name())).into(), chosen, Box::new(choose))}
-                {go("Previous period", Icon::Back, from - 1)}
-                <b>{period_name(&desk.zone().date(from), period)}</b>
-                {go("Next period", Icon::Forward, to)}
-                <button type="button" class="link" title="Switch between UTC and local time" on:click=move |_| desk.zone().turn()>{format!("{} time", desk.zone().name())}</button>
-                {desk.within_ms.get().map(|_| view! { <button type="button" class="link" on:click=move |_| desk.within_ms.set(None)>"To the present"</button> })}
-            </div>
-        })
-    })
 }
 
 /// The name of the board, which opens the list of all.
@@ -185,6 +146,16 @@ fn Chooser(desk: Desk) -> impl IntoView {
             desk.show(&wanted);
         }
     };
+    let save_period = move || {
+        let RangeChoice::Calendar { period, .. } = desk.choice.get().range? else { return None };
+        let save = move |_| {
+            desk.change(&|board| board.period = Some(period));
+            shut();
+        };
+        let is_new =
+            desk.board.with(|board| board.as_ref().is_some_and(|it| it.period != Some(period)));
+        is_new.then(|| view! { <button type="button" class="button button-quiet" on:click=save>{format!("Save “{}” as its period", period.name())}</button> })
+    };
     let delete = move |_| {
         let (before, name) = (desk.boards.get_untracked(), name.get_untracked());
         store.change_boards(before.iter().filter(|board| board.name != name).cloned().collect());
@@ -204,6 +175,7 @@ fn Chooser(desk: Desk) -> impl IntoView {
                     <button type="button" class="button button-quiet" on:click=move |_| create(proposed())>"New board from the views"</button>
                     <When is_true=move || desk.board.with(Option::is_some)>
                         <label class="field"><span>"Name"</span><input maxlength=MOST_CHARACTERS.to_string() prop:value=Signal::derive(move || name.get()) on:change=rename /></label>
+                        {part(save_period)}
                         <button type="button" class="button button-quiet" on:click=delete>"Delete this board"</button>
                     </When>
                 </When>

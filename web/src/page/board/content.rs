@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
+use everview_core::Timestamp;
 use everview_protocol::board::{
-    Figure, Kind, Period, Point, Series, Size, TableRow, TileContent, TileFigure, TileSpec,
-    TileTable, Unit,
+    BoardFilter, BoardSpan, Divisor, Figure, Point, Series, Size, TileContent, TileFigure,
+    TileSpec, TileTime, Unit,
 };
 use everview_protocol::session::{Bar, ChartPage};
 use leptos::prelude::*;
@@ -12,50 +13,108 @@ use wasm_bindgen::JsCast as _;
 use web_sys::{Element, KeyboardEvent, MouseEvent};
 
 use super::reading::Shown;
+use super::table::table;
 use super::tile::Slot;
 use crate::component::badge::{Badge, Tone};
 use crate::component::chart::{NamedBar, draw, named_bars};
 use crate::component::icon::Icon;
 use crate::dom::focus_later;
-use crate::model::address::Page;
 use crate::model::axis::float;
-use crate::model::board::{difference, earlier, keywords, measure_name, period_name, unit_of};
+use crate::model::board::{difference, keywords, measure_name, period_name};
 use crate::model::chart::lines::Spark;
 use crate::model::chart::{Chart, LATE, Lettering};
-use crate::model::date::DAY_MS;
+use crate::model::date::{DAY_MS, Date};
 use crate::model::format::grouped;
-use crate::model::unit::{amount, capital, cell, change, parts, rounded, words};
+use crate::model::unit::{aligned, amount, parts, rounded, words};
+use crate::zone::Zone;
 
 pub(super) fn content(slot: Slot) -> AnyView {
     let tile = slot.tile.get();
     let note = |text: &'static str| view! { <p class="tile-note">{text}</p> }.into_any();
-    let Some(Shown { reading, now_ms, period, .. }) = slot.content.get() else {
-        return note("…");
-    };
-    let caveats = reading.caveats.join(" ");
-    let figures = match reading.content {
-        TileContent::Later => note("…"),
+    let Some(shown) = slot.content.get() else { return note("…") };
+    let now_ms = shown.now_ms;
+    let caveats = caveats(&tile, &shown);
+    let figures = match shown.reading.content.clone() {
+TileContent::Later => note("…"),
         TileContent::Problem(problem) => {
             let word = Signal::stored("Nothing to show".to_owned());
             view! { <div class="tile-note"><Badge tone=Signal::stored(Tone::Warn) word /><p>{problem}</p></div> }.into_any()
         }
         TileContent::Number { line, earlier, before } => {
-            number(slot, &tile, &line, (earlier, &before), period)
+            number(slot, &tile, &line, earlier, &before, &shown)
         }
-        TileContent::Lines { lines, .. } if lines.is_empty() => note("No rows at this moment."),
+        TileContent::Lines { lines, .. } if lines.is_empty() => note(no_rows(&shown)),
         TileContent::Lines { times, lines: all, rest, window_ms } => {
             view! { {key(slot, &tile, &all, rest)} {lines(slot, &all, times.0..times.1, now_ms, window_ms)} }.into_any()
         }
-        TileContent::Columns(all) => columns(slot, &tile, &all, period, now_ms),
-        TileContent::Bars { bars, .. } if bars.is_empty() => note("No rows at this moment."),
+        TileContent::Columns(all) => columns(slot, &tile, &all, &shown),
+        TileContent::Bars { bars, .. } if bars.is_empty() => note(no_rows(&shown)),
         TileContent::Bars { bars: all, rest, whole } => bars(slot, &tile, all, rest, whole),
-        TileContent::Table(rows) => table(slot, &tile, rows),
+        TileContent::Table(rows) => table(slot, &tile, &rows, &shown),
     };
     view! { {figures} {(!caveats.is_empty()).then(|| view! { <p class="tile-caveat">{caveats}</p> })} }.into_any()
 }
 
+/// Returns the sentences on what the figures leave out, and on the reader's choices that do not reach them.
+fn caveats(tile: &TileSpec, shown: &Shown) -> String {
+    let Shown { reading, choice, .. } = shown;
+    let mut sentences = reading.caveats.clone();
+    if !matches!(reading.content, TileContent::Problem(_) | TileContent::Later) {
+        if !reading.ignored_filters.is_empty() {
+            sentences
+                .push(format!("Not filtered by {}.", words(&reading.ignored_filters.join(" or "))));
+        }
+        if choice.span().is_some() && reading.time.is_none() && !tile.names_range() {
+            sentences.push("The range does not apply to this tile.".to_owned());
+        }
+    }
+    sentences.join(" ")
+}
+
+pub(super) fn no_rows(shown: &Shown) -> &'static str {
+    if shown.choice.filters.iter().any(|it| !shown.reading.ignored_filters.contains(&it.column)) {
+        "No rows match the filters."
+    } else if shown.reading.time.is_some() {
+        "No rows in this range."
+    } else {
+        "No rows at this moment."
+    }
+}
+
+/// Returns the name of a group or the text of a cell, as it is shown.
+pub(super) fn label(text: &str, zone: Zone) -> String {
+    let time = text.parse().ok().filter(|_| text.get(4..5) == Some("-")).map(Timestamp::millis);
+    match (text, time.zip(text.get(10..))) {
+        ("", _) => "(empty)".to_owned(),
+        ("–", _) => "(no value)".to_owned(),
+        (_, Some((time, ""))) => Date::of(time).with_year(),
+        (_, Some((time, clock))) => {
+            // A time without an offset is local already.
+            let date =
+                if clock.contains(['Z', 'z', '+', '-']) { zone.date(time) } else { Date::of(time) };
+            format!("{}, {}", date.with_year(), date.clock)
+        }
+        (_, None) => text.to_owned(),
+    }
+}
+
 impl Slot {
-    fn explain(self, figure: TileFigure) {
+    fn is_filtered_by(self, filter: &BoardFilter) -> bool {
+        self.desk.choice.with(|choice| choice.filters.contains(filter))
+    }
+
+    /// Draws the name of a group as a button that filters the board by it, or ends that filter.
+    pub(super) fn filter_button(self, filter: BoardFilter) -> AnyView {
+        let name = label(&filter.value, self.desk.zone());
+        let action = format!("Filter by {name}");
+        let is_pressed = self.is_filtered_by(&filter).to_string();
+        view! {
+            <button type="button" class="ask group-filter" aria-label=action.clone() title=action aria-pressed=is_pressed on:click=move |_| self.desk.toggle_filter(&filter)>{name}</button>
+        }
+        .into_any()
+    }
+
+    pub(super) fn explain(self, figure: TileFigure) {
         let asked = Some((self.index, figure));
         if asked == self.desk.asked.get_untracked() {
             return self.desk.close();
@@ -68,7 +127,7 @@ impl Slot {
 
     fn look(self, tile: &TileSpec, now: i64) -> Lettering {
         let apart = if matches!(tile.size, Size::Small | Size::Medium) { 36.0 } else { 12.0 };
-        Lettering { unit: unit_of(tile), apart, ahead: self.desk.zone().ahead(now) }
+        Lettering { unit: tile.shown_unit(), apart, ahead: self.desk.zone().ahead(now) }
     }
 }
 
@@ -82,33 +141,52 @@ fn text_of(figure: &Figure, unit: Unit) -> String {
     figure.value.map_or_else(|| "–".to_owned(), |value| amount(value, unit))
 }
 
+fn filter_of(tile: &TileSpec, figure: &Figure) -> Option<BoardFilter> {
+    Some(BoardFilter::new(tile.split_by()?, figure.group.as_ref()?))
+}
+
+/// Says what a number is compared with. Rows count as they are now, so that is not the number that was shown then.
+fn baseline(shown: &Shown) -> String {
+    let Range { start, end } = shown.range_ms;
+    let days = (end - start + DAY_MS / 2) / DAY_MS;
+    let length = match shown.choice.span() {
+        None => shown.period.name().to_owned(),
+        Some(BoardSpan::LastHours(hours)) => format!("{hours} hours"),
+        Some(_) if days == 1 => "day".to_owned(),
+        Some(_) => format!("{days} days"),
+    };
+    let is_whole =
+        end <= shown.now_ms || matches!(shown.choice.span(), Some(BoardSpan::LastHours(_)));
+    format!(
+        "for the {}{length} before{}",
+        if is_whole { "" } else { "same part of the " },
+        if shown.reading.time == Some(TileTime::Events) { "" } else { ", as counted now" },
+    )
+}
+
 fn number(
     slot: Slot,
     tile: &TileSpec,
     line: &Series,
-    then: (Option<f64>, &[Point]),
-    period: Period,
+    earlier: Option<f64>,
+    earlier_points: &[Point],
+    shown: &Shown,
 ) -> AnyView {
-    let unit = unit_of(tile);
+    let unit = tile.shown_unit();
     let (most, rest) =
         line.figure.value.map_or(("–".to_owned(), String::new()), |it| parts(it, unit));
     let is_open = slot.desk.asked.with(|it| matches!(it, Some((at, _)) if *at == slot.index));
-    let is_over = slot
-        .desk
-        .contents
-        .with_untracked(|it| it.last.range_ms.map(|(_, to)| to) <= it.last.now_ms);
-    let until = if is_over { "" } else { "at this time " };
-    let delta = line.figure.value.zip(then.0).map(|(now, before)| {
+    let delta = line.figure.value.zip(earlier).map(|(now, before)| {
         let icon = now.partial_cmp(&before).filter(|order| order.is_ne());
         view! {
             <p class="tile-change">
                 {icon.map(|order| if order.is_gt() { Icon::Rise } else { Icon::Fall }.draw())}
                 <b>{difference(tile, now, before)}</b>
-                <span>{format!(" from {} {until}{}", amount(before, unit), earlier(period))}</span>
+                <span>{format!(" vs {} {}", amount(before, unit), baseline(shown))}</span>
             </p>
         }
     });
-    let spark = Spark::new(&line.points, then.1).map(|spark| {
+    let spark = Spark::new(&line.points, earlier_points).map(|spark| {
         view! {
             <div class="spark" class:spark-here=is_open aria-hidden="true">
                 <svg viewBox="0 0 100 100" preserveAspectRatio="none">
@@ -134,19 +212,24 @@ fn number(
 
 /// Draws the name and the colour of each line, with its number over all that is drawn.
 fn key(slot: Slot, tile: &TileSpec, lines: &[Series], rest: u64) -> AnyView {
+    let whole =
+        if tile.is_median || tile.measure.per != Divisor::One { "Overall" } else { "Total" };
     let entry = |(index, Series { figure, .. }): (usize, &Series)| {
         let group = figure.group.clone();
-        let name = group
-            .as_deref()
-            .map_or("in all", |it| if it.is_empty() { "(empty)" } else { it })
-            .to_owned();
+        let name = filter_of(tile, figure).map_or_else(
+            || view! { <span class="group-filter">{whole}</span> }.into_any(),
+            |it| slot.filter_button(it),
+        );
+        let value =
+            figure.value.map_or_else(|| "–".to_owned(), |value| rounded(value, tile.shown_unit()));
         view! {
-            <button type="button" class=format!("ask series-{index}") title="Over the whole chart. Why?" on:click=move |_| slot.explain(TileFigure::Group(group.clone()))>
-                <span>{name}</span>" "<b>{figure.value.map_or_else(|| "–".to_owned(), |value| rounded(value, unit_of(tile)))}</b>
-            </button>
+            <span class=format!("chart-entry series-{index}")>
+                {name}": "
+                <button type="button" class="ask" title="Over the whole chart. Why?" on:click=move |_| slot.explain(TileFigure::Group(group.clone()))><b>{value}</b></button>
+            </span>
         }
     };
-    let rest = (0 < rest).then(|| format!("and {} smaller", grouped(rest)));
+    let rest = (0 < rest).then(|| format!("{} more", grouped(rest)));
     view! { <p class="chart-key">{lines.iter().enumerate().map(entry).collect_view()}{rest}</p> }
         .into_any()
 }
@@ -179,10 +262,12 @@ fn lines(
         let (moment, _) = *lines.first()?.points.iter().min_by_key(|point| point.0.abs_diff(wanted))?;
         let value = |line: &Series| {
             let (_, value) = line.points.iter().find(|point| point.0 == moment)?;
-            Some(format!("\n{} {}", line.figure.group.as_deref().unwrap_or_default(), amount(*value, look.unit)))
+            let name = line.figure.group.as_deref().map(|it| label(it, slot.desk.zone()) + ": ");
+            Some(format!("\n{}{}", name.unwrap_or_default(), amount(*value, look.unit)))
         };
-        let (date, values) = (slot.desk.zone().date(moment), lines.iter().filter_map(value).collect::<String>());
-        let place = float(moment.abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
+        let date = slot.desk.zone().date(moment.max(from));
+        let values: String = lines.iter().filter_map(value).collect();
+        let place = float(moment.max(from).abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
         let text = format!("{}, {}{values}", date.long(), date.clock);
         Some(view! { <span class="chart-readout" style:--at=format!("{place:.2}%")><span>{text}</span></span> })
     });
@@ -205,13 +290,8 @@ pub(super) fn code(sql: &str) -> AnyView {
     view! { <pre class="tile-sql" title=sql.to_owned()>{keywords(sql).into_iter().map(piece).collect_view()}</pre> }.into_any()
 }
 
-fn columns(
-    slot: Slot,
-    tile: &TileSpec,
-    columns: &[(i64, Figure)],
-    period: Period,
-    now: i64,
-) -> AnyView {
+fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown) -> AnyView {
+    let Shown { period, now_ms: now, .. } = *shown;
     let starts: Vec<i64> = columns.iter().map(|(start, _)| *start).collect();
     let chosen = starts.iter().position(|start| Some(*start) == slot.pointed.get());
     let index = chosen.unwrap_or(starts.len().saturating_sub(1));
@@ -232,7 +312,17 @@ fn columns(
     let at = chart.pointed.take().map_or(0.0, |pointed| pointed.at);
     let is_open =
         period.start(now + look.ahead) <= start + look.ahead && !slot.desk.store().is_finished();
-    let so_far = if is_open { " so far" } else { "" };
+    // A span may begin or end within a week, a month or an hour.
+    let end = period.end(start + look.ahead);
+    let range_end = shown.range_ms.end + slot.desk.zone().ahead(shown.range_ms.end);
+    let is_cut = shown.choice.span().is_some() && (start < shown.range_ms.start || range_end < end);
+    let so_far = if is_open {
+        " so far"
+    } else if is_cut {
+        ", in part"
+    } else {
+        ""
+    };
     let name = format!("{}{so_far}", period_name(&slot.desk.zone().date(start), period));
     let point = move |event: &MouseEvent| {
         let found = Chart::bar_at(&page, None, percent_at(event)?)?.parse().ok();
@@ -251,7 +341,7 @@ fn columns(
     view! {
         <div class="chart chart-columns">
             <button type="button" class="ask chart-call" title="Why? The arrow keys choose another column." on:click=explain on:keydown=press>
-                <b>{name}</b>{format!(" {}", text_of(figure, look.unit))}
+                <b>{name}</b>{format!(": {}", text_of(figure, look.unit))}
             </button>
             <div class="plot" on:mousemove=move |event| { point(&event); } on:mouseleave=move |_| slot.pointed.set(None) on:click=explain>
                 <i class="chart-lead" style:--at=format!("{at:.2}%")></i>
@@ -269,95 +359,28 @@ fn bars(slot: Slot, tile: &TileSpec, bars: Vec<Figure>, rest: u64, whole: Option
         Size::Large => 12,
     };
     let rest = rest + bars.len().saturating_sub(room) as u64;
-    let bar = |figure: Figure| NamedBar {
-        name: figure.group.clone().unwrap_or_else(|| measure_name(tile)),
+    let unit = tile.shown_unit();
+    let value = |figure: &Figure| figure.value.map_or_else(|| "–".to_owned(), |it| it.to_string());
+    let texts = aligned(&bars.iter().take(room).map(value).collect::<Vec<_>>(), unit);
+    let bar = |(figure, text): (Figure, String)| NamedBar {
+        name: figure
+            .group
+            .as_deref()
+            .map_or_else(|| measure_name(tile, &[]), |it| label(it, slot.desk.zone())),
         value: figure.value.unwrap_or_default(),
-        text: text_of(&figure, unit_of(tile)),
+        text,
         share: figure
             .value
             .zip(whole.filter(|whole| 0.0 < *whole))
             .map(|(value, whole)| value / whole),
-        is_pointed: false,
+        is_pointed: filter_of(tile, &figure).is_some_and(|it| slot.is_filtered_by(&it)),
+        filter: filter_of(tile, &figure)
+            .map(|it| -> Box<dyn Fn()> { Box::new(move || slot.desk.toggle_filter(&it)) }),
         explain: Box::new(move || slot.explain(TileFigure::Group(figure.group.clone()))),
     };
     view! {
-        {named_bars(bars.into_iter().take(room).map(bar).collect())}
-        {(0 < rest).then(|| view! { <p class="tile-more">{format!("and {} more", grouped(rest))}</p> })}
-    }
-    .into_any()
-}
-
-fn table(slot: Slot, tile: &TileSpec, TileTable { columns, rows, total }: TileTable) -> AnyView {
-    let (is_query, view) = (tile.kind == Kind::Query, tile.measure.view.clone());
-    let sorted = tile.measure.column.clone().filter(|_| !is_query);
-    // The chosen unit is that of the sorted column, or else of the last one with numbers.
-    let measured = columns.iter().position(|(name, _)| Some(name) == sorted.as_ref());
-    let measured = measured.or_else(|| columns.iter().rposition(|(_, is_number)| *is_number));
-    let unit = |index: usize| {
-        tile.unit.filter(|_| Some(index) == measured).unwrap_or(Unit::of_column(&columns[index].0))
-    };
-    let room = if matches!(tile.size, Size::Small | Size::Medium) { 3 } else { 6 };
-    let mut shown: Vec<usize> = (0..columns.len()).collect();
-    shown.sort_by_key(|index| (*index != 0, Some(*index) != measured, !columns[*index].1));
-    // In a narrow tile, further texts would take the room of the first column.
-    let is_numeric = room == 3 && !is_query && measured.is_some();
-    shown.retain(|index| !is_numeric || *index == 0 || columns[*index].1);
-    shown.truncate(if is_query { usize::MAX } else { room });
-    shown.sort_unstable();
-    let head = |index: &usize| {
-        let (name, is_number) = &columns[*index];
-        let is_sorted = Some(name) == sorted.as_ref();
-        let text = format!("{}{}", capital(&words(name)), if is_sorted { " ↓" } else { "" });
-        view! { <th scope="col" class:number=*is_number aria-sort=is_sorted.then_some("descending")>{text}</th> }
-    };
-    let row = |(number, TableRow { key, cells, before }): (u32, TableRow)| {
-        let cell = |index: &usize| {
-            let ((column, is_number), text) =
-                (columns[*index].clone(), cells.get(*index).cloned().unwrap_or_default());
-            if !is_number {
-                return view! { <td title=text.clone()>{text.clone()}</td> }.into_any();
-            }
-            let by = before
-                .get(*index)
-                .and_then(|old| Some(text.parse::<f64>().ok()? - old.parse::<f64>().ok()?));
-            let by = by.filter(|by| *by != 0.0).map(|by| change(by, unit(*index)));
-            let (view, key) = (view.clone(), key.clone());
-            let explain = move |_| {
-                if is_query {
-                    return slot.explain(TileFigure::Cell { row: number, column: column.clone() });
-                }
-                let store = slot.desk.store();
-                store
-                    .go(&store.address.with_untracked(|it| it.on_cell(&view, &key, Some(&column))));
-            };
-            view! {
-                <td class="number" class:changed=by.is_some()>
-                    {by.clone().map(|by| view! { <small>{by}</small> })}
-                    <button type="button" class="ask" title="Why?" on:click=explain>{cell(&text, unit(*index))}</button>
-                </td>
-            }
-            .into_any()
-        };
-        view! { <tr>{shown.iter().map(cell).collect_view()}</tr> }
-    };
-    let is_cut = (rows.len() as u64) < total || shown.len() < columns.len();
-    let page = Page::View(view.clone());
-    let href =
-        move || slot.desk.store().address.with(|address| address.on(page.clone()).to_string());
-    let foot = match () {
-        () if total == 0 => view! { <p class="tile-more">"No rows at this moment."</p> }.into_any(),
-        () if is_cut && !is_query => view! { <a class="tile-more" href=Signal::derive(href)>{format!("All {}", grouped(total))}</a> }.into_any(),
-        () => ().into_any(),
-    };
-    view! {
-        {is_query.then(|| code(&tile.sql))}
-        <div class="tile-table">
-            <table class="table">
-                <thead><tr>{shown.iter().map(head).collect_view()}</tr></thead>
-                <tbody>{(0..).zip(rows).map(row).collect_view()}</tbody>
-            </table>
-        </div>
-        {foot}
+        {named_bars(bars.into_iter().zip(texts).map(bar).collect())}
+        {(0 < rest).then(|| view! { <p class="tile-more">{format!("{} more", grouped(rest))}</p> })}
     }
     .into_any()
 }

@@ -1,8 +1,8 @@
 //! The menu of a tile. Each choice takes effect at once, but a new tile is saved only when it is confirmed.
 
 use everview_protocol::board::{
-    ColumnKind, Divisor, Kind, MOST_CHARACTERS, MOST_TILES, Measure, Period, Reach, Size, TileSpec,
-    TileTime, ViewFacts,
+    ColumnKind, Divisor, Kind, MOST_CHARACTERS, MOST_TILES, Measure, Period, Reach, Size,
+    TileAnswer, TileQuestion, TileSpec, TileTime, ViewFacts,
 };
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
@@ -11,7 +11,7 @@ use web_sys::{HtmlSelectElement, KeyboardEvent};
 use super::alert::AlertForm;
 use super::tile::Slot;
 use crate::component::icon::Icon;
-use crate::model::board::{KINDS, SIZES, measure_name, measures, set_kind, time_name, unit_of};
+use crate::model::board::{KINDS, SIZES, measure_name, measures, set_kind, time_name};
 use crate::model::unit::{UNITS, capital, words};
 use crate::reactive::part;
 
@@ -52,9 +52,15 @@ fn variants(
     });
     let (names, tiles): (Vec<String>, Vec<TileSpec>) = all.into_iter().unzip();
     let choose = move |index: usize| {
-        if let Some(variant) = tiles.get(index) {
-            slot.desk.change_tile(slot.index, &|tile| tile.clone_from(variant));
+        let Some(mut variant) = tiles.get(index).cloned() else { return };
+        // A proposed title names the proposed measure, and would be untrue of another one.
+        let is_proposed = slot.desk.outline.with_untracked(|outline| {
+            outline.iter().flat_map(|it| &it.proposed.tiles).any(|it| it.title == variant.title)
+        });
+        if is_proposed && slot.tile.with_untracked(|tile| tile.measure != variant.measure) {
+            variant.title.clear();
         }
+        slot.desk.change_tile(slot.index, &|tile| tile.clone_from(&variant));
     };
     choice(label, names, chosen, Box::new(choose))
 }
@@ -66,7 +72,12 @@ fn changed(tile: &TileSpec, change: &dyn Fn(&mut TileSpec)) -> TileSpec {
 }
 
 /// Draws the choices of what is shown.
-fn measure_choices(slot: Slot, tile: &TileSpec, views: &[ViewFacts]) -> Vec<AnyView> {
+fn measure_choices(
+    slot: Slot,
+    tile: &TileSpec,
+    views: &[ViewFacts],
+    row_groups: &[String],
+) -> Vec<AnyView> {
     let own = &tile.measure;
     let with = |measure: Measure| {
         let mut next = tile.clone();
@@ -88,7 +99,7 @@ fn measure_choices(slot: Slot, tile: &TileSpec, views: &[ViewFacts]) -> Vec<AnyV
     let named = |tile: TileSpec| match tile.measure.column {
         None if is_table => ("The view’s own order".to_owned(), tile),
         None => ("Number of rows".to_owned(), tile),
-        Some(_) => (capital(&measure_name(&tile)), tile),
+        Some(_) => (capital(&measure_name(&tile, row_groups)), tile),
     };
     let offered = measures(view).into_iter().filter(|it| !is_table || it.per == Divisor::One);
     let offered = offered.map(|it| with(Measure { by: own.by.clone(), ..it })).flat_map(|tile| {
@@ -97,7 +108,12 @@ fn measure_choices(slot: Slot, tile: &TileSpec, views: &[ViewFacts]) -> Vec<AnyV
         [tile].into_iter().chain(median)
     });
     let label = if is_table { "Sort by" } else { "Measure" };
-    all.push(variants(slot, label, offered.map(named).collect(), &capital(&measure_name(tile))));
+    all.push(variants(
+        slot,
+        label,
+        offered.map(named).collect(),
+        &capital(&measure_name(tile, row_groups)),
+    ));
     if matches!(tile.kind, Kind::Lines | Kind::Bars) {
         let kinds = [ColumnKind::Group, ColumnKind::Text, ColumnKind::Unknown, ColumnKind::Number];
         let groups = kinds.into_iter().flat_map(|kind| view.named(kind)).map(Some);
@@ -115,7 +131,8 @@ fn measure_choices(slot: Slot, tile: &TileSpec, views: &[ViewFacts]) -> Vec<AnyV
 
 /// Draws the choices of the time that is shown.
 fn time_choices(slot: Slot, tile: &TileSpec, period: Period, times: &[TileTime]) -> Vec<AnyView> {
-    let one = format!("The chosen {}", period.name());
+    let has_span = slot.desk.choice.with(|choice| choice.span().is_some());
+    let one = format!("The chosen {}", if has_span { "range" } else { period.name() });
     let each = format!("Each {}", period.name());
     let reaches: &[(&str, Reach)] = match tile.kind {
         Kind::Table | Kind::Query => return Vec::new(),
@@ -140,19 +157,43 @@ fn time_choices(slot: Slot, tile: &TileSpec, period: Period, times: &[TileTime])
     [show].into_iter().chain(dating).collect()
 }
 
+/// Changes the kind of a tile. A query begins as the tile's own `SELECT`, without the reader's filters and span.
+fn choose_kind(slot: Slot, kind: Kind) {
+    let Slot { desk, index, .. } = slot;
+    let tile = slot.tile.get_untracked();
+    let mut range = untrack(|| desk.range());
+    if kind != Kind::Query || range.span.is_none() && range.filters.is_empty() {
+        let sql = slot.content.get_untracked().map(|it| it.reading.sql).unwrap_or_default();
+        return desk.change_tile(index, &|tile| set_kind(tile, kind, &sql));
+    }
+    range.span = None;
+    range.filters.clear();
+    let question = TileQuestion::Read { tiles: vec![tile.clone()], range };
+    let change = move |answer| {
+        let TileAnswer::Reading(mut reading) = answer else { return };
+        if slot.tile.try_get_untracked() == Some(tile)
+            && let Some(own) = reading.tiles.pop()
+        {
+            desk.change_tile(index, &|tile| set_kind(tile, kind, &own.sql));
+        }
+    };
+    desk.store().ask_tiles(&question, Box::new(change));
+}
+
 #[component]
 pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
     let slot @ Slot { desk, index, .. } = slot_of;
     let kind = Memo::new(move |_| slot.tile.with(|tile| tile.kind));
     let tab = move |(wanted, name): (Kind, &'static str)| {
         let pressed = Signal::derive(move || (kind.get() == wanted).to_string());
-        let sql = move || slot.content.get_untracked().map(|it| it.reading.sql).unwrap_or_default();
-        let choose = move |_| desk.change_tile(index, &|tile| set_kind(tile, wanted, &sql()));
+        let choose = move |_| choose_kind(slot, wanted);
         view! { <button type="button" class="tab" aria-pressed=pressed on:click=choose>{name}</button> }
     };
     let period = Memo::new(move |_| desk.contents.with(|it| it.last.period));
     let times =
         Memo::new(move |_| slot.content.get().map(|it| it.reading.times).unwrap_or_default());
+    let row_groups =
+        Memo::new(move |_| slot.content.get().map(|it| it.reading.row_groups).unwrap_or_default());
     let choices = move || {
         let tile = slot.tile.get();
         let views =
@@ -160,12 +201,12 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
         let mut all = if tile.kind == Kind::Query {
             Vec::new()
         } else {
-            measure_choices(slot, &tile, &views)
+            measure_choices(slot, &tile, &views, &row_groups.get())
         };
         all.extend(time_choices(slot, &tile, period.get(), &times.get()));
         let is_mixed = matches!(tile.kind, Kind::Table | Kind::Query);
         let of_unit = |(unit, name): (_, &str)| {
-            let is_own = !is_mixed && unit == unit_of(&tile);
+            let is_own = !is_mixed && unit == tile.shown_unit();
             (
                 name.to_owned(),
                 if is_own { tile.clone() } else { changed(&tile, &|it| it.unit = Some(unit)) },

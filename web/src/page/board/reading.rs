@@ -1,5 +1,6 @@
 //! Asks for the contents of the tiles, with one question under way at a time.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use everview_protocol::board::{
@@ -9,6 +10,7 @@ use leptos::prelude::*;
 
 use super::Desk;
 use crate::dom::now_ms;
+use crate::model::address::{BoardChoice, RangeChoice};
 use crate::reactive::react;
 use crate::store::Turn;
 
@@ -36,6 +38,10 @@ pub(super) struct Shown {
     pub(super) reading: TileReading,
     pub(super) now_ms: i64,
     pub(super) period: Period,
+    /// The bounds of the range.
+    pub(super) range_ms: Range<i64>,
+    /// The range and the filters that it was read with.
+    pub(super) choice: BoardChoice,
     /// True if it is that of an earlier position or range.
     pub(super) is_outdated: bool,
 }
@@ -54,13 +60,17 @@ impl Contents {
         self.all.iter().find(|(known, _)| *known == asked).map(|(_, content)| content.clone())
     }
 
-    fn take(&mut self, tiles: Vec<TileSpec>, mut last: BoardReading) {
+    fn take(&mut self, tiles: Vec<TileSpec>, choice: &BoardChoice, mut last: BoardReading) {
         let all = tiles.into_iter().zip(std::mem::take(&mut last.tiles)).map(|(tile, reading)| {
             let is_outdated = reading.content == TileContent::Later;
             let known =
                 self.of(&tile).filter(|_| is_outdated).map(|it| Shown { is_outdated, ..it });
             let now_ms = last.now_ms.unwrap_or_default();
-            (tile, known.unwrap_or(Shown { reading, now_ms, period: last.period, is_outdated }))
+            let range_ms = last.range_ms.map_or(0..0, |(from, to)| from..to);
+            let choice = choice.clone();
+            let shown =
+                Shown { reading, now_ms, period: last.period, range_ms, choice, is_outdated };
+            (tile, known.unwrap_or(shown))
         });
         *self = Self { all: all.collect(), last, problem: None };
     }
@@ -75,9 +85,15 @@ impl Desk {
 
     pub(super) fn range(self) -> BoardRange {
         let mut range = BoardRange::default();
-        let own = self.period.get().or(self.board.with(|board| board.as_ref()?.period));
+        let own = self.board.with(|board| board.as_ref()?.period);
         range.period = own.or(self.outline.with(|outline| outline.as_ref()?.proposed.period));
-        range.within_ms = self.within_ms.get();
+        let choice = self.choice.get();
+        range.span = choice.span().cloned();
+        range.filters = choice.filters;
+        if let Some(RangeChoice::Calendar { period, within_ms }) = choice.range {
+            range.period = Some(period);
+            range.within_ms = within_ms;
+        }
         range.zone = self.zone().iana_name();
         // An event that is dated ahead must not move the past beyond the clock.
         let shown = self.store().session.with_untracked(|open| open.as_ref()?.time_ms);
@@ -125,6 +141,7 @@ impl Desk {
         turn.set_value(Turn::Asked);
         let tiles: Vec<TileSpec> = board.tiles.iter().map(question_of).collect();
         let question = TileQuestion::Read { tiles: tiles.clone(), range: self.range() };
+        let choice = self.choice.get();
         let begun = now_ms();
         let is_live = store.goes_on() && store.is_following();
         let is_remote = store.is_remote();
@@ -140,7 +157,7 @@ impl Desk {
                 _ => Duration::ZERO,
             };
             self.contents.try_update(|contents| match answer {
-                TileAnswer::Reading(reading) => contents.take(tiles, reading),
+                TileAnswer::Reading(reading) => contents.take(tiles, &choice, reading),
                 TileAnswer::Problem(problem) => contents.problem = Some(problem),
                 _ => {}
             });

@@ -1,20 +1,24 @@
 //! The frame of a tile: its title, what it covers, and its menu.
 
-use everview_protocol::board::{Kind, Period, Size, TileContent, TileSpec};
+use everview_protocol::board::{
+    BoardSpan, Divisor, Kind, Period, Size, TileAnswer, TileContent, TileQuestion, TileSpec,
+};
 use leptos::html;
 use leptos::prelude::*;
 use web_sys::{DragEvent, KeyboardEvent};
 
 use super::Desk;
+use super::alert::TileAlerts;
 use super::content::content;
 use super::menu::TileMenu;
 use super::reading::Shown;
 use crate::component::icon::Icon;
-use crate::dom::{focus, show_later};
+use crate::dom::{focus, save, show_later};
 use crate::model::address::Page;
-use crate::model::board::{period_name, time_name, title};
-use crate::model::format::counted;
+use crate::model::board::{dated, days_name, period_name, rolling_name, title};
+use crate::model::unit::words;
 use crate::reactive::{part, react};
+use crate::store::Store;
 
 /// The width that a floating box needs, in pixels.
 const FLOATING: f64 = 320.0;
@@ -62,45 +66,109 @@ pub(super) fn heading(tile: &TileSpec, shown: Option<&Shown>) -> String {
         Some(TileContent::Lines { window_ms, .. }) => *window_ms,
         _ => None,
     };
-    title(tile, shown.map(|shown| shown.period).unwrap_or_default(), window)
+    let row_groups = shown.map(|shown| &*shown.reading.row_groups).unwrap_or_default();
+    title(tile, shown.map(|shown| shown.period).unwrap_or_default(), window, row_groups)
+}
+
+/// Returns the name of the times that a tile with a range covers.
+fn range_name(desk: Desk, shown: &Shown) -> String {
+    let Shown { period, range_ms, .. } = shown;
+    let zone = desk.zone();
+    let days = |from: i64, to: i64| days_name(&zone.date(from), &zone.date(to - 1));
+    // "Today" and "last" are true only beside a real clock.
+    let is_present = desk.clock_ms().is_some()
+        && desk.store().is_following()
+        && range_ms.contains(&shown.now_ms);
+    if let Some(span) = shown.choice.span() {
+        let end = || period_name(&zone.date(range_ms.end), Period::Minute);
+        return match (rolling_name(span), span) {
+            (Some(name), _) if is_present => format!("in the {name}"),
+            (_, BoardSpan::LastHours(hours)) => format!("in the {hours} hours to {}", end()),
+            _ => days(range_ms.start, range_ms.end),
+        };
+    }
+    match &shown.reading.content {
+        TileContent::Lines { times, .. } if (times.0..times.1) != *range_ms => {
+            days(times.0, times.1)
+        }
+        TileContent::Columns(columns) => {
+            days(columns.first().map_or(range_ms.start, |it| it.0), range_ms.end)
+        }
+        _ if !is_present => period_name(&zone.date(range_ms.start), *period),
+        _ if *period == Period::Day => "today".to_owned(),
+        _ => format!("this {}", period.name()),
+    }
 }
 
 /// Returns the words beside the title, which say what the numbers cover.
-pub(super) fn caption(
-    desk: Desk,
-    tile: &TileSpec,
-    Shown { reading, period, .. }: &Shown,
-) -> String {
-    let zone = desk.zone();
-    let now = desk.clock_ms().filter(|_| desk.store().is_following()).map(|it| it + zone.ahead(it));
-    let covered = |start: Option<i64>| match start {
-        None => "in total".to_owned(),
-        Some(start) if now.map(|now| period.start(now)) != Some(start + zone.ahead(start)) => {
-            period_name(&zone.date(start), *period)
-        }
-        Some(_) if *period == Period::Day => "today".to_owned(),
-        Some(_) => format!("this {}", period.name()),
+pub(super) fn caption(desk: Desk, tile: &TileSpec, shown: &Shown) -> String {
+    let reading = &shown.reading;
+    let covered = match &reading.time {
+        _ if matches!(reading.content, TileContent::Problem(_) | TileContent::Later) => None,
+        Some(dating) => Some(dated(&range_name(desk, shown), dating)),
+        None if tile.names_range() => Some(range_name(desk, shown)),
+        // A query may have bounds of its own.
+        None if tile.kind == Kind::Query => Some("not limited to the period".to_owned()),
+        None => Some("all time".to_owned()),
     };
-    let what = match &reading.content {
-        TileContent::Number { line, .. } => Some(covered(line.figure.since_ms)),
-        TileContent::Bars { bars, .. } => bars.first().map(|bar| covered(bar.since_ms)),
-        TileContent::Lines { times, .. } => {
-            let [from, to] = [times.0, times.1 - 1].map(|time| zone.date(time).long());
-            Some(if from == to { from } else { format!("{from} to {to}") })
-        }
-        TileContent::Table(table) if tile.kind == Kind::Query => {
-            Some(format!("{} of {}", table.rows.len(), counted(table.total, "row")))
-        }
-        _ => None,
-    };
+    let is_of_rows = (tile.is_median || tile.measure.per == Divisor::Rows)
+        && !matches!(tile.kind, Kind::Table | Kind::Query);
+    let rows = (is_of_rows && reading.row_groups.is_empty())
+        .then(|| format!("of {}", words(&tile.measure.view)));
     let filter = (!tile.filter.is_empty() && tile.kind != Kind::Query)
         .then(|| format!("where {}", tile.filter));
-    let dating = reading.time.as_ref().map(|time| format!("by {}", time_name(time)));
-    [what, filter, dating].into_iter().flatten().collect::<Vec<_>>().join(", ")
+    [rows, covered, filter].into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
+/// Saves the answer to a question for CSV as a file. The worker reads a large view in several steps.
+fn download(store: Store, question: TileQuestion, file_name: String) {
+    let asked = question.clone();
+    let finish = move |answer| {
+        let problem = match answer {
+            TileAnswer::Csv(text) => return save(&file_name, text.as_bytes()),
+            TileAnswer::Later if !untrack(|| store.is_remote()) => {
+                return download(store, question, file_name);
+            }
+            TileAnswer::Problem(problem) => problem,
+            _ => "The node took too long to read them.".to_owned(),
+        };
+        store.notice.set(Some(format!("The rows were not downloaded. {problem}")));
+    };
+    store.ask_tiles(&asked, Box::new(finish));
+}
+
+fn download_button(slot: Slot) -> impl IntoView {
+    let save_rows = move |_| {
+        let question = TileQuestion::Csv {
+            tile: slot.tile.get_untracked(),
+            range: untrack(|| slot.desk.range()),
+        };
+        download(slot.desk.store(), question, format!("{}.csv", slot.title.get_untracked()));
+    };
+    view! {
+        <button type="button" class="icon tile-download" title="Download the rows as CSV" aria-label=Signal::derive(move || format!("Download {} as CSV", slot.title.get())) on:click=save_rows>
+            {Icon::Save.draw()}
+        </button>
+    }
+}
+
+const fn size_class(size: Size) -> &'static str {
+    match size {
+        Size::Small => "small",
+        Size::Medium => "medium",
+        Size::Wide => "wide",
+        Size::Large => "large",
+        Size::Full => "full",
+    }
 }
 
 #[component]
-pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
+pub(super) fn TileSlot(
+    desk: Desk,
+    index: usize,
+    wide_area: Signal<String>,
+    narrow_area: Signal<String>,
+) -> impl IntoView {
     let (slot, store) = (Slot::new(desk, index), desk.store());
     let frame = NodeRef::<html::Section>::new();
     let is_target = RwSignal::new(false);
@@ -108,16 +176,12 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
     let has_menu = Memo::new(move |_| desk.menu.get() == Some(index));
     let is_outdated = Memo::new(move |_| {
         desk.contents.with(|it| it.problem.is_some())
-            || slot.content.with(|it| it.as_ref().is_none_or(|it| it.is_outdated))
+            || slot.content.with(|it| {
+                it.as_ref().is_none_or(|it| it.is_outdated || it.choice != desk.choice.get())
+            })
     });
     let class = move || {
-        let size = match slot.tile.with(|tile| tile.size) {
-            Size::Small => "small",
-            Size::Medium => "medium",
-            Size::Wide => "wide",
-            Size::Large => "large",
-            Size::Full => "full",
-        };
+        let size = size_class(slot.tile.with(|tile| tile.size));
         let dragged = if desk.dragged.get() == Some(index) { " tile-dragged" } else { "" };
         format!(
             "tile tile-{size}{dragged}{}",
@@ -203,18 +267,24 @@ pub(super) fn TileSlot(desk: Desk, index: usize) -> impl IntoView {
         <section
             node_ref=frame
             class=Signal::derive(class)
+            style:--wide-area=wide_area
+            style:--narrow-area=narrow_area
             aria-busy=Signal::derive(move || is_outdated.get().to_string())
             on:dragover=over
             on:dragleave=move |_| is_target.set(false)
             on:drop=land
         >
             <div class="tile-head" draggable=Signal::derive(move || may_change.get().to_string()) on:dragstart=begin on:dragend=move |_| desk.dragged.set(None)>
-                <h2 title=Signal::derive(move || slot.title.get())>{Signal::derive(move || slot.title.get())}</h2>
-                <span class="tile-caption" title=covered>{covered}</span>
-                {part(menu)}
+                <div class="tile-name">
+                    <h2>{Signal::derive(move || slot.title.get())}</h2>
+                    <span class="tile-caption">{covered}</span>
+                </div>
                 {part(open)}
+                {download_button(slot)}
+                {part(menu)}
             </div>
             <div class="tile-body">{part(move || content(slot))}</div>
+            <TileAlerts slot_of=slot />
             {part(float)}
         </section>
     }

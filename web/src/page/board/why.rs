@@ -5,11 +5,11 @@ use everview_protocol::session::WhyPage;
 use leptos::prelude::*;
 
 use super::Desk;
-use super::content::code;
+use super::content::{code, label};
 use super::tile::{caption, heading};
 use crate::component::icon::Icon;
 use crate::component::why::Why;
-use crate::model::board::{period_name, unit_of};
+use crate::model::board::period_name;
 use crate::reactive::{When, part, react};
 use crate::store::{AskedFigure, Store, Turn};
 
@@ -24,20 +24,30 @@ impl Desk {
         });
         react(move || {
             why.set(asked.get().map(|(shown, tile, figure)| {
-                let mut unit = unit_of(&tile);
+                let mut unit = tile.shown_unit();
                 let covered = caption(self, &tile, &shown);
                 let which = match &figure {
                     TileFigure::Column(start) => {
                         period_name(&self.zone().date(*start), shown.period)
                     }
-                    TileFigure::Group(Some(group)) => format!("{group}, {covered}"),
+                    TileFigure::Group(Some(group)) => {
+                        format!("{}, {covered}", label(group, self.zone()))
+                    }
                     TileFigure::Cell { row, column } => {
                         unit = Unit::of_column(column);
                         format!("{column} in row {}", row + 1)
                     }
                     _ => covered,
                 };
-                let title = format!("{} / {which}", heading(&tile, Some(&shown)));
+                let filters = shown
+                    .choice
+                    .filters
+                    .iter()
+                    .filter(|it| !shown.reading.ignored_filters.contains(&it.column));
+                let parts = [heading(&tile, Some(&shown)), which]
+                    .into_iter()
+                    .chain(filters.map(|it| self.filter_name(it)));
+                let title = parts.collect::<Vec<_>>().join(" / ");
                 AskedFigure {
                     title,
                     unit,

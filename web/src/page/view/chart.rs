@@ -110,6 +110,7 @@ pub(in crate::page) fn ChartPane(
             name: bar.label,
             value: bar.value,
             share: None,
+            filter: None,
             explain: Box::new(move || choose(Some(bar.key.clone()))),
         };
         let is_alone = store.address.with(|address| address.form == ViewForm::Chart);

@@ -1,0 +1,212 @@
+//! The controls for what a reader chooses: the range, and the chips of the filters.
+
+use everview_protocol::board::{BoardFilter, BoardSpan, Period};
+use leptos::prelude::*;
+
+use super::Desk;
+use super::content::label;
+use super::menu::choice;
+use crate::component::icon::Icon;
+use crate::dom::focus;
+use crate::model::address::{BoardChoice, RangeChoice};
+use crate::model::board::{days_name, period_name, rolling_name};
+use crate::model::unit::{capital, words};
+use crate::reactive::part;
+
+const ROLLING: [BoardSpan; 3] =
+    [BoardSpan::LastHours(24), BoardSpan::LastDays(7), BoardSpan::LastDays(30)];
+
+impl Desk {
+    /// Changes the link, so that the browser's Back undoes the choice.
+    fn choose(self, change: impl FnOnce(&mut BoardChoice)) {
+        let mut address = self.store().address.get_untracked();
+        change(&mut address.board);
+        self.store().go(&address);
+    }
+
+    fn choose_range(self, range: Option<RangeChoice>) {
+        self.choose(|choice| choice.range = range);
+    }
+
+    pub(super) fn toggle_filter(self, filter: &BoardFilter) {
+        // The figure in the drawer may be about to disappear, and another row to take its place.
+        self.asked.set(None);
+        self.choose(|choice| choice.toggle_filter(filter));
+    }
+
+    /// Returns a filter in words: `region: north`.
+    pub(super) fn filter_name(self, filter: &BoardFilter) -> String {
+        format!("{}: {}", words(&filter.column), label(&filter.value, self.zone()))
+    }
+}
+
+/// The range that the tiles were last read with.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct ShownRange {
+    period: Period,
+    from_ms: i64,
+    to_ms: i64,
+}
+
+/// The range of the board, unless its events have no times.
+#[component]
+pub(super) fn RangeChooser(desk: Desk) -> impl IntoView {
+    let shown = Memo::new(move |_| {
+        desk.contents.with(|it| {
+            it.last.range_ms.map(|(from_ms, to_ms)| ShownRange {
+                period: it.last.period,
+                from_ms,
+                to_ms,
+            })
+        })
+    });
+    let has_times = Memo::new(move |_| shown.get().is_some());
+    let has_periods = Memo::new(move |_| {
+        desk.board.with(|board| {
+            board
+                .iter()
+                .flat_map(|it| &it.tiles)
+                .any(|tile| tile.needs_time() || tile.names_range())
+        })
+    });
+    let chosen = Memo::new(move |_| {
+        let own = shown
+            .get()
+            .filter(|_| has_periods.get())
+            .map(|it| RangeChoice::Calendar { period: it.period, within_ms: None });
+        desk.choice.get().range.or(own)
+    });
+    let bounds = move || {
+        Some(match chosen.get()? {
+            RangeChoice::Calendar { .. } => stepper(desk, shown.get()?),
+            RangeChoice::Span(BoardSpan::Dates { first, last }) => {
+                date_fields(desk, &[first, last])
+            }
+            RangeChoice::Span(span) => {
+                let shown = shown.get()?;
+                let first = desk.zone().date(shown.from_ms);
+                let text = match span {
+                    BoardSpan::LastHours(_) => {
+                        format!("since {}", period_name(&first, Period::Minute))
+                    }
+                    _ => days_name(&first, &desk.zone().date(shown.to_ms - 1)),
+                };
+                view! { <b>{text}</b> }.into_any()
+            }
+        })
+    };
+    let reset = move || {
+        desk.choice.get().range.map(|_| view! { <button type="button" class="link" on:click=move |_| desk.choose_range(None)>"Reset range"</button> })
+    };
+    part(move || {
+        has_times.get().then(|| view! {
+        <div class="board-range" role="group" aria-label="Range">
+            {part(move || Some(range_list(desk, options(desk, shown.get()?, has_periods.get()), chosen.get())))}
+            {part(bounds)}
+            <button type="button" class="link" title="Switch between UTC and local time" on:click=move |_| desk.zone().turn()>
+                {Signal::derive(move || format!("{} time", desk.zone().name()))}
+            </button>
+            {part(reset)}
+        </div>
+    })
+    })
+}
+
+/// Returns the ranges that are offered. Periods of the calendar mean nothing to a board of totals.
+fn options(desk: Desk, shown: ShownRange, has_periods: bool) -> Vec<Option<RangeChoice>> {
+    let within_ms = match desk.choice.get().range {
+        Some(RangeChoice::Calendar { within_ms, .. }) => within_ms,
+        _ => None,
+    };
+    let periods = Period::ALL.map(|period| Some(RangeChoice::Calendar { period, within_ms }));
+    let mut all = if has_periods { periods.into() } else { vec![None] };
+    all.extend(ROLLING.map(|span| Some(RangeChoice::Span(span))));
+    let [first, last] = [shown.from_ms, shown.to_ms - 1].map(|time| {
+        let date = desk.zone().date(time);
+        format!("{}-{:02}-{:02}", date.year, date.month, date.day)
+    });
+    all.push(RangeChoice::of_dates(&first, &last));
+    all
+}
+
+fn range_list(
+    desk: Desk,
+    mut options: Vec<Option<RangeChoice>>,
+    chosen: Option<RangeChoice>,
+) -> AnyView {
+    let name = |range: &Option<RangeChoice>| match range {
+        None => "All time".to_owned(),
+        Some(RangeChoice::Calendar { period, .. }) => capital(period.name()),
+        Some(RangeChoice::Span(span)) => {
+            capital(rolling_name(span).as_deref().unwrap_or("two dates"))
+        }
+    };
+    // A link may have a range that is not offered, such as 90 days.
+    let index = options.iter().position(|it| name(it) == name(&chosen)).unwrap_or_else(|| {
+        options.push(chosen);
+        options.len() - 1
+    });
+    let names = options.iter().map(name).collect();
+    choice(
+        "Period",
+        names,
+        index,
+        Box::new(move |index| desk.choose_range(options.get(index).cloned().flatten())),
+    )
+}
+
+fn stepper(desk: Desk, shown: ShownRange) -> AnyView {
+    let ShownRange { period, from_ms, to_ms } = shown;
+    // The link names the middle of the period, which is the same day for readers in most time zones.
+    let half = period.length_ms() / 2;
+    let go = move |label: &'static str, icon: Icon, time: i64| {
+        let step = move |_| {
+            desk.choose_range(Some(RangeChoice::Calendar { period, within_ms: Some(time) }));
+        };
+        view! { <button type="button" class="icon" aria-label=label title=label on:click=step>{icon.draw()}</button> }
+    };
+    view! {
+        {go("Previous period", Icon::Back, from_ms - half)}
+        <b>{period_name(&desk.zone().date(from_ms), period)}</b>
+        {go("Next period", Icon::Forward, to_ms + half)}
+    }
+    .into_any()
+}
+
+fn date_fields(desk: Desk, dates: &[String; 2]) -> AnyView {
+    let field = |index: usize, label: &'static str| {
+        let mut next = dates.clone();
+        let change = move |event| {
+            next[index] = event_target_value(&event);
+            // A field also reports the years 2, 20 and 202 while 2026 is typed.
+            if !next[index].starts_with('0')
+                && let Some(range) = RangeChoice::of_dates(&next[0], &next[1])
+            {
+                desk.choose_range(Some(range));
+            }
+        };
+        view! { <input type="date" max="9999-12-31" aria-label=label prop:value=dates[index].clone() on:change=change /> }
+    };
+    view! { <span class="board-dates">{field(0, "First day")}"to"{field(1, "Last day")}</span> }
+        .into_any()
+}
+
+/// The filters of the board. Pressing one removes it.
+#[component]
+pub(super) fn FilterChips(desk: Desk) -> impl IntoView {
+    let chip = move |filter: BoardFilter| {
+        let name = capital(&desk.filter_name(&filter));
+        let action = format!("Remove the filter {name}");
+        let remove = move |_| {
+            desk.toggle_filter(&filter);
+            focus("main");
+        };
+        view! { <button type="button" class="chip" aria-label=action.clone() title=action on:click=remove><span>{name}</span>{Icon::Close.draw()}</button> }
+    };
+    part(move || {
+        let filters = desk.choice.get().filters;
+        (!filters.is_empty()).then(|| view! {
+            <div class="board-filters" role="group" aria-label="Filters">{filters.into_iter().map(chip).collect_view()}</div>
+        })
+    })
+}
