@@ -87,13 +87,17 @@ test("the range says which period, and the time bar as of when", { tag: "@quick"
   await page.goto(`${page.url()}&at=${(3 * 24 + 6) * 5}`);
 
   await expect(page.locator(".board-past")).toContainText("Thu 5 Mar 2026, 05:00");
-  await expect(revenue).toContainText(/Thu 5 Mar 2026.*€40\.00±€0\.00 vs €40\.00 for the same part of the day before, as counted now/);
+  await expect(revenue).toContainText(
+    /Thu 5 Mar 2026.*€40\.00±€0\.00 vs €40\.00 for the same part of the day before, as counted now/,
+  );
 });
 
 async function csvOf(page: Page, title: string): Promise<string[]> {
   const download = page.waitForEvent("download");
   await page.getByRole("button", { name: `Download ${title} as CSV` }).click();
-  return readFileSync(await (await download).path(), "utf8").trimEnd().split(/\r?\n/);
+  return readFileSync(await (await download).path(), "utf8")
+    .trimEnd()
+    .split(/\r?\n/);
 }
 
 test("a pressed group and a range narrow the board, its Why and its CSV", { tag: "@quick" }, async ({ page }) => {
@@ -108,7 +112,11 @@ test("a pressed group and a range narrow the board, its Why and its CSV", { tag:
   await page.getByLabel("Last day").fill("2026-03-04");
   await expect(page).toHaveURL(/range=2026-03-03\.\.2026-03-04&where=region:south/);
   await expect(revenue).toHaveText("€160.00");
-  expect(await csvOf(page, "Revenue by day")).toEqual(["period_start,revenue_cents", "2026-03-03T00:00:00.000Z,8000", "2026-03-04T00:00:00.000Z,8000"]);
+  expect(await csvOf(page, "Revenue by day")).toEqual([
+    "period_start,revenue_cents",
+    "2026-03-03T00:00:00.000Z,8000",
+    "2026-03-04T00:00:00.000Z,8000",
+  ]);
   await revenue.click();
   const why = page.getByRole("complementary", { name: "Why" });
   await expect(why).toContainText(/region: south.*16 rows/s);
@@ -214,7 +222,9 @@ test.describe("on a server", () => {
   for (const reader of ["tab", "node"]) {
     test(`the link has the range and the filters, and the ${reader} computes them`, async ({ page, context }) => {
       await start();
-      await define(`${views}[views.receipts]\nkey = "id"\non.Sold.set = { card = "data.card", cents = "data.cents", sold_at = "time" }`);
+      await define(
+        `${views}[views.receipts]\nkey = "id"\non.Sold.set = { card = "data.card", cents = "data.cents", sold_at = "time" }`,
+      );
       const sale = (days: number, cents: number, card: string | null) => ({
         ...event(`${cents}`, "Sold", "till", { region: "north", cents, card }),
         time: new Date(Date.now() - days * 86_400_000).toISOString(),
@@ -226,7 +236,10 @@ test.describe("on a server", () => {
         { title: "Cards", measure, kind: "bars", size: "wide" },
         { title: "Regions", measure: { view: "sales" }, kind: "table", size: "medium" },
       ];
-      await fetch(`${server.url}/boards`, { method: "POST", body: JSON.stringify({ version: 0, boards: [{ name: "Shop", tiles }] }) });
+      await fetch(`${server.url}/boards`, {
+        method: "POST",
+        body: JSON.stringify({ version: 0, boards: [{ name: "Shop", tiles }] }),
+      });
       if (reader === "node") await context.route(/worker.*\.js$/, () => {});
       await page.goto(server.url);
       const takings = page.locator(".tile-value");
@@ -332,7 +345,8 @@ test.describe("on a server", () => {
     await rename(page, "Takings");
     await setAlert("above");
     await server.post(sold("2", 700), sold("3", 100));
-    const message = '"alert_title":"Takings","alert_limit":2000,"alert_limit_text":"above €20.00","alert_value":2050,"alert_value_text":"€20.50"';
+    const message =
+      '"alert_title":"Takings","alert_limit":2000,"alert_limit_text":"above €20.00","alert_value":2050,"alert_value_text":"€20.50"';
     await expect.poll(() => posts).toEqual([expect.stringContaining(message)]);
     await endAlert();
 

@@ -108,8 +108,10 @@ impl Pass<'_> {
 
     fn can_limit(&self, plan: &TilePlan) -> bool {
         // Streams move from group to group, so the changes of a group are no part of its total.
-        let has_moving_rows = plan.group.as_ref().is_some_and(|group| group.name != "subject")
-            && table(self.engine, &plan.view).is_some_and(|it| it.key == ["subject"]);
+        let is_part = !plan.conditions.is_empty()
+            || plan.group.as_ref().is_some_and(|group| group.name != "subject");
+        let has_moving_rows =
+            is_part && table(self.engine, &plan.view).is_some_and(|it| it.key == ["subject"]);
         let lacks_events = self.engine.log().base() != Position::START;
         plan.period(&self.calendar, self.bounds_grain()).is_ok()
             && !(plan.reads_changes() && (has_moving_rows || lacks_events))

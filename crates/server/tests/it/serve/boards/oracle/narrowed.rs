@@ -23,11 +23,11 @@ key = "data.till"
 on.Sold.add = { cents = "data.cents" }
 [views.revenue]
 sql = "SELECT region, SUM(cents) AS cents FROM sales s WHERE s.cents > 500 OR s.cents < 0 GROUP BY 1"
-[views.top]
+[views.best]
 sql = """SELECT till, SUM(cents) AS cents FROM sales -- the 'best' (tills
 WHERE cents > 500 OR cents < 0 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 2;"""
 [views.doubled]
-sql = "SELECT t.till, 2 * t.cents AS cents FROM top AS t"
+sql = "SELECT t.till, 2 * t.cents AS cents FROM best AS t"
 "#;
 
 const JOIN: &str = "SELECT t.till, COUNT(*) AS n FROM tills t LEFT JOIN sales s ON s.till = t.till GROUP BY 1 ORDER BY 1";
@@ -105,7 +105,7 @@ impl ReaderCase {
         foreign_columns.dedup();
         let berlin = format!("iif(t < {SUMMER}, 60, 120)");
         let (zone, ahead) =
-            pick(rng, &[("UTC", "0"), ("Asia/Kolkata", "330"), ("Europe/Berlin", &berlin)]);
+            pick(rng, &[("UTC", "0"), ("Asia/Kolkata", "330"), ("Europe/Berlin", berlin.as_str())]);
         let (span, within, before) = some_span(rng);
         let kept = "NOT EXISTS (SELECT 1 FROM filters f WHERE data -> f.name NOT IN (SELECT value FROM filters WHERE name = f.name)";
         let views = format!(
@@ -117,7 +117,7 @@ impl ReaderCase {
             CREATE VIEW revenue AS SELECT * FROM sales WHERE cents NOT BETWEEN 0 AND 500;
             CREATE VIEW ranked AS SELECT till, sum(cents) AS cents FROM sold WHERE {within} AND {kept} AND f.name <> 'till')
                 AND cents NOT BETWEEN 0 AND 500 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 2;
-            CREATE VIEW top AS SELECT * FROM ranked WHERE till IN (SELECT till FROM tills) ORDER BY 2 DESC, 1;
+            CREATE VIEW best AS SELECT * FROM ranked WHERE till IN (SELECT till FROM tills) ORDER BY 2 DESC, 1;
             CREATE VIEW clock AS SELECT datetime(t / 1000 + 60 * {ahead}, 'unixepoch') AS now FROM (SELECT {NOW} AS t);"
         );
         sqlite.execute_batch(&views).unwrap();
@@ -218,10 +218,10 @@ fn tiles(has_span: bool) -> Vec<(Value, &'static str)> {
             "SELECT till, sum(cents) FROM tills GROUP BY 1 ORDER BY 2 DESC, 1",
         ),
         (
-            json!({ "kind": "table", "size": "wide", "measure": { "view": "top" } }),
-            "SELECT * FROM top",
+            json!({ "kind": "table", "size": "wide", "measure": { "view": "best" } }),
+            "SELECT * FROM best",
         ),
-        (tile("table", "doubled", None), "SELECT till, 2 * cents FROM top ORDER BY 2 DESC, 1"),
+        (tile("table", "doubled", None), "SELECT till, 2 * cents FROM best ORDER BY 2 DESC, 1"),
         (
             json!({ "kind": "query", "size": "wide", "sql": JOIN }),
             "SELECT till, count(*) FROM sales GROUP BY 1 ORDER BY 1",
@@ -235,7 +235,7 @@ fn tiles(has_span: bool) -> Vec<(Value, &'static str)> {
         ));
         all.push((tile("columns", "sales", None), ""));
     } else {
-        all.push((tile("number", "doubled", None), "SELECT 2 * total(cents) FROM top"));
+        all.push((tile("number", "doubled", None), "SELECT 2 * total(cents) FROM best"));
     }
     all
 }
