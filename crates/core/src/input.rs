@@ -10,12 +10,14 @@ mod batch;
 mod column;
 mod csv;
 mod encoding;
+mod event_stream;
 mod form;
 mod frame;
 mod framed;
 mod guess;
 mod mapping;
 mod notice;
+mod otlp;
 mod payload;
 mod refusal;
 mod sampled;
@@ -32,9 +34,10 @@ use crate::Limits;
 use crate::json::Json;
 use crate::log::{EnvelopePaths, Record, input_with};
 pub use encoding::text_of;
+use event_stream::PendingEvent;
 use form::Form;
 use frame::{Framer, InputPiece, PieceSink};
-use framed::{Framed, RECORD_SEPARATOR};
+use framed::RECORD_SEPARATOR;
 pub(crate) use mapping::DEFAULT_TYPE;
 use mapping::Roles;
 pub use mapping::{EventParser, Mapping, MappingError};
@@ -75,6 +78,7 @@ pub struct Reader {
     /// The number of records so far. Refused records count, the header of a CSV file does not.
     records: u64,
     table: CsvTable,
+    pending: PendingEvent,
     is_full: bool,
     /// The number of input bytes minus the bytes given to the framer. They differ while the first
     /// bytes are held back, and in UTF-16. It may wrap below zero.
@@ -128,6 +132,7 @@ impl Reader {
             source: source.into(),
             records: 0,
             table: CsvTable::default(),
+            pending: PendingEvent::default(),
             is_full: false,
             extra_bytes: 0,
         })
@@ -260,6 +265,7 @@ impl Reader {
         let mut framer = core::mem::take(&mut self.framer);
         framer.finish(&mut ReaderAndSink { reader: self, sink });
         self.framer = framer;
+        self.end_event(sink);
         if self.records == 0
             && let Some(problem) = self.table.only_header()
         {
@@ -295,6 +301,8 @@ impl Reader {
         }
         if self.format == Format::Csv {
             self.row(place, &text, sink);
+        } else if framed::is_event_line(text.trim_ascii_start()) {
+            self.event_line(place, text.trim_ascii(), sink);
         } else {
             self.json(place, &text, sink);
         }
@@ -335,28 +343,18 @@ impl Reader {
     fn json(&mut self, place: InputPlace, text: &str, sink: &mut impl Sink) {
         let is_around =
             |byte: char| byte.is_ascii_whitespace() || byte == char::from(RECORD_SEPARATOR);
-        let mut json = text.trim_matches(is_around);
-        loop {
-            let found = match json.as_bytes().first() {
-                None => return,
-                Some(b'{') => None,
-                Some(b'[') if Json::parse(json).is_ok() => {
-                    return self.list(place, json, Json::from_checked(json), sink);
-                }
-                Some(_) => Framed::of(json),
-            };
-            match found {
-                None => return self.object(place, json, sink),
-                // The data may begin with `data:` too, any number of times.
-                Some(Framed::Data(data)) => json = data.trim_matches(is_around),
-                Some(Framed::Object { before, json }) => {
-                    let text = before.chars().take(100).collect();
-                    sink.remark(place, Remark::TextBefore { text });
-                    return self.object(place, json, sink);
-                }
-                Some(Framed::Nothing) => return,
+        let json = text.trim_matches(is_around);
+        let found = match json.as_bytes().first() {
+            None => return,
+            Some(b'{') => None,
+            Some(b'[') if Json::parse(json).is_ok() => {
+                return self.list(place, json, Json::from_checked(json), sink);
             }
-        }
+            Some(_) => framed::split_at_object(json),
+        };
+        let Some((before, object)) = found else { return self.object(place, json, sink) };
+        sink.remark(place, Remark::TextBefore { text: before.chars().take(100).collect() });
+        self.object(place, object, sink);
     }
 
     /// Reads each element of `list`, which is a part of `text`. `place` is where `text` begins.
@@ -381,13 +379,30 @@ impl Reader {
         // The rows of a table hold no lists.
         let is_checked =
             !matches!(read, Err(RefuseReason::Json(_) | RefuseReason::NoObject { .. }));
-        if is_checked
-            && self.format != Format::Csv
-            && let Some(list) = self.roles.list_in(Json::from_checked(json))
-        {
-            return self.list(place, json, list, sink);
+        let object = Json::from_checked(json);
+        if is_checked && self.format != Format::Csv && self.roles.may_be_batch(object) {
+            match otlp::records(object, self.limits.record_bytes) {
+                Some(Ok(records)) => {
+                    for record in records {
+                        self.records += 1;
+                        self.unpacked_object(place, record, sink);
+                    }
+                    return;
+                }
+                Some(Err(reason)) => {
+                    self.records = number;
+                    return sink.refuse(place, reason, json.as_bytes());
+                }
+                None => {}
+            }
+            if let Some(list) = self.roles.list_in(object) {
+                return self.list(place, json, list, sink);
+            }
         }
         match read {
+            Err(RefuseReason::Json(_)) if framed::split_concatenated(json).is_some() => {
+                self.concatenated(place, json, sink);
+            }
             Err(RefuseReason::Json(_)) if json.contains("\n{") => {
                 self.split_objects(place, json, sink);
             }
@@ -399,6 +414,16 @@ impl Reader {
                 }
             }
         }
+    }
+
+    /// Reads objects that follow each other without a line end.
+    fn concatenated(&mut self, mut place: InputPlace, mut text: &str, sink: &mut impl Sink) {
+        while let Some((object, rest)) = framed::split_concatenated(text) {
+            self.object(place, object.trim_ascii_end(), sink);
+            place = place.after(object);
+            text = rest;
+        }
+        self.object(place, text, sink);
     }
 
     /// Reads a record after a string in it was replaced by the JSON that the string holds. More

@@ -9,11 +9,11 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use crate::values::out;
 
 /// The number of records on which the suggestion is based.
-const RECORDS: usize = 20;
+const RECORDS: usize = 1_000;
 
-/// Returns a mapping that suits the first records of an input by the names of their fields. `bytes`
+/// Returns a mapping that suits the first records of an input by their names and values. `bytes`
 /// is the beginning of the input. Show the mapping to a user before you use it, since it is a
-/// guess. Returns undefined if no field looks like the type of an event.
+/// guess. Returns undefined if no field looks like the type or the time of an event.
 #[wasm_bindgen(js_name = guessMapping)]
 pub fn guess_mapping(bytes: &[u8]) -> Result<Option<Ts<Mapping>>, JsValue> {
     let records = core::sample(core::Format::detect(bytes), bytes, RECORDS);

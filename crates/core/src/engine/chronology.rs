@@ -5,9 +5,10 @@ use crate::{AppendError, Position};
 
 impl Engine {
     /// Sorts the events by time, for inputs that are shuffled or begin with the newest event.
-    /// Events of the same time keep their order. An event without a time stays after the one before
-    /// it. The views are as if the log had always had this order, and a playhead at the head stays
-    /// there.
+    /// Events of the same time follow their sequence numbers. Otherwise they keep their order, which
+    /// is read from the end if the whole log is newest first. An event without a time stays after the
+    /// one before it. The views are as if the log had always had this order, and a playhead at the
+    /// head stays there.
     ///
     /// Only the events that are kept are sorted: those after [`Log::base`](crate::Log::base).
     ///

@@ -2,16 +2,20 @@
 //! not show: how times are written, and what the columns of a table hold.
 //!
 //! It only uses the bytes that are there, so no event is held back. If events come one at a time,
-//! the first of them decides.
+//! the first of them decides. It goes on through a long chunk until the times are clear, so the
+//! host of a file lengthens its first chunk while [`Reader::needs_longer_start`] says so.
 
+use super::times::SeenTimes;
 use super::{Format, Reader, Sampled};
 use crate::TimeFormat;
 use crate::json::Json;
 use crate::log::Role;
 
-/// The greatest number of records that are looked at, and of the bytes that they are in.
-const RECORDS: usize = 1_000;
-const BYTES: usize = 1 << 16;
+/// The bytes that are looked at in one step.
+const WINDOW_BYTES: usize = 1 << 16;
+
+/// The bytes after which nothing is detected any more.
+const MAX_BYTES: usize = 64 << 20;
 
 impl Reader {
     /// Sets how the times of the input are written. Otherwise this is detected from the first
@@ -35,42 +39,72 @@ impl Reader {
         self
     }
 
+    /// Returns true if the first bytes of an input leave open how it is read: they hold no whole
+    /// record, or its dates may have the day or the month first. A longer first chunk may decide that.
+    /// It returns false from 64 MiB on.
+    ///
+    /// ```
+    /// use everview_core::{Format, Limits, Mapping, Reader};
+    ///
+    /// let mapping = Mapping { time: Some("day".into()), ..Mapping::default() };
+    /// let reader = Reader::new(Format::Csv, &mapping, "/in", Limits::default())?;
+    /// assert!(reader.needs_longer_start(b"day,n\n01/02/2026,1\n"));
+    /// assert!(!reader.needs_longer_start(b"day,n\n01/02/2026,1\n13/02/2026,1\n"));
+    /// # Ok::<(), everview_core::MappingError>(())
+    /// ```
+    pub fn needs_longer_start(&self, start: &[u8]) -> bool {
+        if MAX_BYTES <= start.len() {
+            return false;
+        }
+        let mut ahead = self.clone();
+        ahead.prepare(start, false);
+        ahead.needs_look_ahead()
+    }
+
+    pub(super) fn needs_look_ahead(&self) -> bool {
+        !self.roles.times.is_decided()
+            && (self.format == Format::Csv || self.roles.paths()[Role::Time as usize].is_some())
+            && self.bytes() < MAX_BYTES as u64
+    }
+
     /// Detects the formats from the first records in `next`. `is_end` says that the input ends
     /// after these bytes.
     #[inline(never)]
     pub(crate) fn look_ahead(&mut self, next: &[u8], is_end: bool) {
-        let is_table = self.format == Format::Csv;
-        let time = &self.roles.paths()[Role::Time as usize];
-        if self.roles.times.is_decided() || !is_table && time.is_none() {
+        if !self.needs_look_ahead() {
             return;
         }
-        let time = time.clone();
-        let mut first = Sampled { records: alloc::vec::Vec::new(), count: RECORDS };
-        let mut has_semicolons = false;
-        // Without this limit, the bytes of a record that never ends would be looked at with each
-        // chunk.
-        let is_late = self.bytes() > 4 * BYTES as u64;
-        if !is_late {
-            let mut ahead = self.clone();
-            ahead.roles.forget_time();
-            ahead.feed(&next[..next.len().min(BYTES)], &mut first);
-            if is_end && next.len() <= BYTES {
-                ahead.finish(&mut first);
+        let is_table = self.format == Format::Csv;
+        let path = self.roles.paths()[Role::Time as usize].clone();
+        // The time of CloudEvents is optional, so none may ever come.
+        let expects_times = path.is_some() && !self.roles.is_cloud_events();
+        let mut ahead = self.clone();
+        ahead.roles.forget_time();
+        let mut seen = SeenTimes::default();
+        let windows = next.chunks(WINDOW_BYTES).map(Some).chain(is_end.then_some(None));
+        for window in windows.take(MAX_BYTES / WINDOW_BYTES) {
+            let mut sampled = Sampled { records: alloc::vec::Vec::new(), count: usize::MAX };
+            match window {
+                Some(window) => ahead.feed(window, &mut sampled),
+                None => ahead.finish(&mut sampled),
             }
-            has_semicolons = ahead.table.has_semicolons();
-            if first.records.is_empty() {
+            if sampled.records.is_empty() {
+                continue;
+            }
+            if is_table {
+                self.table.columns.decide(&sampled.records, ahead.table.has_semicolons());
+            }
+            let time_of = |record| {
+                path.as_ref()?.iter().try_fold(record, |json: Json<'_>, name| json.get(name))
+            };
+            let records = sampled.records.iter().map(|record| Json::from_checked(record));
+            records.filter_map(time_of).for_each(|time| seen.add(time));
+            if !(expects_times && seen.is_empty()) {
+                self.roles.times.decide(&seen, is_table);
+            }
+            if self.roles.times.is_decided() {
                 return;
             }
-        }
-        let records = first.records.iter().map(|record| Json::from_checked(record));
-        let times = time.iter().flat_map(|path| {
-            let find =
-                move |record| path.iter().try_fold(record, |json: Json<'_>, name| json.get(name));
-            records.clone().filter_map(find)
-        });
-        self.roles.times.decide(times, is_late, is_table);
-        if is_table {
-            self.table.columns.decide(&first.records, has_semicolons);
         }
     }
 }

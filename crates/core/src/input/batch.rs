@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Mapping;
+use super::guess::has_type;
 use super::mapping::Roles;
 use crate::json::Json;
 use crate::log::Role;
@@ -12,11 +13,13 @@ use crate::log::Role;
 const DEEPEST: usize = 3;
 
 impl Roles {
-    /// Returns the list of events in an object, if the object is not an event itself.
+    /// Returns true if an object has a list, and is not an event itself.
+    pub(super) fn may_be_batch(&self, object: Json<'_>) -> bool {
+        object.text().contains('[') && !self.is_event(object)
+    }
+
+    /// Returns the list of events in an object that may be a batch.
     pub(super) fn list_in<'a>(&self, object: Json<'a>) -> Option<Json<'a>> {
-        if !object.text().contains('[') || self.is_event(object) {
-            return None;
-        }
         let is_events = |list: Json<'a>| {
             let first = list.elements().next();
             first.is_some_and(|first| first.text().starts_with('{') && self.is_event(first))
@@ -43,8 +46,16 @@ impl Roles {
         if self.paths().iter().any(Option::is_some) {
             return self.paths().iter().any(has);
         }
-        Mapping::guess(object.text()).is_some()
+        has_type(object)
     }
+}
+
+/// Returns the list of rows with a time in an object that has no type.
+pub(super) fn table_in(object: Json<'_>) -> Option<Json<'_>> {
+    let is_table = |list: Json<'_>| {
+        list.elements().next().is_some_and(|row| Mapping::guess(row.text()).is_some())
+    };
+    find(object, DEEPEST, &is_table).filter(|_| !has_type(object))
 }
 
 /// Returns the first list in an object that `is_wanted` accepts. Lists at a higher level come

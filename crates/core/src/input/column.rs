@@ -8,11 +8,13 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::guess::words;
 use crate::json::{Json, quote};
 
 /// The character before the fraction of a number. The other one may separate thousands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum DecimalMark {
+    #[default]
     Point,
     Comma,
 }
@@ -24,6 +26,10 @@ enum ColumnKind {
     #[default]
     Open,
     Texts,
+    /// Only integers so far. The first other number shows the decimal mark.
+    Integers,
+    /// Integers that name something. In any other spelling, such as `1.10`, a value stays a text.
+    Codes,
     Numbers(DecimalMark),
 }
 
@@ -33,6 +39,10 @@ pub(super) struct CsvColumns {
     /// The kind of each column. It is none before the first records were seen: all values are
     /// strings then.
     kinds: Option<Vec<ColumnKind>>,
+    /// The decimal mark of the file.
+    usual: DecimalMark,
+    /// Another column clearly has decimal commas.
+    has_commas: bool,
     /// Values since the last call of [`Self::take_odd`] that are not numbers in a column of
     /// numbers, each with its column.
     odd: Vec<(usize, String)>,
@@ -43,6 +53,26 @@ pub(super) struct CsvColumns {
 
 /// Texts that stand for a missing value in a column of numbers.
 const MISSING: [&str; 9] = ["null", "nan", "n/a", "na", "#n/a", "none", "-", "--", "\\n"];
+
+/// The digits that a decimal keeps.
+const MAX_DIGITS: usize = 38;
+
+/// The last words in the names of columns whose values only look like numbers.
+const CODES: [&str; 13] = [
+    "id",
+    "code",
+    "sku",
+    "zip",
+    "postcode",
+    "phone",
+    "telephone",
+    "tel",
+    "fax",
+    "ip",
+    "isbn",
+    "section",
+    "build",
+];
 
 pub(super) fn is_missing(field: &str) -> bool {
     let field = field.trim_ascii();
@@ -80,6 +110,8 @@ impl CsvColumns {
             let examples = columns.iter().map(|column| column.unclear.clone());
             self.unclear = (0..).zip(examples).filter_map(|(n, text)| Some((n, text?))).collect();
         }
+        self.usual = usual;
+        self.has_commas = has_commas;
         self.kinds = Some(columns.iter().map(|column| column.kind(usual, has_commas)).collect());
     }
 
@@ -92,22 +124,35 @@ impl CsvColumns {
         if kinds.len() <= column {
             kinds.resize(column + 1, ColumnKind::Open);
         }
-        if kinds[column] == ColumnKind::Open {
+        let kind = &mut kinds[column];
+        let is_whole = matches!(kind, ColumnKind::Integers | ColumnKind::Codes);
+        if is_whole && is_integer(field) {
+            return out.push_str(field);
+        }
+        if matches!(kind, ColumnKind::Open | ColumnKind::Integers) {
             let mut first = Column::default();
             first.add(field);
-            kinds[column] = first.kind(DecimalMark::Point, false);
+            let found = first.kind(self.usual, self.has_commas);
+            if *kind == ColumnKind::Open || matches!(found, ColumnKind::Numbers(_)) {
+                *kind = found;
+            }
         }
-        match kinds[column] {
-            ColumnKind::Open | ColumnKind::Texts => quote(field, out),
-            ColumnKind::Numbers(DecimalMark::Point) if is_plain(field) => out.push_str(field),
-            ColumnKind::Numbers(mark) => match Number::parse(field, mark) {
-                Some(number) => number.write(out),
-                None if is_missing(field) => out.push_str("null"),
-                None => {
-                    self.odd.push((column, field.chars().take(60).collect()));
-                    quote(field, out);
-                }
-            },
+        let number = match *kind {
+            ColumnKind::Open | ColumnKind::Texts => return quote(field, out),
+            ColumnKind::Numbers(DecimalMark::Point) if is_plain(field) => {
+                return out.push_str(field);
+            }
+            ColumnKind::Numbers(mark) => Number::parse(field, mark),
+            ColumnKind::Codes if !is_integer(field.trim_ascii()) => None,
+            ColumnKind::Integers | ColumnKind::Codes => Number::parse(field, self.usual),
+        };
+        match number {
+            Some(number) => number.write(out),
+            None if is_missing(field) => out.push_str("null"),
+            None => {
+                self.odd.push((column, field.chars().take(60).collect()));
+                quote(field, out);
+            }
         }
     }
 
@@ -122,12 +167,16 @@ impl CsvColumns {
     }
 }
 
+fn is_integer(field: &str) -> bool {
+    is_plain(field) && !field.contains('.')
+}
+
 /// Returns true if a field is a number as JSON writes it, which most numbers are.
 #[inline]
 fn is_plain(field: &str) -> bool {
     let digits = field.strip_prefix('-').unwrap_or(field).as_bytes();
     let whole = digits.iter().take_while(|byte| byte.is_ascii_digit()).count();
-    if whole == 0 || whole > 1 && digits[0] == b'0' {
+    if whole == 0 || MAX_DIGITS < whole || whole > 1 && digits[0] == b'0' {
         return false;
     }
     match &digits[whole..] {
@@ -178,8 +227,11 @@ impl<'a> Number<'a> {
             _ => false,
         };
         // More digits than a decimal keeps are rather a code too.
-        let is_number =
-            is_whole && all_digits(fraction) && !has_zeros && is_exponent && whole.len() <= 38;
+        let is_number = is_whole
+            && all_digits(fraction)
+            && !has_zeros
+            && is_exponent
+            && whole.len() <= MAX_DIGITS;
         let is_negative = unsigned.len() < text.len();
         is_number.then_some(Self { is_negative, whole, fraction, exponent })
     }
@@ -214,8 +266,13 @@ fn is_grouped(whole: &str, separator: char) -> bool {
 /// The common form of the first values of a column.
 #[derive(Debug, Clone, Default)]
 struct Column {
-    /// Its name says that its values are versions.
+    /// Its name says that its values are versions, or other codes.
     is_version: bool,
+    is_code: bool,
+    /// The number of plain integers, also as pandas writes them: `17850.0`.
+    integers: usize,
+    /// The number of values that could be IPv4 addresses.
+    addresses: usize,
     /// The number of values that begin as numbers do, and of the other ones. Missing values are not
     /// counted.
     values: usize,
@@ -236,9 +293,13 @@ struct Column {
 
 impl Column {
     fn new(name: &str) -> Self {
-        let name = name.to_ascii_lowercase();
-        let is_version = ["version", "release", "firmware"].iter().any(|word| name.contains(word));
-        Self { is_version, ..Self::default() }
+        let lower = name.to_ascii_lowercase();
+        let is_version = ["version", "release", "firmware"].iter().any(|word| lower.contains(word));
+        let is_code = words(name)
+            .iter()
+            .rfind(|word| *word != "number")
+            .is_some_and(|word| CODES.contains(&word.as_str()));
+        Self { is_version, is_code, ..Self::default() }
     }
 
     fn add(&mut self, field: &str) {
@@ -254,6 +315,9 @@ impl Column {
             return;
         }
         self.values += 1;
+        self.integers += usize::from(is_integer(text.strip_suffix(".0").unwrap_or(text)));
+        self.addresses +=
+            usize::from(text.split('.').map(|part| part.parse::<u8>().is_ok()).eq([true; 4]));
         let [has_point, has_comma] = &mut self.has_marks;
         *has_point |= text.contains('.');
         *has_comma |= text.contains(',');
@@ -273,9 +337,16 @@ impl Column {
         }
     }
 
+    /// Returns true if the points and spaces in the values are a part of them.
+    const fn is_spelled_code(&self) -> bool {
+        (self.is_code || self.is_version) && self.integers < self.values
+            || self.addresses == self.values
+    }
+
     /// Returns the decimal mark of the column, if it is clear.
     fn mark(&self) -> Option<DecimalMark> {
         match (self.points == self.values, self.commas == self.values) {
+            _ if self.is_spelled_code() => None,
             (true, false) => Some(DecimalMark::Point),
             (false, true) => Some(DecimalMark::Comma),
             _ => None,
@@ -288,7 +359,7 @@ impl Column {
         if self.values + self.others == 0 {
             return ColumnKind::Open;
         }
-        if self.others * 4 > self.values {
+        if self.others * 4 > self.values || self.is_spelled_code() {
             return ColumnKind::Texts;
         }
         let is_number = self.points == self.values || self.commas == self.values;
@@ -299,7 +370,9 @@ impl Column {
             // `1,234` may be between one and two, and `1.234` more than a thousand.
             None if has_comma => usual,
             None if has_point && has_commas => DecimalMark::Comma,
-            None => DecimalMark::Point,
+            None if has_point => DecimalMark::Point,
+            None if self.is_code || self.is_version => return ColumnKind::Codes,
+            None => return ColumnKind::Integers,
         };
         let is_code = self.has_meaningful_zeros || self.is_version && !self.written.is_empty();
         if is_code { ColumnKind::Texts } else { ColumnKind::Numbers(mark) }
@@ -351,6 +424,11 @@ mod tests {
             ("cost", &["1.5", "#DIV/0!", "2.5", "3", "4"], "1.5 \"#DIV/0!\" 2.5 3 4 "),
             ("cost", &["1.5", "about 2", "3"], "\"1.5\" \"about 2\" \"3\" "),
             ("app_version", &["1.0", "2.0"], "\"1.0\" \"2.0\" "),
+            ("host", &["192.168.100.200"], "\"192.168.100.200\" "),
+            ("Phone Number", &["555 123 456"], "\"555 123 456\" "),
+            ("icd_code", &["250.10", "401.9"], "\"250.10\" \"401.9\" "),
+            ("sku", &["1E-5", "7"], "\"1E-5\" \"7\" "),
+            ("CustomerID", &["17850.0"], "17850.0 "),
             ("version", &["1", "2"], "1 2 "),
             (
                 "score",

@@ -2,6 +2,7 @@
 //! records are separated. It also recognises files that hold no events.
 
 use alloc::borrow::Cow;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::encoding::Utf16;
@@ -20,7 +21,7 @@ pub(super) struct Form {
     pub(super) utf16: Option<Utf16>,
     /// Lines end with a carriage return alone.
     pub(super) is_return_only: bool,
-    /// JSON objects have several lines each.
+    /// JSON objects end with their brackets, since they have several lines each or share a long one.
     pub(super) is_multiline: bool,
 }
 
@@ -225,8 +226,11 @@ fn is_multiline(text: &[u8], is_clear: bool) -> Option<bool> {
     let mut lines = lines(text);
     let Some(first) = lines.next() else { return is_clear.then_some(false) };
     let is_whole = memchr::memchr2(b'\n', b'\r', text.trim_ascii_start()).is_some();
+    if !is_whole && is_clear {
+        return Some(framed::split_concatenated(&String::from_utf8_lossy(first)).is_some());
+    }
     if !is_whole || !is_unfinished(first) {
-        return if is_whole || is_clear { Some(false) } else { None };
+        return is_whole.then_some(false);
     }
     // The last line may be incomplete.
     let ends = text.last().is_some_and(|last| matches!(last, b'\n' | b'\r'));

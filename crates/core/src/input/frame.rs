@@ -130,6 +130,15 @@ impl Framer {
         self.next
     }
 
+    /// Returns true if a record ends within the next bytes.
+    pub(super) fn ends_record_in(&self, next: &[u8]) -> bool {
+        if self.state == State::Line {
+            return next.contains(&b'\n');
+        }
+        let mut ahead = Self { state: self.state, ..Self::default() };
+        next.iter().any(|byte| matches!(ahead.step(*byte), FrameStep::End | FrameStep::TakeAndEnd))
+    }
+
     pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl PieceSink) {
         // The start of the current record's part in this chunk.
         let mut from = 0;
@@ -298,6 +307,21 @@ impl Framer {
     }
 }
 
+/// Follows the brackets of a JSON value that comes line by line.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct BracketDepth(Option<Array>);
+
+impl BracketDepth {
+    /// Reads a line. Returns false if the value can go on in the next one.
+    pub(super) fn is_closed_by(&mut self, line: &str) -> bool {
+        let state = self.0.get_or_insert(Array::Between);
+        for byte in line.bytes() {
+            state.step_between_lines(byte);
+        }
+        !matches!(state, Array::Element(_))
+    }
+}
+
 impl Csv {
     fn step(&mut self, byte: u8) -> FrameStep {
         let quoted = *self == Self::Quoted;
@@ -356,7 +380,8 @@ impl Array {
         match (*self, byte) {
             (Self::Between, _) if is_between || BYTE_ORDER_MARK.contains(&byte) => FrameStep::Skip,
             (Self::Between, b'{' | b'[') => self.step(byte),
-            (Self::Rest, b'\n') => {
+            // RFC 7464 goes on after a truncated record.
+            (Self::Rest, b'\n') | (_, RECORD_SEPARATOR) => {
                 *self = Self::Between;
                 FrameStep::End
             }

@@ -3,8 +3,10 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use super::batch::table_in;
 use super::{Format, InputPlace, Mapping, Reader, RefuseReason, Remark, Sink};
 use crate::Limits;
+use crate::json::Json;
 use crate::log::Record;
 
 /// Returns the first records of an input as JSON texts, to guess a mapping from and to show.
@@ -26,6 +28,12 @@ pub fn sample(format: Format, bytes: &[u8], count: usize) -> Vec<String> {
         reader.feed(bytes, &mut records);
         // The last record may end without a line feed. If it is cut in two, it is refused.
         reader.finish(&mut records);
+    }
+    if let [only] = &records.records[..]
+        && 1 < count
+        && let Some(rows) = table_in(Json::from_checked(only))
+    {
+        return rows.elements().take(count).map(|row| row.text().into()).collect();
     }
     records.records
 }

@@ -2,20 +2,30 @@
 
 use alloc::vec::Vec;
 
-use super::{Mapping, Reader, Sampled};
+use super::{Mapping, Reader, Sampled, Stage};
 use crate::json::Json;
 
-/// The number of bytes in which the first record is looked for.
+/// The number of bytes of refused records after which the first record is no longer looked for.
 const LOOKED_AT: usize = 1 << 16;
 
 impl Reader {
     /// Decides how records are read, from the first records in `next`. `is_end` says that the input
     /// ends after these bytes.
     pub(crate) fn prepare(&mut self, next: &[u8], is_end: bool) {
+        // Looking ahead copies the unfinished record, which must not happen with each chunk of a long one.
+        let is_open = self.roles.is_open() || self.needs_look_ahead();
+        if !is_open || !is_end && !self.ends_record_in(next) {
+            return;
+        }
         if self.roles.is_open() {
             self.complete(next, is_end);
         }
         self.look_ahead(next, is_end);
+    }
+
+    fn ends_record_in(&self, next: &[u8]) -> bool {
+        let Stage::Reading(form) = &self.stage else { return true };
+        self.framer.ends_record_in(&form.clone().text(next))
     }
 
     #[inline(never)]
@@ -25,7 +35,11 @@ impl Reader {
         if let Ok(roles) = Mapping::default().compile() {
             ahead.roles = roles;
         }
-        ahead.feed(&next[..next.len().min(LOOKED_AT)], &mut first);
+        for window in next.chunks(LOOKED_AT) {
+            if first.records.is_empty() {
+                ahead.feed(window, &mut first);
+            }
+        }
         if is_end {
             ahead.finish(&mut first);
         }

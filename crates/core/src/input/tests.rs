@@ -1,5 +1,6 @@
 mod forms;
 mod identity;
+mod tables;
 
 use alloc::format;
 use alloc::string::String;

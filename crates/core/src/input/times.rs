@@ -38,25 +38,21 @@ impl Times {
         self.is_year_guessed.then_some(Remark::UnclearYear { is_first })
     }
 
-    /// Detects the format from the first times of an input, which are JSON values. A given format
-    /// stays.
-    ///
-    /// While the day or the month may come first, a later call can decide it, unless `is_last` is
-    /// set. Only the times of a table can be days as spreadsheets count them.
-    pub(super) fn decide<'a>(
-        &mut self,
-        values: impl Iterator<Item = Json<'a>>,
-        is_last: bool,
-        is_table: bool,
-    ) {
+    /// Returns the format of a time that stands alone.
+    fn of_single(value: Json<'_>) -> Self {
         let mut seen = SeenTimes::default();
-        for value in values {
-            match value.as_str() {
-                Some(text) => seen.add_text(text.as_bytes()),
-                None => seen.add_number(value.text()),
-            }
-        }
-        self.is_decided = is_last || self.format.order.is_some() || !seen.is_open();
+        seen.add(value);
+        let mut times = Self::default();
+        times.decide(&seen, false);
+        times
+    }
+
+    /// Detects the format from the first times of an input. A given format stays.
+    ///
+    /// While the day or the month may come first, a later call can decide it. Only the times of a
+    /// table can be days as spreadsheets count them.
+    pub(super) fn decide(&mut self, seen: &SeenTimes, is_table: bool) {
+        self.is_decided = self.format.order.is_some() || !seen.is_open();
         self.is_year_guessed |=
             self.format.order.is_none() && !seen.is_open() && seen.years.fit_both_ends();
         self.format.order = self.format.order.or(seen.order());
@@ -108,8 +104,7 @@ impl Timestamp {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn from_formatted(value: Json<'_>) -> Option<Self> {
-        let mut times = Times::default();
-        times.decide(core::iter::once(value), true, false);
+        let times = Times::of_single(value);
         let written = value.as_str().and_then(|text| written::read(text.as_bytes()));
         let has_format = times.format != TimeFormat::default()
             || matches!(written, Some(WrittenTime::Numbers(_)));
@@ -124,15 +119,21 @@ pub(super) fn is_none(value: Json<'_>) -> bool {
 
 /// Returns true if a value may be a time, even if it is not clear which one.
 pub(super) fn is_time(value: Json<'_>) -> bool {
-    let mut times = Times::default();
-    times.decide(core::iter::once(value), true, false);
-    let read = times.read(value, String::new);
+    let read = Times::of_single(value).read(value, String::new);
     matches!(read, Ok(_) | Err(RefuseReason::UnclearTime { .. }))
+}
+
+/// Returns true if a number has the size of a moment, in any unit, or the digits of a date.
+pub(super) fn is_time_sized(number: Decimal) -> bool {
+    let mut seen = SeenNumbers::default();
+    seen.add(number);
+    0 < seen.dates + seen.days || TimeUnit::of(whole(number)).is_some()
 }
 
 /// Counts of the first times, by how they are written.
 #[derive(Debug, Clone, Copy, Default)]
-struct SeenTimes {
+pub(super) struct SeenTimes {
+    count: usize,
     numbers: SeenNumbers,
     /// The number of dates that can only have the day first.
     day_first: usize,
@@ -205,6 +206,18 @@ const UNITS: [TimeUnit; 4] =
     [TimeUnit::Seconds, TimeUnit::Milliseconds, TimeUnit::Microseconds, TimeUnit::Nanoseconds];
 
 impl SeenTimes {
+    pub(super) fn add(&mut self, value: Json<'_>) {
+        self.count += usize::from(!is_none(value));
+        match value.as_str() {
+            Some(text) => self.add_text(text.as_bytes()),
+            None => self.add_number(value.text()),
+        }
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+
     fn add_number(&mut self, text: &str) {
         if let Ok(number) = text.parse() {
             self.numbers.add(number);
@@ -218,7 +231,12 @@ impl SeenTimes {
         if let Some(number) = number_in(text) {
             return self.numbers.add(number);
         }
-        let Some(WrittenTime::Numbers(numbers)) = written::read(text) else { return };
+        let Some(WrittenTime::Numbers(numbers)) = written::read(text) else {
+            // `01/01/2026` is clear by itself, but does not tell how the next day is written.
+            let mut parts = text.split(|byte| b"/-".contains(byte));
+            self.either += usize::from(parts.next() == parts.next() && text.len() >= 6);
+            return;
+        };
         let DateNumbers { day_first, month_first, year_first, is_dotted } = numbers;
         self.years.is_dotted |= is_dotted;
         self.years.add(year_first, day_first.or(month_first));

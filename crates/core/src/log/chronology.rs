@@ -4,7 +4,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::{EventRun, Log};
+use super::{EventRun, Log, Role};
 use crate::{Position, Timestamp, order};
 
 /// The state of the check while events are appended.
@@ -94,8 +94,21 @@ impl Log {
                 last
             })
             .collect();
+        let mut indices = order::order(times.len(), &mut |a, b| times[a].cmp(&times[b]));
+        let is_newest_first = times.last() < times.first()
+            && times.is_sorted_by(|a, b| b <= a)
+            && self.positions().all(|position| self.time(position).is_some());
+        if is_newest_first {
+            indices = (0..times.len()).rev().collect();
+        }
+        if self.sequences.iter().any(Option::is_some) {
+            let numbers = self.sequence_numbers();
+            for tied in indices.chunk_by_mut(|a, b| times[*a] == times[*b]) {
+                sort_by_sequence(tied, &numbers);
+            }
+        }
         let mut runs: Vec<EventRun> = Vec::new();
-        for index in order::order(times.len(), &mut |a, b| times[a].cmp(&times[b])) {
+        for index in indices {
             let after = self.base.get() + index as u64;
             match runs.last_mut().filter(|run| run.after.get() + run.count == after) {
                 Some(run) => run.count += 1,
@@ -103,6 +116,23 @@ impl Log {
             }
         }
         runs
+    }
+
+    /// Returns the sequence number of each event. They count within streams if a source repeats one.
+    fn sequence_numbers(&self) -> Vec<Option<SequenceNumber>> {
+        let number_at = |position| {
+            let (segment, index) = self.segment_of(position)?;
+            let event = segment.block.event(index);
+            let number = event.field(Role::Sequence)?.name().parse().ok()?;
+            let source = self.sources.code(&event.name(Role::Source).name())?;
+            Some(SequenceNumber { source, stream: segment.entries.get(index)?.subject, number })
+        };
+        let by_stream: Vec<_> = self.positions().map(number_at).collect();
+        let by_source: Vec<_> =
+            by_stream.iter().map(|it| it.map(|it| SequenceNumber { stream: 0, ..it })).collect();
+        let mut sorted: Vec<_> = by_source.iter().flatten().collect();
+        order::sort(&mut sorted, Ord::cmp);
+        if sorted.windows(2).any(|pair| pair[0] == pair[1]) { by_stream } else { by_source }
     }
 
     /// Records that the events are in the order of their times.
@@ -119,5 +149,24 @@ impl Log {
 
     fn positions(&self) -> impl DoubleEndedIterator<Item = Position> + use<> {
         (self.base.get() + 1..=self.head().get()).map(Position::new)
+    }
+}
+
+/// A sequence number, after the codes of the source and the stream in which it counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct SequenceNumber {
+    source: u32,
+    stream: u32,
+    number: u64,
+}
+
+/// Sorts the indices of events by their numbers. Only events that count together swap places.
+fn sort_by_sequence(indices: &mut [usize], numbers: &[Option<SequenceNumber>]) {
+    let counter = |place: usize| numbers[indices[place]].map(|it| (it.source, it.stream));
+    let places = order::order(indices.len(), &mut |a, b| counter(a).cmp(&counter(b)));
+    let mut sorted = indices.to_vec();
+    order::sort(&mut sorted, |a, b| numbers[*a].cmp(&numbers[*b]));
+    for (place, index) in places.into_iter().zip(sorted) {
+        indices[place] = index;
     }
 }

@@ -65,6 +65,13 @@ impl Input {
         &self.name
     }
 
+    /// Makes the first bytes of the file about four times as many. Returns false at its end.
+    pub(crate) fn extend_start(&mut self, start: &mut Vec<u8>) -> Result<bool, InputError> {
+        let more = (3 * start.len()).max(PIECE) as u64;
+        let read = self.bytes.by_ref().take(more).read_to_end(start);
+        read.map(|count| 0 < count).map_err(|error| InputError { name: self.name.clone(), error })
+    }
+
     /// Returns the next bytes, or none at the end.
     pub(crate) fn next_piece(&mut self) -> Result<&[u8], InputError> {
         let mut filled = 0;

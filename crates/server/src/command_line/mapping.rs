@@ -6,7 +6,7 @@ use everview_core::{Format, Mapping, sample};
 use crate::logging::printable;
 
 /// How many records at the start of a file are used to recognise its fields.
-const SAMPLED_RECORDS: usize = 20;
+const SAMPLED_RECORDS: usize = 1_000;
 
 /// An option `--map FIELD=PATH`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -123,7 +123,7 @@ fn guess_hint(guess: &Mapping) -> String {
             Some(format!("--map {}", shell_word(&format!("{name}={path}"))))
         })
         .collect();
-    format!(". Judging by their names:\n  {}", options.join(" "))
+    format!(". Judging by their names and values:\n  {}", options.join(" "))
 }
 
 fn fields_hint(record: &str) -> String {

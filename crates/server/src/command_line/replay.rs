@@ -379,8 +379,8 @@ fn read_events(
 ) -> Result<(), ReplayError> {
     let mut input = Input::open(path)?;
     let name = input.name().to_owned();
-    let mut piece = input.next_piece()?;
-    let mut reader = options.reading.reader(&name, piece, log.engine().limits())?;
+    let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
+    let mut piece = &start[..];
     let (before, mut size) =
         (log.engine().head().get(), path.metadata().ok().map(|file| file.len()));
     while !piece.is_empty() {
@@ -397,13 +397,23 @@ fn read_events(
 }
 
 impl FileOptions {
-    /// Returns the reader for a file that begins with these bytes.
-    pub(super) fn reader(
+    /// Returns the reader for a file, and a first chunk that is long enough to show how the file is read.
+    pub(super) fn begin(
         &self,
-        name: &str,
-        start: &[u8],
+        input: &mut Input,
         limits: Limits,
-    ) -> Result<Reader, ReplayError> {
+    ) -> Result<(Reader, Vec<u8>), ReplayError> {
+        let mut start = input.next_piece()?.to_vec();
+        loop {
+            let reader = self.reader(input.name(), &start, limits)?;
+            if !reader.needs_longer_start(&start) || !input.extend_start(&mut start)? {
+                return Ok((reader, start));
+            }
+        }
+    }
+
+    /// Returns the reader for a file that begins with these bytes.
+    fn reader(&self, name: &str, start: &[u8], limits: Limits) -> Result<Reader, ReplayError> {
         let file = name.to_owned();
         if let Some(reason) = Format::foreign(start) {
             return Err(ReplayError::Foreign { file, reason });

@@ -230,3 +230,49 @@ fn comments_may_stand_before_json() {
     assert!(read.len() == 2 && read.iter().any(|line| line == BOTH[0]), "{read:?}");
     assert_eq!(Format::detect(b"# exported\n[id],[type]\n1,a\n"), Format::Csv);
 }
+
+#[test]
+fn objects_need_no_line_ends() {
+    assert_eq!(ndjson(event("1") + &event("2")), BOTH);
+    assert_eq!(ndjson(format!("{}\n{} {}\n", event("0"), event("1"), event("2")))[1..], BOTH);
+    let long: String = (0..2_000).map(|id| event(&id.to_string())).collect();
+    let limits = Limits { record_bytes: 1_000, ..Limits::default() };
+    let read = read_in(4_096, Format::Ndjson, &Mapping::cloud_events(), long.as_bytes(), limits);
+    assert_eq!((read.len(), &*read[2]), (2_000, BOTH[1]));
+}
+
+#[test]
+fn a_text_sequence_goes_on_after_a_truncated_record() {
+    let read = ndjson(format!("\u{1e}{}\n\u{1e}{{\"id\":\"cu\u{1e}{}\n", event("1"), event("2")));
+    assert_eq!((&read[..2], read.len()), (&BOTH.map(String::from)[..], 3));
+}
+
+#[test]
+fn a_server_sent_event_has_several_lines_and_a_name() {
+    let input = ": {\"n\":0}\r\nevent: Placed\r\nid: [{\"offset\":7}]\r\ndata: {\"n\":\r\n: wait\r\ndata: 1}\r\n\r\n\
+                 event: Cut\ndata: {\"n\":\n\ndata\n\ndata: {\"n\":2}\n\n";
+    let mapping =
+        Mapping { event_type: Some("event".into()), data: Some("n".into()), ..Mapping::default() };
+    let read = read(Format::detect(input.as_bytes()), &mapping, input);
+    assert_eq!(read[..2], ["/file 1 Placed /file 1", "/file 3 message /file 2"]);
+    assert!(matches!(&read[2..], [cut] if cut.starts_with("line 9 ")), "{read:?}");
+}
+
+#[test]
+fn each_record_of_an_opentelemetry_batch_is_an_event_with_its_resource() {
+    let batch = r#"{"resourceLogs":[
+        {"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]},"scopeLogs":[{},
+            {"logRecords":[{"eventName":"A","attributes":[{"key":"n","value":{"intValue":"7"}},
+                {"key":"tags","value":{"arrayValue":{"values":[{"stringValue":"07"},{}]}}}]}]}]},
+        {"scopeLogs":[{"logRecords":[{"eventName":"B","attributes":[]}]}]}]}"#;
+    let mapping = Mapping {
+        event_type: Some("eventName".into()),
+        subject: Some("resource.attributes.\"service.name\"".into()),
+        data: Some("attributes".into()),
+        ..Mapping::default()
+    };
+    assert_eq!(
+        read(Format::Ndjson, &mapping, batch),
+        [r#"/file 1 A shop {"n":7,"tags":["07",null]}"#, "/file 2 B /file {}"]
+    );
+}

@@ -44,8 +44,8 @@ pub(super) fn import(
         let input = Input::open_with(file, |bytes| tally.bar.counting(bytes));
         let mut input = input.map_err(ReplayError::Read)?;
         let name = input.name().to_owned();
-        let mut piece = input.next_piece().map_err(ReplayError::Read)?;
-        let mut reader = options.reader(&name, piece, engine.limits())?;
+        let (mut reader, start) = options.begin(&mut input, engine.limits())?;
+        let mut piece = &start[..];
         loop {
             let is_end = piece.is_empty();
             if is_end {
