@@ -1,11 +1,15 @@
 //! The board that is proposed for some views: up to three numbers beside a chart or list, and four tiles below.
 
-use alloc::format;
+mod records;
+#[cfg(test)]
+mod tests;
+mod title;
+
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use everview_core::{Engine, RollupKind, View, sql_name};
+use everview_core::{Engine, RollupKind, View};
 
 use super::plan::{TilePlan, rollup};
 use super::times::{log_sample, time_at, time_columns, usual_span};
@@ -13,6 +17,13 @@ use super::{
     Board, ColumnKind, Divisor, Kind, Measure, Period, Reach, Size, Tile, TileSpec, TileTime, Unit,
     ViewFacts,
 };
+use crate::proposal::NumberMeaning;
+use title::{CountedPart, titled};
+
+const BOARD_NAME: &str = "Main board";
+
+/// The views that every log gets. With a single row, they say nothing.
+const GENERIC_VIEWS: [&str; 2] = ["streams", "events_by_type"];
 
 /// The names of columns whose groups are the steps that a row goes through.
 const STEPS: [&str; 5] = ["status", "state", "stage", "phase", "last_type"];
@@ -25,9 +36,20 @@ impl ViewFacts {
 
     /// Returns the measure that the view is most likely about.
     pub fn measure(&self) -> Measure {
-        let money = self.named(ColumnKind::Amount).find(|name| Unit::of_column(name).is_money());
-        let column = money.or_else(|| self.named(ColumnKind::Amount).next());
+        let money = self.amounts().find(|name| Unit::of_column(name).is_money());
+        let column = money.or_else(|| self.amounts().next());
         Measure { column: column.map(Into::into), by: self.group(), ..self.count() }
+    }
+
+    /// Returns the columns whose totals mean something: no prices, and no sums that only serve an average.
+    fn amounts(&self) -> impl Iterator<Item = &str> {
+        self.named(ColumnKind::Amount).filter(|name| {
+            let meaning = NumberMeaning::of(name);
+            let is_rate = Unit::of_column(name).is_money() && meaning != NumberMeaning::Unknown;
+            let is_averaged =
+                self.columns.iter().any(|it| it.name.strip_prefix("average_") == Some(name));
+            meaning.is_amount() || !is_rate && !is_averaged
+        })
     }
 
     fn count(&self) -> Measure {
@@ -35,7 +57,7 @@ impl ViewFacts {
     }
 
     fn group(&self) -> Option<String> {
-        self.named(ColumnKind::Group).next().map(Into::into)
+        self.named(ColumnKind::Group).min_by_key(|name| *name == "key").map(Into::into)
     }
 }
 
@@ -62,16 +84,18 @@ fn sums<'a>(engine: &Engine, views: &'a [ViewFacts]) -> Vec<(&'a ViewFacts, Meas
         let sum = |name: Option<&str>| {
             (view, Measure { column: name.map(Into::into), by: view.group(), ..view.count() })
         };
-        let is_counted = view.has_streams || view.named(ColumnKind::Amount).next().is_none();
+        let is_counted = view.has_streams || view.amounts().next().is_none();
         sums.extend(is_counted.then(|| sum(None)));
-        sums.extend(view.named(ColumnKind::Amount).map(Some).map(sum));
+        sums.extend(view.amounts().map(Some).map(sum));
     }
     sums.retain(|(_, measure)| !is_recount(engine, measure));
     // Somebody has written a view that sums up because that sum matters.
     let has_money = sums.iter().any(|(view, measure)| !view.has_streams && is_money(measure));
     sums.sort_by_key(|(view, measure)| {
         let is_derived = engine.view(&view.name).is_some_and(View::is_derived);
+        let is_obscure = matches!(CountedPart::of(engine, measure), Some(CountedPart::InView(_)));
         match measure.column {
+            Some(_) if is_obscure && !is_money(measure) => (3, Reverse(1)),
             Some(_) if is_money(measure) && !(has_money && view.has_streams) => {
                 (0, Reverse(measure.by.is_some().into()))
             }
@@ -82,7 +106,7 @@ fn sums<'a>(engine: &Engine, views: &'a [ViewFacts]) -> Vec<(&'a ViewFacts, Meas
     });
     let mut names = Vec::new();
     sums.retain(|(_, measure)| {
-        let name = measure.name();
+        let name = (measure.name(), CountedPart::of(engine, measure));
         let is_new = !names.contains(&name);
         names.push(name);
         is_new
@@ -117,10 +141,14 @@ fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<
     };
     times.retain(|time| *time <= now);
     let last_ms = *times.iter().max()?;
+    // Monthly figures would be spikes between empty weeks.
+    let begins_all = |period: &Period| times.iter().all(|time| period.start(*time) == *time);
+    let resolution = [Period::Year, Period::Month, Period::Day].into_iter().find(begins_all);
     let span = usual_span(times)?;
     // A chart reaches up to now. Beside a real clock, minutes would be over before anybody has looked.
     let shortest = if clock_ms.is_some() { Period::Hour } else { Period::Minute };
     let period = Period::of_span(now - span.from);
+    let period = resolution.filter(|it| period.length_ms() < it.length_ms()).unwrap_or(period);
     (2 * period.length_ms().max(shortest.length_ms()) <= span.to - span.from)
         .then_some(History { period, last_ms })
 }
@@ -132,7 +160,13 @@ pub(super) fn propose(
     is_live: bool,
     clock_ms: Option<i64>,
 ) -> Board {
-    let mut board = Board { name: "Main board".into(), ..Board::default() };
+    if let Some(board) = records::board(engine, views, clock_ms) {
+        return board;
+    }
+    let mut board = Board { name: BOARD_NAME.into(), ..Board::default() };
+    let is_telling = |view: &&ViewFacts| view.rows != 1 || !GENERIC_VIEWS.contains(&&*view.name);
+    let telling: Vec<_> = views.iter().filter(is_telling).cloned().collect();
+    let views = if telling.is_empty() { &views[views.len().saturating_sub(1)..] } else { &telling };
     let sums = sums(engine, views);
     let Some((view, main)) = sums.first() else { return board };
     let history = history(engine, main, clock_ms);
@@ -141,7 +175,7 @@ pub(super) fn propose(
         |it: &History| clock_ms.is_none_or(|now| now - it.last_ms < it.period.length_ms());
     let is_current = is_live && is_money(main) && history.as_ref().is_some_and(is_recent);
     let mut numbers = Vec::from([main.clone()]);
-    let count = view.named(ColumnKind::Amount).find(|name| !Unit::of_column(name).is_money());
+    let count = view.amounts().find(|name| !Unit::of_column(name).is_money());
     if let Some(count) = count.filter(|_| is_money(main)) {
         let per = if view.has_streams { Divisor::Rows } else { Divisor::Column(count.into()) };
         numbers.push(Measure { per, ..main.clone() });
@@ -173,7 +207,8 @@ pub(super) fn propose(
             others.push(tile);
         }
     }
-    Board { tiles: arranged(numbers.collect(), others), ..board }
+    let tiles = arranged(numbers.collect(), others).into_iter().map(|tile| titled(engine, tile));
+    Board { tiles: tiles.collect(), ..board }
 }
 
 /// Gives tiles the order and the sizes with which they fill rows of four columns. `others` begin with the main one.
@@ -222,21 +257,6 @@ fn below(engine: &Engine, views: &[ViewFacts], main: &Measure, has_history: bool
     let mut tiles: Vec<Tile> = bars.next().into_iter().collect();
     tiles.extend(has_history.then(|| tile(Kind::Columns, main, Reach::Period, Size::Medium)));
     tiles.extend(tables.next());
-    tiles.extend(streams.iter().copied().find_map(query));
     tiles.extend(bars.chain(tables));
     tiles
-}
-
-/// Returns a query that groups the rows of a view with money.
-fn query(view: &ViewFacts) -> Option<Tile> {
-    let Measure { column, by, .. } = view.measure();
-    let column = column.filter(|column| Unit::of_column(column).is_money())?;
-    let (group, name) = (sql_name(by.as_ref()?), sql_name(&view.name));
-    let sql = format!(
-        "SELECT {group}, COUNT(*) AS {name},\n  SUM({0}) AS {0}\nFROM {name} GROUP BY 1 ORDER BY 3 DESC",
-        sql_name(&column)
-    );
-    let title = format!("All {} by {}", view.name, by?).replace('_', " ");
-    let title = title.chars().take(super::MOST_CHARACTERS).collect();
-    Some(Tile { title, sql, ..tile(Kind::Query, &view.count(), Reach::Total, Size::Medium) })
 }

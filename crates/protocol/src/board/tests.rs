@@ -114,7 +114,7 @@ fn the_board_of_a_shop_is_about_its_revenue() {
     let tiles = proposed(&mut shop(VIEWS), true);
     let kinds: Vec<Kind> = tiles.iter().map(|tile| tile.kind).collect();
     let numbers = [Kind::Number, Kind::Lines, Kind::Number, Kind::Number];
-    assert_eq!(kinds, [numbers, [Kind::Bars, Kind::Columns, Kind::Table, Kind::Query]].concat());
+    assert_eq!(kinds, [numbers, [Kind::Bars, Kind::Columns, Kind::Table, Kind::Bars]].concat());
     let revenue = tile(
         Kind::Lines,
         "revenue_by_region",

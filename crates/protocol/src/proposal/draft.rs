@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use super::Recipe;
+use super::{NumberMeaning, Recipe};
 use crate::session::{FieldFacts, TypeFields};
 
 #[cfg(test)]
@@ -19,10 +19,6 @@ const TAKEN: [&str; 11] = [
     "id", "source", "type", "subject", "time", "position", "epoch", "data", "previous", "item",
     "key",
 ];
-
-/// Words in the names of fields that people add up.
-const AMOUNTS: [&str; 8] =
-    ["revenue", "amount", "total", "price", "cost", "value", "sum", "quantity"];
 
 /// The choices of a view.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -237,7 +233,12 @@ impl ViewDraft {
         let amount = nameable()
             .flat_map(|known| known.fields.iter().map(move |field| (known, field)))
             .filter(|(_, field)| field.is_number && field.sampled <= 2 * field.present)
-            .min_by_key(|(_, field)| rank(field));
+            .filter(|(_, field)| meaning(field) != NumberMeaning::Label)
+            .min_by_key(|(_, field)| (meaning(field), u64::MAX - field.different));
+        let work = |field: &FieldFacts| {
+            let path = field.path.clone();
+            if meaning(field).is_amount() { Work::Sum(path) } else { Work::Average(path) }
+        };
         let category = |known: &TypeFields| {
             let is_it = |field: &&FieldFacts| {
                 !field.is_number
@@ -253,13 +254,13 @@ impl ViewDraft {
             work,
         };
         if let (Some((known, field)), Some(time)) = (amount, &time) {
-            found.push(draft(&known.event_type, time.clone(), Work::Sum(field.path.clone())));
+            found.push(draft(&known.event_type, time.clone(), work(field)));
         }
         found.extend(time.map(|time| draft(EVERY, time, Work::Count)));
         let by_kind = nameable().find_map(|known| Some((known, category(known)?)));
         found.extend(by_kind.map(|(known, group)| {
             let summed = amount.filter(|(of, _)| of.event_type == known.event_type);
-            let work = summed.map_or(Work::Count, |(_, field)| Work::Sum(field.path.clone()));
+            let work = summed.map_or(Work::Count, |(_, field)| work(field));
             draft(&known.event_type, group, work)
         }));
         found
@@ -282,11 +283,8 @@ pub(super) fn works(of: &TypeFields) -> Vec<Work> {
     [Work::Count].into_iter().chain(numbers.flat_map(of_field)).collect()
 }
 
-/// Returns a smaller number for a field that people rather add up.
-fn rank(field: &FieldFacts) -> (usize, u64) {
-    let name = field_name(&field.path).to_lowercase();
-    let place = AMOUNTS.iter().position(|word| name.contains(word));
-    (place.unwrap_or(AMOUNTS.len()), u64::MAX - field.different)
+fn meaning(field: &FieldFacts) -> NumberMeaning {
+    NumberMeaning::of(&field_name(&field.path))
 }
 
 /// Returns the last name of a path: `price` for `data.item.price`.
@@ -303,10 +301,12 @@ fn column_of(path: &str) -> String {
 /// Returns a text as the name of a view or column: `pay_order` for `PayOrder`.
 pub(super) fn plain(text: &str) -> String {
     let mut name = String::new();
+    let mut is_after_lower = false;
     for sign in text.chars() {
-        if sign.is_ascii_uppercase() && name.ends_with(|last: char| last.is_ascii_lowercase()) {
+        if sign.is_ascii_uppercase() && is_after_lower {
             name.push('_');
         }
+        is_after_lower = sign.is_ascii_lowercase();
         name.push(if sign.is_ascii_alphanumeric() { sign.to_ascii_lowercase() } else { '_' });
     }
     let name = name.split('_').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("_");
@@ -319,5 +319,8 @@ pub(super) fn plain(text: &str) -> String {
 
 /// Writes a text as a string in TOML.
 pub(super) fn toml(text: &str) -> String {
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+    // The escapes of JSON are also those of TOML. A name in a header may have a line break.
+    let mut quoted = String::new();
+    everview_core::json::quote(text, &mut quoted);
+    quoted
 }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use everview_core::json::Json;
-use everview_core::{Log, Position, Value};
+use everview_core::{Log, Position, Rng, Value};
 
 use super::EVERY;
 use crate::session::{FieldFacts, TypeFields};
@@ -33,12 +33,13 @@ const STEPS: usize = 20;
 
 /// The values of a field in the sample.
 #[derive(Default)]
-struct Seen {
-    path: String,
-    values: Vec<Value>,
+pub(super) struct Seen {
+    pub(super) path: String,
+    pub(super) values: Vec<Value>,
 }
 
 /// The sampled events of a type.
+#[derive(Default)]
 struct Sampled {
     event_type: String,
     count: u64,
@@ -105,6 +106,29 @@ pub fn fields_of(types: &[TypeFields], event_type: &str) -> Option<TypeFields> {
     }
     let example = types.first()?.example.clone();
     Some(TypeFields { event_type: EVERY.into(), count, fields, example })
+}
+
+/// Returns the number of sampled events of a type or of [`EVERY`], and the values of their types and
+/// fields. The events come from the whole log, since a table is often sorted by a group.
+pub(super) fn sampled_values(log: &Log, event_type: &str) -> (usize, Vec<Seen>) {
+    const WANTED: u64 = 2_000;
+    let is_wanted = |name: &str| event_type == EVERY || name == event_type;
+    let events = log.head().get() - log.base().get();
+    let draws = events.min(WANTED);
+    let mut sampled = Sampled::default();
+    let mut types = Seen { path: "type".into(), values: Vec::new() };
+    // Equal steps could meet the same one of several alternating groups each time.
+    let mut rng = Rng::new(1);
+    for draw in 0..draws {
+        let position = log.base().next().get() + draw * events / draws + rng.below(events / draws);
+        if let Some(event) = log.get(Position::new(position)).filter(|it| is_wanted(it.event_type))
+        {
+            types.values.push(event.event_type.into());
+            sampled.add(&event.data);
+        }
+    }
+    sampled.fields.insert(0, types);
+    (sampled.events, sampled.fields)
 }
 
 impl Sampled {

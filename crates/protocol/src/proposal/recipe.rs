@@ -379,7 +379,7 @@ const AND: &str = ") AND (";
 const NOT_BEGUN: &str = "began IS NULL";
 
 /// Returns the name of a view as a key of TOML.
-fn table(name: &str) -> String {
+pub(super) fn table(name: &str) -> String {
     if name.is_ascii() { name.to_owned() } else { toml(name) }
 }
 

@@ -49,9 +49,9 @@ fn a_view_is_named_after_what_it_shows() {
 }
 
 #[test]
-fn what_people_add_up_is_proposed_first() {
+fn a_price_is_proposed_as_an_average() {
     let proposed = ViewDraft::proposed(&[pay()], Some(100 * 86_400_000));
     let names: Vec<String> = proposed.iter().map(ViewDraft::name).collect();
-    assert_eq!(names, ["price_by_day", "events_by_day", "price_by_odd_name"]);
+    assert_eq!(names, ["average_price_by_day", "events_by_day", "average_price_by_odd_name"]);
     assert!(ViewDraft::proposed(&[], None).is_empty());
 }

@@ -155,14 +155,14 @@ fn views_are_proposed_from_the_events_until_others_are_chosen() {
     let mut node = Node::without_definitions();
     let pay = |number: u32| {
         let data = format!(
-            r#"{{"price":{number},"region":"{}"}}"#,
+            r#"{{"amount":{number},"region":"{}"}}"#,
             ["north", "south"][number as usize % 2]
         );
         event(&number.to_string(), "Paid", &data)
     };
     let events: Vec<String> = (1..=10).map(pay).collect();
     assert_eq!(node.post("/events", &format!("[{}]", events.join(","))).0, 201);
-    wait_for_view(&node, "price_by_region");
+    wait_for_view(&node, "amount_by_region");
     let proposed = node.text("/definitions");
 
     node.restart();
