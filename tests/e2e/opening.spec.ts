@@ -96,6 +96,31 @@ test("a file with ambiguous dates asks for their order", async ({ page }) => {
   await expect(page.locator(".grid-row").last()).toContainText("2026-03-02");
 });
 
+test("a long table whose dates become clear late is not asked about", async ({ page }) => {
+  const early = `01/02/2026,1,${"x".repeat(500)}\n`.repeat(9_000);
+  await pick(page, "late.csv", Buffer.from(`sold,amount,note\n${early}13/02/2026,1,x\n`));
+  await page.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(page.locator(".tile").first()).toContainText(/Amount.*9,001/, { timeout: 30_000 });
+});
+
+test("a long list within an object asks for its fields", async ({ page }) => {
+  const rows = Array.from({ length: 9_000 }, (_, hour) => ({ at: 1_767_225_600 + hour * 3_600, amount: 2 }));
+  await pick(page, "page.json", Buffer.from(JSON.stringify({ rows })));
+  await page.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(page.locator(".tile").first()).toContainText(/Amount.*18,000/, { timeout: 30_000 });
+});
+
+test("a file that cannot be read opens the dialog with the reason", async ({ page }) => {
+  const event = { specversion: "1.0", id: "1", source: "/s", type: "T", time: "noon", sent: "2026-01-02" };
+  await pick(page, "noon.ndjson", Buffer.from(JSON.stringify(event)));
+  const dialog = page.getByRole("dialog", { name: "Which field is which?" });
+  await expect(dialog).toContainText(/cannot be read like this. Line 1: .*found `noon`/);
+  await dialog.getByLabel(/^Time/).selectOption("sent");
+  await dialog.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(source(page)).toHaveText("noon.ndjson");
+  await expect(page.getByText("cannot be read")).toBeHidden();
+});
+
 test("events that are newest first are sorted, or else reported", async ({ page }) => {
   const lines = fixture("orders.ndjson").toString().trim().split("\n").reverse();
   await pick(page, "sorted.ndjson", Buffer.from(lines.join("\n")));

@@ -115,6 +115,7 @@ pub(crate) fn App() -> impl IntoView {
         />
         <MappingDialog
             question=store.mapping
+            problem=store.notice
             on_confirm=move |request| store.confirm_mapping(request)
             on_cancel=move |()| store.cancel_opening()
         />

@@ -74,6 +74,8 @@ pub(crate) fn MappingDialog(
     /// The file that waits for a mapping, if any.
     #[prop(into)]
     question: Signal<Option<MappingQuestion>>,
+    /// The reason why the last mapping failed, if it did. Confirming clears it.
+    problem: RwSignal<Option<String>>,
     /// Called with the request that confirms the mapping.
     #[prop(into)]
     on_confirm: Callback<Request>,
@@ -84,6 +86,7 @@ pub(crate) fn MappingDialog(
     let mapping = RwSignal::new(Mapping::default());
     let times = RwSignal::new(None);
     let confirm = move |_| {
+        problem.set(None);
         on_confirm.run(match times.get_untracked() {
             Some(times) => Request::ConfirmTimes(mapping.get_untracked(), times),
             None => Request::ConfirmMapping(mapping.get_untracked()),
@@ -106,8 +109,12 @@ pub(crate) fn MappingDialog(
                     format_name(question.format),
                 ),
             };
+            let lead = match problem.get_untracked() {
+                Some(problem) => view! { <p class="problem">{problem}</p> }.into_any(),
+                None => view! { <p><strong>{question.name.clone()}</strong>{why}</p> }.into_any(),
+            };
             view! {
-                <p><strong>{question.name.clone()}</strong>{why}</p>
+                {lead}
                 {question.unclear_time.is_some().then(|| order_choice(times))}
                 <div class="mapping-parts">{parts}</div>
                 <h3>"The first records"</h3>

@@ -6,10 +6,9 @@
 
 mod question;
 
-use everview_core::json::Json;
 use everview_core::{
     Capsule, DUPLICATE_WINDOW, Engine, ForkPlan, Format, Limits, Mapping, MappingError, Position,
-    Reader, RefuseReason, sample,
+    Reader, RefuseReason, TimeFormat, sample,
 };
 use everview_protocol::definitions;
 use everview_protocol::session::{MappingQuestion, OpeningState, Source};
@@ -18,11 +17,14 @@ use super::proposal::proposal_for;
 use super::unpack::{UnpackError, Unpacker};
 use question::{is_cloud_events, question, unclear_time};
 
-/// The bytes from which the format and the mapping are guessed.
+/// The bytes by which CloudEvents are recognised.
 const SAMPLE_BYTES: usize = 1 << 16;
 
+/// The bytes from which the mapping and the views of other files are guessed.
+const TABLE_SAMPLE_BYTES: usize = 4 << 20;
+
 /// The most records from which the mapping is guessed.
-const SAMPLE_RECORDS: usize = 20;
+const SAMPLE_RECORDS: usize = 50_000;
 
 /// The limits for a file. Ten million events take some gigabytes. A tab can hold sixty million if
 /// the engine spills.
@@ -56,6 +58,14 @@ pub(super) struct Opening {
     unpacked: u64,
     /// The unpacked start of the file, until its format and mapping are known. All of a capsule.
     start: Vec<u8>,
+    /// The length that `start` has to reach before it is judged again.
+    wanted_bytes: usize,
+    /// True if `start` is the whole file.
+    is_whole: bool,
+    /// The mapping and the format of times that the user has confirmed.
+    confirmed: Option<(Mapping, Option<TimeFormat>)>,
+    /// The last mapping with which no record of `start` could be read.
+    failed: Option<Mapping>,
     reading: Option<Reading>,
     /// True if its engine is shown.
     is_shown: bool,
@@ -77,6 +87,8 @@ pub(super) enum Step {
     Hungry,
     /// The user has to confirm the mapping first.
     Asks(Box<MappingQuestion>),
+    /// No record can be read, as the sentence explains. The user can correct the mapping.
+    Unreadable(Box<MappingQuestion>, String),
     /// Everything is read.
     Done,
 }
@@ -158,6 +170,10 @@ impl Opening {
             total,
             unpacked: 0,
             start: Vec::new(),
+            wanted_bytes: SAMPLE_BYTES,
+            is_whole: false,
+            confirmed: None,
+            failed: None,
             reading: None,
             is_shown: false,
             begun: now,
@@ -250,7 +266,11 @@ impl Opening {
                 let is_too_long = LIMITS.input_bytes < self.unpacked;
                 return if is_too_long { Err(OpeningError::GoesOn) } else { Ok(Step::Again) };
             }
-            return if self.start.len() < SAMPLE_BYTES { Ok(Step::Again) } else { self.begin() };
+            return if self.start.len() < self.wanted_bytes {
+                Ok(Step::Again)
+            } else {
+                self.begin()
+            };
         };
         if let Some(shown) = shown {
             shown.read(&mut reading.reader, &piece);
@@ -275,6 +295,7 @@ impl Opening {
             if self.start.trim_ascii().is_empty() {
                 return Err(OpeningError::Empty);
             }
+            self.is_whole = true;
             return self.begin();
         }
         Ok(Step::Done)
@@ -289,21 +310,30 @@ impl Opening {
         if let Some(reason) = Format::foreign(&self.start) {
             return Err(OpeningError::Foreign(reason));
         }
-        let format = Format::detect(&self.start);
-        let mut looked_at = self.start.clone();
-        if self.is_ended {
-            // A last line without an end is a record too.
-            looked_at.push(b'\n');
+        if let Some((mapping, times)) = self.confirmed.clone() {
+            return self.read_as(&mapping, times);
         }
-        let mut records = sample(format, &looked_at, SAMPLE_RECORDS);
-        records.retain(|record| Json::parse(record).is_ok_and(|json| json.text().starts_with('{')));
-        let asked = question(&self.name, format, &records);
+        let records = sample(Format::detect(&self.start), &self.start, 20);
         // If no record can be read, there is nothing to ask. The reasons are listed for each
         // record.
         if records.is_empty() || records.iter().any(|record| is_cloud_events(record)) {
-            return self.read_as(asked, &Mapping::cloud_events(), None);
+            return self.read_as(&Mapping::cloud_events(), None);
         }
-        Ok(Step::Asks(Box::new(asked)))
+        if !self.is_whole && self.start.len() < TABLE_SAMPLE_BYTES {
+            self.wanted_bytes = TABLE_SAMPLE_BYTES;
+            return Ok(Step::Again);
+        }
+        Ok(Step::Asks(Box::new(self.question())))
+    }
+
+    fn question(&self) -> MappingQuestion {
+        let format = Format::detect(&self.start);
+        let mut records = sample(format, &self.start, SAMPLE_RECORDS);
+        // The last row may be cut off.
+        if !self.is_whole && 1 < records.len() {
+            records.pop();
+        }
+        question(&self.name, format, &records)
     }
 
     /// Reads on with a mapping that the user confirmed, or asks for the format of its times.
@@ -316,20 +346,17 @@ impl Opening {
         mapping: &Mapping,
         times: Option<&str>,
     ) -> Result<Step, OpeningError> {
-        let format = Format::detect(&self.start);
-        let records = sample(format, &self.start, SAMPLE_RECORDS);
-        self.read_as(question(&self.name, format, &records), mapping, times)
+        self.confirmed = Some((mapping.clone(), times.and_then(|format| format.parse().ok())));
+        self.begin()
     }
 
-    /// Reads on, or asks for the format of the times if they can be read in more than one way.
+    /// Reads on. It asks instead if the times can be read in more than one way, or no record in any.
     fn read_as(
         &mut self,
-        asked: MappingQuestion,
         mapping: &Mapping,
-        times: Option<&str>,
+        times: Option<TimeFormat>,
     ) -> Result<Step, OpeningError> {
         let format = Format::detect(&self.start);
-        let times = times.and_then(|format| format.parse().ok());
         let source = format!("/{}", self.name);
         let reader = || {
             let reader = Reader::new(format, mapping, source.clone(), LIMITS)?;
@@ -338,15 +365,37 @@ impl Opening {
                 None => reader,
             })
         };
-        let mut glance = Engine::new(LIMITS);
-        glance.read(&mut reader()?, &self.start);
-        if let Some(time) = unclear_time(&glance).filter(|_| times.is_none()) {
-            let guess = mapping.clone();
-            let asked = MappingQuestion { guess, unclear_time: Some(time), ..asked };
-            return Ok(Step::Asks(Box::new(asked)));
+        let mut trial = reader()?;
+        if !self.is_whole && trial.needs_longer_start(&self.start) {
+            self.wanted_bytes = 4 * self.start.len();
+            return Ok(Step::Again);
         }
-        let longer = self.total.unwrap_or(0) / self.bytes.max(1);
-        let definitions = proposal_for(glance.log(), longer.max(1));
+        let mut glance = Engine::new(LIMITS);
+        glance.read(&mut trial, &self.start);
+        if self.is_whole {
+            glance.finish(&mut trial);
+        }
+        let asked = |unclear_time| {
+            Box::new(MappingQuestion { guess: mapping.clone(), unclear_time, ..self.question() })
+        };
+        if let Some(time) = unclear_time(&glance).filter(|_| times.is_none()) {
+            return Ok(Step::Asks(asked(Some(time))));
+        }
+        // Whoever confirms the same mapping again may know that later records fit it.
+        if let Some(first) = glance.intake().refusals.first()
+            && glance.intake().accepted == 0
+            && (self.is_whole || self.failed.as_ref() != Some(mapping))
+            && let Some(asked) = Some(asked(None)).filter(|asked| !asked.fields.is_empty())
+        {
+            self.failed = Some(mapping.clone());
+            let problem = format!(
+                "{} cannot be read like this. Line {}: {}.",
+                self.name, first.line, first.reason
+            );
+            return Ok(Step::Unreadable(asked, problem));
+        }
+        let longer = self.total.unwrap_or(0) / self.unpacker.packed_bytes().max(1);
+        let definitions = proposal_for(glance.log(), mapping, longer.max(1));
         let mut reading = Reading { engine: Engine::new(LIMITS), reader: reader()?, definitions };
         define(&mut reading);
         reading.engine.read(&mut reading.reader, &self.start);

@@ -1,8 +1,8 @@
 //! The views for a log without definitions.
 
-use everview_core::{Log, orders};
+use everview_core::{Log, Mapping, orders};
 use everview_protocol::definitions::ANY_STREAM;
-use everview_protocol::proposal::propose;
+use everview_protocol::proposal::{propose, propose_table};
 
 /// The views over the rows of regions with a log each. They read the merged log.
 pub(super) const REGIONS: &str = r#"# Rows as the merged log has them. Every region comes to the same, once it knows the same changes.
@@ -27,6 +27,9 @@ add = { writes = "1" }
 /// The event type that every log of orders contains.
 const ORDER_PLACED: &str = "OrderPlaced";
 
+/// The most records of a file that get a row each. A longer one gets totals, which take less memory.
+const MAX_TABLE_ROWS: u64 = 2_000_000;
+
 /// Returns the definitions for a log. `has_orders` is true if it contains orders.
 pub(super) fn proposal(has_orders: bool) -> String {
     if has_orders {
@@ -37,9 +40,14 @@ pub(super) fn proposal(has_orders: bool) -> String {
 }
 
 /// Returns the definitions for a log by what its first events say. It is `longer` times as long.
-pub(super) fn proposal_for(log: &Log, longer: u64) -> String {
+pub(super) fn proposal_for(log: &Log, mapping: &Mapping, longer: u64) -> String {
     if log.types().any(|(name, _)| name == ORDER_PLACED) {
         return proposal(true);
     }
-    propose(log, longer)
+    let is_short = log.head().get().saturating_mul(longer) <= MAX_TABLE_ROWS;
+    if is_short && *mapping != Mapping::cloud_events() {
+        propose_table(log)
+    } else {
+        propose(log, longer)
+    }
 }

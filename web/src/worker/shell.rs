@@ -393,6 +393,10 @@ pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times
     let confirmed = task.opening.borrow_mut().confirm(mapping, times);
     match confirmed {
         Ok(Step::Asks(question)) => ask(shell, task, *question),
+        Ok(Step::Unreadable(question, problem)) => {
+            shell.port.tell(&Told::Update(Update::Notice(problem)));
+            ask(shell, task, *question);
+        }
         Ok(_) => spawn_local(read(Rc::clone(shell), task)),
         Err(error) => fail(shell, task.opening.borrow().name(), &error),
     }
@@ -430,6 +434,11 @@ async fn read(shell: Rc<Shell>, mut task: Task) {
             },
             Ok(Step::Asks(question)) => {
                 *shell.arriving.borrow_mut() = None;
+                return ask(&shell, task, *question);
+            }
+            Ok(Step::Unreadable(question, problem)) => {
+                *shell.arriving.borrow_mut() = None;
+                shell.port.tell(&Told::Update(Update::Notice(problem)));
                 return ask(&shell, task, *question);
             }
             Ok(Step::Done) => return finish(&shell, &task.opening),

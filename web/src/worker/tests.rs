@@ -28,7 +28,7 @@ fn opened(name: &str, bytes: &[u8]) -> Result<Opened, OpeningError> {
             Step::Again => {}
             Step::Done => return opening.finish(),
             Step::Hungry => panic!("the end was told"),
-            Step::Asks(question) => panic!("it asks: {question:?}"),
+            Step::Asks(question) | Step::Unreadable(question, _) => panic!("it asks: {question:?}"),
         }
     }
 }

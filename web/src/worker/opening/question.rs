@@ -9,6 +9,9 @@ use everview_protocol::session::{InputFormat, MappingQuestion, SampleRecord};
 /// The most fields from which the user can choose.
 const FIELDS: usize = 100;
 
+/// The number of records whose fields are offered.
+const LISTED: usize = 1_000;
+
 /// The number of records that are shown.
 const SHOWN: usize = 5;
 
@@ -22,7 +25,7 @@ pub(super) fn is_cloud_events(record: &str) -> bool {
 
 /// Returns the question, with the first records and a guess.
 pub(super) fn question(name: &str, format: Format, records: &[String]) -> MappingQuestion {
-    let fields = fields(records);
+    let fields = fields(&records[..records.len().min(LISTED)]);
     let sample = |record: &String| SampleRecord {
         values: fields.iter().map(|(path, _)| value(record, path)).collect(),
     };
