@@ -342,11 +342,11 @@ test.describe("on a server", () => {
       await expect.poll(() => read("/reactions")).not.toContain("alert_");
     }
 
-    await rename(page, "Takings");
     await setAlert("above");
+    await expect(saved(page)).toHaveText("Saved on the server");
     await server.post(sold("2", 700), sold("3", 100));
     const message =
-      '"alert_title":"Takings","alert_limit":2000,"alert_limit_text":"above €20.00","alert_value":2050,"alert_value_text":"€20.50"';
+      '"alert_title":"Revenue","alert_limit":2000,"alert_limit_text":"above €20.00","alert_value":2050,"alert_value_text":"€20.50"';
     await expect.poll(() => posts).toEqual([expect.stringContaining(message)]);
     await endAlert();
 

@@ -6,7 +6,10 @@ use crate::model::unit::cell;
 
 /// Returns the limit of an alert in words: `above €20.00 per day`.
 pub(crate) fn limit_text(alert: &TileAlert, unit: Unit) -> String {
-    let period = alert.period.as_ref().map(|period| format!(" per {period}")).unwrap_or_default();
+    let period = alert
+        .period
+        .as_ref()
+        .map_or_else(|| ", all time".to_owned(), |period| format!(" per {period}"));
     format!(
         "{} {}{period}",
         if alert.is_above { "above" } else { "below" },

@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use everview_protocol::board::{Reach, Threshold, TileAlert, TileAnswer, TileQuestion, TileSpec};
+use everview_protocol::board::{
+    BoardSpec, Reach, Threshold, TileAlert, TileAnswer, TileQuestion, TileSpec,
+};
 use gloo::timers::future::sleep;
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
@@ -49,6 +51,13 @@ async fn publish(store: Store, alert: TileAnswer, reason: &str) -> Result<(), Al
     let text = format!("{}\n\n{toml}", now.text.trim_end());
     store.publish(&now, &text, reason).await?;
     Ok(())
+}
+
+/// Saves a board that is only proposed. A proposal changes with the log, and could lose the tile of an alert.
+fn save_proposal(store: Store, boards: Vec<BoardSpec>) {
+    if store.boards().all.with_untracked(|all| all.as_ref().is_some_and(Vec::is_empty)) {
+        store.change_boards(boards);
+    }
 }
 
 /// Removes an alert from the server's definitions.
@@ -139,6 +148,7 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
             sides[usize::from(!threshold.is_above)]
         );
         is_busy.set(true);
+        let shown_boards = slot.desk.boards.get_untracked();
         let mut range = untrack(|| slot.desk.range());
         range.clock_ms = untrack(|| slot.desk.clock_ms());
         let question = TileQuestion::Alert { tile: slot.tile.get_untracked(), range, threshold };
@@ -147,7 +157,10 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
             Box::new(move |alert| {
                 spawn_local(async move {
                     outcome.try_set(match publish(store, alert, &reason).await {
-                        Ok(()) => "The alert is set.".to_owned(),
+                        Ok(()) => {
+                            save_proposal(store, shown_boards);
+                            "The alert is set.".to_owned()
+                        }
                         Err(problem) => format!("No alert was set: {problem}."),
                     });
                     is_busy.try_set(false);

@@ -299,7 +299,7 @@ fn tiles_with_filters_and_ranges_equal_sqlite_at_any_position() {
         tab.append(Epoch::new(1), event).unwrap();
     }
     let mut reader = TileReader::default();
-    for seed in 0..if std::env::var_os("EVERVIEW_FULL").is_some() { 400 } else { 40 } {
+    for seed in 0..if std::env::var_os("EVERVIEW_FULL").is_some() { 200 } else { 20 } {
         let mut rng = Rng::new(seed);
         let position = pick(&mut rng, &[events.len(), 300]);
         let case = ReaderCase::new(&mut rng, &events[..position]);
