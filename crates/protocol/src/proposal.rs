@@ -40,7 +40,7 @@ const MAX_TYPES: usize = 12;
 const MAX_GROUP_VALUES: usize = 50;
 
 /// Returns definitions for a table: the view `records` with the time, the measures and the groups of
-/// each event, and [`ANY_STREAM`].
+/// each event, and [`ANY_STREAM`] if there are streams or types.
 pub fn propose_table(log: &Log) -> String {
     let profile = DataProfile::of(log, EVERY);
     let column = |name: &str, sql: &str| format!("{} = {}\n", recipe::table(name), toml(sql));
@@ -48,9 +48,16 @@ pub fn propose_table(log: &Log) -> String {
     let measures = profile.measures.iter().map(|it| column(&it.name, &it.sql));
     let groups = profile.groups.iter().map(|it| column(&it.name, &it.sql));
     let columns: String = time.into_iter().chain(measures).chain(groups).collect();
+    // Events without a stream are in that of their source.
+    let has_streams = log.get(log.head()).is_none_or(|event| event.subject != event.source);
+    let generic = if has_streams || 1 < log.streams().count().max(log.types().count()) {
+        ANY_STREAM
+    } else {
+        ""
+    };
     format!(
         "# A row for each record. `iif` leaves a cell empty that is no number.\n\n\
-         [views.{RECORDS}]\nkey = \"position\"\n[views.{RECORDS}.on.\"*\".set]\n{columns}\n{ANY_STREAM}"
+         [views.{RECORDS}]\nkey = \"position\"\n[views.{RECORDS}.on.\"*\".set]\n{columns}\n{generic}"
     )
 }
 

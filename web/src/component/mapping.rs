@@ -110,7 +110,7 @@ pub(crate) fn MappingDialog(
                 ),
             };
             let lead = match problem.get_untracked() {
-                Some(problem) => view! { <p class="problem">{problem}</p> }.into_any(),
+                Some(problem) => view! { <p>{problem}</p> }.into_any(),
                 None => view! { <p><strong>{question.name.clone()}</strong>{why}</p> }.into_any(),
             };
             view! {

@@ -221,7 +221,8 @@ impl Opening {
 
     /// Returns true if the format is not decided yet, but the bytes so far are CloudEvents.
     fn is_clear(&self) -> bool {
-        let records = || sample(Format::detect(&self.start), &self.start, 1);
+        let start = &self.start[..self.start.len().min(SAMPLE_BYTES)];
+        let records = || sample(Format::detect(start), start, 1);
         self.reading.is_none() && records().iter().any(|record| is_cloud_events(record))
     }
 

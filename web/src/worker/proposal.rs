@@ -28,7 +28,7 @@ add = { writes = "1" }
 const ORDER_PLACED: &str = "OrderPlaced";
 
 /// The most records of a file that get a row each. A longer one gets totals, which take less memory.
-const MAX_TABLE_ROWS: u64 = 2_000_000;
+const MAX_TABLE_ROWS: u64 = 1_000_000;
 
 /// Returns the definitions for a log. `has_orders` is true if it contains orders.
 pub(super) fn proposal(has_orders: bool) -> String {

@@ -217,6 +217,9 @@ fn arranged(mut tiles: Vec<Tile>, mut others: Vec<Tile>) -> Vec<Tile> {
     if tiles.len() == 3 {
         // It is as high as three numbers.
         tiles.insert(1, main);
+    } else if tiles.len() == 2 && !others.is_empty() {
+        // The second number goes below the first.
+        tiles.splice(1..1, [Tile { size: Size::Wide, ..main }, others.remove(0)]);
     } else {
         tiles.extend((tiles.len() == 1 && !others.is_empty()).then(|| others.remove(0)));
         let size = if tiles.len() == 1 { Size::Wide } else { Size::Medium };
