@@ -183,6 +183,7 @@ pub(super) struct Roles {
     found: u8,
     /// The first record, in which similar names are looked for if a field is missing.
     example: Option<String>,
+    ignores_times: bool,
     pub(super) times: Times,
 }
 
@@ -204,7 +205,15 @@ impl Role {
 impl Roles {
     fn new(paths: EnvelopePaths) -> Self {
         let (shape, times) = (Vec::new(), Times::default());
-        Self { paths: paths.into(), shape, is_open: false, found: 0, example: None, times }
+        Self {
+            paths: paths.into(),
+            shape,
+            is_open: false,
+            found: 0,
+            example: None,
+            ignores_times: false,
+            times,
+        }
     }
 
     pub(super) const fn paths(&self) -> &Arc<EnvelopePaths> {
@@ -240,9 +249,10 @@ impl Roles {
         }
     }
 
-    /// Ignores the times of records from now on.
-    pub(super) fn forget_time(&mut self) {
-        Arc::make_mut(&mut self.paths)[Role::Time as usize] = None;
+    /// Ignores the times of records from now on. Their path stays, since it may be all that shows
+    /// which list holds the events.
+    pub(super) const fn forget_time(&mut self) {
+        self.ignores_times = true;
     }
 
     /// Checks a record and reads its envelope. `input` is the name of the input, and `number` the
@@ -330,7 +340,8 @@ impl Roles {
         let id = required(Role::Id)?.unwrap_or_else(|| Cow::Owned(number.to_string()));
         let event_type = required(Role::Type)?.unwrap_or(Cow::Borrowed(DEFAULT_TYPE));
         let subject = text_of(Role::Subject)?.unwrap_or_else(|| source.clone());
-        let time = field(Role::Time).filter(|value| !times::is_none(value.json));
+        let time =
+            field(Role::Time).filter(|value| !self.ignores_times && !times::is_none(value.json));
         let read = |value: Scanned<'_>| self.times.read(value.json, || self.field(Role::Time));
         let time = time.map(read).transpose()?;
         let sequence = text_of(Role::Sequence)?.and_then(|text| text.parse().ok());

@@ -65,8 +65,10 @@ fn the_last_row_of_a_long_table_is_read_like_that_of_a_short_one() {
 
 #[test]
 fn the_times_of_a_long_list_within_an_object_are_detected() {
-    let events = alloc::vec![r#"{"type":"A","at":1767225600}"#; 12_000].join(",");
-    for end in ["", "\n"] {
+    for (event, end) in
+        [(r#"{"type":"A","at":1767225600}"#, "\n"), (r#"{"n":12345,"at":1767225600}"#, "")]
+    {
+        let events = alloc::vec![event; 12_000].join(",");
         let engine = opened(&format!("{{\"events\":[{events}]}}{end}"), 4_096);
         assert_eq!(engine.log().time(Position::new(12_000)), "2026-01-01".parse().ok());
     }
