@@ -88,7 +88,7 @@ pub(crate) fn in_column(text: &str, column: &str, places: usize) -> String {
 }
 
 /// Returns the cells of a tile's column with equal decimals, so that their points are below each other.
-pub(crate) fn aligned(cells: &[String], unit: Unit) -> Vec<String> {
+pub(crate) fn rounded_column(cells: &[String], unit: Unit) -> Vec<String> {
     let is_small = |text: &String| text.trim_start_matches('-').starts_with("0.");
     let wanted = match cells.iter().map(|text| places(text)).max().unwrap_or(0) {
         exact @ ..=4 => exact,

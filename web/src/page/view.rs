@@ -88,7 +88,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
             is_missing.try_set(page.is_none());
             if let Some(page) = &page {
                 let widen = |widths: &mut _| {
-                    widen(widths, &page.columns, |index| widest(page, index, zone))
+                    widen(widths, &page.columns, |index| widest(page, index, zone));
                 };
                 widths.try_update(widen);
             }

@@ -1,6 +1,6 @@
 use everview_protocol::board::Unit;
 
-use super::{aligned, amount, cell, change, parts, read, short, words};
+use super::{amount, cell, change, parts, read, rounded_column, short, words};
 
 #[test]
 fn money_is_money() {
@@ -33,11 +33,11 @@ fn a_limit_is_read_as_it_is_shown() {
 #[test]
 fn a_column_has_equal_decimals() {
     assert_eq!(
-        aligned(&["91866.1", "26594.45", "7", "–"].map(String::from), Unit::Plain),
+        rounded_column(&["91866.1", "26594.45", "7", "–"].map(String::from), Unit::Plain),
         ["91,866.10", "26,594.45", "7.00", "–"]
     );
     assert_eq!(
-        aligned(&["8.666666666666666667", "3"].map(String::from), Unit::Plain),
+        rounded_column(&["8.666666666666666667", "3"].map(String::from), Unit::Plain),
         ["8.67", "3.00"]
     );
 }

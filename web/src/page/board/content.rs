@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use everview_core::Timestamp;
 use everview_protocol::board::{
     BoardFilter, BoardSpan, Divisor, Figure, Point, Series, Size, TileContent, TileFigure,
     TileSpec, TileTime, Unit,
@@ -23,9 +22,9 @@ use crate::model::axis::float;
 use crate::model::board::{difference, keywords, measure_name, period_name};
 use crate::model::chart::lines::Spark;
 use crate::model::chart::{Chart, LATE, Lettering};
-use crate::model::date::{DAY_MS, Date};
+use crate::model::date::DAY_MS;
 use crate::model::format::grouped;
-use crate::model::unit::{aligned, amount, parts, rounded, words};
+use crate::model::unit::{amount, parts, rounded, rounded_column, words};
 use crate::zone::Zone;
 
 pub(super) fn content(slot: Slot) -> AnyView {
@@ -35,7 +34,7 @@ pub(super) fn content(slot: Slot) -> AnyView {
     let now_ms = shown.now_ms;
     let caveats = caveats(&tile, &shown);
     let figures = match shown.reading.content.clone() {
-TileContent::Later => note("…"),
+        TileContent::Later => note("…"),
         TileContent::Problem(problem) => {
             let word = Signal::stored("Nothing to show".to_owned());
             view! { <div class="tile-note"><Badge tone=Signal::stored(Tone::Warn) word /><p>{problem}</p></div> }.into_any()
@@ -83,18 +82,10 @@ pub(super) fn no_rows(shown: &Shown) -> &'static str {
 
 /// Returns the name of a group or the text of a cell, as it is shown.
 pub(super) fn label(text: &str, zone: Zone) -> String {
-    let time = text.parse().ok().filter(|_| text.get(4..5) == Some("-")).map(Timestamp::millis);
-    match (text, time.zip(text.get(10..))) {
-        ("", _) => "(empty)".to_owned(),
-        ("–", _) => "(no value)".to_owned(),
-        (_, Some((time, ""))) => Date::of(time).with_year(),
-        (_, Some((time, clock))) => {
-            // A time without an offset is local already.
-            let date =
-                if clock.contains(['Z', 'z', '+', '-']) { zone.date(time) } else { Date::of(time) };
-            format!("{}, {}", date.with_year(), date.clock)
-        }
-        (_, None) => text.to_owned(),
+    match text {
+        "" => "(empty)".to_owned(),
+        "–" => "(no value)".to_owned(),
+        _ => zone.readable(text),
     }
 }
 
@@ -361,7 +352,7 @@ fn bars(slot: Slot, tile: &TileSpec, bars: Vec<Figure>, rest: u64, whole: Option
     let rest = rest + bars.len().saturating_sub(room) as u64;
     let unit = tile.shown_unit();
     let value = |figure: &Figure| figure.value.map_or_else(|| "–".to_owned(), |it| it.to_string());
-    let texts = aligned(&bars.iter().take(room).map(value).collect::<Vec<_>>(), unit);
+    let texts = rounded_column(&bars.iter().take(room).map(value).collect::<Vec<_>>(), unit);
     let bar = |(figure, text): (Figure, String)| NamedBar {
         name: figure
             .group

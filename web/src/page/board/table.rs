@@ -10,7 +10,7 @@ use super::reading::Shown;
 use super::tile::Slot;
 use crate::model::address::Page;
 use crate::model::format::{counted, grouped};
-use crate::model::unit::{aligned, capital, change, words};
+use crate::model::unit::{capital, change, rounded_column, words};
 
 /// A column for which a tile has room.
 struct ShownColumn {
@@ -48,7 +48,7 @@ fn shown_columns(tile: &TileSpec, table: &TileTable) -> Vec<ShownColumn> {
         let (name, is_number) = columns[index].clone();
         let cells: Vec<_> =
             rows.iter().map(|row| row.cells.get(index).cloned().unwrap_or_default()).collect();
-        let numbers = is_number.then(|| aligned(&cells, unit(index)));
+        let numbers = is_number.then(|| rounded_column(&cells, unit(index)));
         ShownColumn {
             index,
             is_sorted: Some(&name) == sorted.as_ref(),

@@ -108,7 +108,8 @@ pub(crate) fn FigureDrawer() -> impl IntoView {
     let by_size = RwSignal::new(false);
     let body = move || match found.get() {
         Some((_, unit, TileAnswer::Why { sql, why })) => {
-            view! { <Why why unit by_size>{code(&sql)}</Why> }.into_any()
+            let select = sql.clone();
+            view! { <Why why unit by_size sql>{code(&select)}</Why> }.into_any()
         }
         Some((.., TileAnswer::Problem(problem))) => {
             view! { <p class="empty">{problem}</p> }.into_any()

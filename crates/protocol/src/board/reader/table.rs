@@ -15,15 +15,12 @@ use crate::board::{
     BoardFilter, Kind, Size, TableRow, TileAnswer, TileContent, TileSpec, TileTable, Unit,
 };
 use crate::inquiry::key::text_from_key;
-use crate::inquiry::rows::text;
+use crate::inquiry::rows::{is_identifier, text};
 use crate::inquiry::saved::without_formulas;
 
 /// The most rows and bytes of a CSV file.
 const MAX_CSV_ROWS: usize = 100_000;
 const MAX_CSV_BYTES: usize = 32_000_000;
-
-/// The last words in the names of columns whose numbers name something.
-const ID_WORDS: [&str; 9] = ["id", "no", "nr", "number", "code", "zip", "sku", "invoice", "year"];
 
 /// The rows of a table or query, as far as the board's filters and span keep them.
 pub(super) struct TablePlan {
@@ -48,9 +45,6 @@ pub(super) const fn room(size: Size) -> usize {
 fn is_label(found: &Found, index: usize) -> bool {
     let names = found.columns.names();
     let name = &names[index];
-    let last_word = name.rsplit(['_', ' ']).next().unwrap_or(name).to_lowercase();
-    let is_id = ID_WORDS.contains(&last_word.as_str()) && !name.contains("per_")
-        || ["Id", "ID", "No"].iter().any(|end| name.ends_with(end));
     let column_of_key = |part: usize| {
         (0..names.len()).find(|at| {
             found.keys.iter().zip(&found.rows).all(|(key, row)| key.get(part) == row.get(*at))
@@ -58,7 +52,7 @@ fn is_label(found: &Found, index: usize) -> bool {
     };
     let key_parts = found.keys.first().map_or(0, |key| key.len());
     Unit::of_column(name) == Unit::Plain
-        && (is_id || (0..key_parts).any(|part| column_of_key(part) == Some(index)))
+        && (is_identifier(name) || (0..key_parts).any(|part| column_of_key(part) == Some(index)))
 }
 
 fn table_of(found: &Found) -> TileTable {
