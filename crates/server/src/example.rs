@@ -43,17 +43,20 @@ pub(crate) async fn run(node: Arc<Node>, rate: f64, past: ExamplePast) {
         }
         ExamplePast::WeekIfNew | ExamplePast::None => {}
     }
-    let has_rhythm = matches!(past, ExamplePast::Days(_));
+    let has_history = history::has_begun(&node).await;
+    // At a higher rate than that of its week, the present hour would dwarf the past in every chart.
+    let continues_week = has_history && past == ExamplePast::WeekIfNew;
+    let rate = if continues_week { WEEK_RATE } else { rate };
+    let has_rhythm = continues_week || matches!(past, ExamplePast::Days(_));
     let mut turn = tokio::time::interval(pause(rate));
     let mut done = placed(&node).await;
     // `cargo xtask demo` waits for this line.
     logging::info!(events = done, "the example shop opens");
-    let orders: Box<dyn Iterator<Item = _> + Send> =
-        if has_rhythm || history::has_begun(&node).await {
-            Box::new(history::orders())
-        } else {
-            Box::new(OrderStream::new(SEED))
-        };
+    let orders: Box<dyn Iterator<Item = _> + Send> = if has_rhythm || has_history {
+        Box::new(history::orders())
+    } else {
+        Box::new(OrderStream::new(SEED))
+    };
     for (index, generated) in (0..).zip(orders) {
         while done <= index {
             tokio::select! {

@@ -62,7 +62,7 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "SPAN", value_parser = span::parse)]
     max_ahead: Option<Duration>,
 
-    /// Fill the log with orders of a made-up shop, at this many commands a second. Without a rate it is 5, and an empty log begins with a week of orders
+    /// Fill the log with orders of a made-up shop, at this many commands a second. Without a rate, a new node begins with a week of orders and goes on at their pace; any other takes 5
     #[arg(long, value_name = "RATE", num_args = 0..=1, value_parser = rate)]
     #[expect(
         clippy::option_option,
