@@ -93,7 +93,7 @@ test("a file with ambiguous dates asks for their order", async ({ page }) => {
   await dialog.getByRole("button", { name: "Read the file like this" }).click();
   await expect(source(page)).toHaveText("days.csv");
   await go(page, "Events");
-  await expect(page.locator(".grid-row").last()).toContainText("2026-03-02");
+  await expect(page.locator(".grid-row").last()).toContainText("2 Mar 2026");
 });
 
 test("a long table whose dates become clear late is not asked about", async ({ page }) => {

@@ -17,7 +17,7 @@ test("the page outlives the node that served it, and tells the failover", { tag:
     await page.getByRole("button", { name: "Kill the leader for 10 s" }).click();
 
     await expect(page.locator("#incident-story")).toHaveText(/^. fell silent, . took over\. Writes were down for .* s\.$/);
-    await expect(page.locator("#connection-said")).toContainText(/moved on|connected again/);
+    await expect(page.locator("#connection-said")).toContainText(/Reconnected/);
     await expect(page.locator("#incident-nodes")).toContainText(`${leader.name} crashed or was killed.`);
     await expect(where(page)).toHaveText(/Live/);
     await expect(page.locator("#nodes")).toContainText(`${leader.name} stands by`);

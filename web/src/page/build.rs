@@ -4,6 +4,7 @@ mod choices;
 mod filters;
 
 use everview_core::Timestamp;
+use everview_protocol::inquiry::rows::is_identifier;
 use everview_protocol::session::{
     CellKind, Moment, Reply, Request, Sort, TypeFields, ViewPage, ViewQuery,
 };
@@ -334,7 +335,9 @@ fn table(page: &ViewPage, recipe: Option<&Recipe>) -> AnyView {
             let day = text.parse::<Timestamp>().ok().filter(|_| text.len() == 10 && !is_number(at));
             let text = match day {
                 Some(day) => Date::of(day.millis()).long(),
-                None if is_number(at) => in_column(text, &page.columns[at].name, *digits),
+                None if is_number(at) && !is_identifier(&page.columns[at].name) => {
+                    in_column(text, &page.columns[at].name, *digits)
+                }
                 None => text.clone(),
             };
             view! {

@@ -87,10 +87,8 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
             let Reply::View(page) = reply else { return };
             is_missing.try_set(page.is_none());
             if let Some(page) = &page {
-                let widen = |widths: &mut _| {
-                    widen(widths, &page.columns, |index| widest(page, index, zone));
-                };
-                widths.try_update(widen);
+                let widest = |index| widest(page, index, zone);
+                widths.try_update(|widths| widen(widths, &page.columns, widest));
             }
             known.try_set(page);
         };

@@ -187,7 +187,7 @@ impl Observer {
             let heard_ms = now_ms.saturating_sub(millis(awake.min(now - peer.heard)));
             match peer.status.state {
                 Liveness::Down => {
-                    facts.push((Fact::Missed { node, by: self.name.clone() }, now_ms))
+                    facts.push((Fact::Missed { node, by: self.name.clone() }, now_ms));
                 }
                 Liveness::Running if is_trusted => {
                     facts.push((Fact::Heard { node: node.clone() }, heard_ms));
