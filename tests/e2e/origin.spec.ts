@@ -56,7 +56,10 @@ test("a server that does not answer is waited for, with nothing in its place", a
   }
 });
 
-test("a single server leads to a simulated failover in one press, and back", { tag: "@quick" }, async ({ page, baseURL }) => {
+test("a single server leads to a simulated failover in one press, and back", { tag: "@quick" }, async ({
+  page,
+  baseURL,
+}) => {
   const server = await new Server("--allow-origin", `${baseURL}`).start();
   try {
     await visit(page, `#/?src=server:${server.url}`);

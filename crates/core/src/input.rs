@@ -34,7 +34,7 @@ use crate::Limits;
 use crate::json::Json;
 use crate::log::{EnvelopePaths, Record, input_with};
 pub use encoding::text_of;
-use event_stream::PendingEvent;
+use event_stream::PendingMessage;
 use form::Form;
 use frame::{Framer, InputPiece, PieceSink};
 use framed::RECORD_SEPARATOR;
@@ -78,7 +78,7 @@ pub struct Reader {
     /// The number of records so far. Refused records count, the header of a CSV file does not.
     records: u64,
     table: CsvTable,
-    pending: PendingEvent,
+    pending: PendingMessage,
     is_full: bool,
     /// The number of input bytes minus the bytes given to the framer. They differ while the first
     /// bytes are held back, and in UTF-16. It may wrap below zero.
@@ -132,7 +132,7 @@ impl Reader {
             source: source.into(),
             records: 0,
             table: CsvTable::default(),
-            pending: PendingEvent::default(),
+            pending: PendingMessage::default(),
             is_full: false,
             extra_bytes: 0,
         })

@@ -12,7 +12,7 @@ use crate::log::Role;
 
 /// The server-sent event whose lines are being read.
 #[derive(Debug, Clone, Default)]
-pub(super) struct PendingEvent {
+pub(super) struct PendingMessage {
     name: Option<String>,
     data: String,
     start: InputPlace,
@@ -48,7 +48,7 @@ impl Reader {
 
     /// Reads the data so far as a record.
     pub(super) fn end_event(&mut self, sink: &mut impl Sink) {
-        let PendingEvent { name, data, start, .. } = core::mem::take(&mut self.pending);
+        let PendingMessage { name, data, start, .. } = core::mem::take(&mut self.pending);
         let data = data.trim_ascii();
         let limit = self.limits.record_bytes;
         if limit < data.len() {
