@@ -20,7 +20,7 @@ use everview_core::{Log, Position, Timestamp};
 use crate::definitions::ANY_STREAM;
 use crate::wire::AUDIT_TYPE;
 use draft::toml;
-use profile::DataProfile;
+use profile::{DataProfile, GroupColumn};
 
 pub use draft::{EVERY, Group, ViewDraft, Work, field_name, groups};
 pub use fields::{fields, fields_of};
@@ -98,9 +98,12 @@ pub fn propose(log: &Log, longer: u64) -> String {
             add_view(event_type, &period.name(), period.key(), "");
         }
     }
-    let grouped = profiles.iter().filter_map(|(name, profile)| {
-        Some((*name, profile.groups.iter().find(|it| it.distinct <= MAX_GROUP_VALUES)?))
-    });
+    // Numbers that repeat in the first events are mostly counters, whose view would grow with the log.
+    let is_bounded =
+        |it: &&GroupColumn| !it.is_number && (2..=MAX_GROUP_VALUES).contains(&it.distinct);
+    let grouped = profiles
+        .iter()
+        .filter_map(|(name, profile)| Some((*name, profile.groups.iter().find(is_bounded)?)));
     if let Some((name, group)) =
         grouped.min_by_key(|(name, _)| amount.is_none_or(|(of, _)| of != *name))
     {

@@ -43,6 +43,7 @@ pub(super) struct GroupColumn {
     pub(super) name: String,
     pub(super) sql: String,
     pub(super) distinct: usize,
+    pub(super) is_number: bool,
     /// What speaks against showing it, the weightiest first.
     doubts: [bool; 6],
 }
@@ -241,5 +242,5 @@ fn group(name: String, field: &Seen, events: usize) -> Option<GroupColumn> {
     // As a text, a code is neither totalled nor printed with separators.
     let is_text = field.values.iter().all(|value| matches!(value, Value::Text(_)));
     let sql = if is_text { path.clone() } else { format!("CAST({path} AS TEXT)") };
-    Some(GroupColumn { name, sql, distinct, doubts })
+    Some(GroupColumn { name, sql, distinct, is_number, doubts })
 }
