@@ -72,6 +72,16 @@ test("no node is blamed for a store that is down, and a node that is cut off doe
   await once(leader, "/status/history", ({ down }) => down.some(lasts(3_000)));
 });
 
+test("a standby that is shut down is not taken for a crash", async (context) => {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  const [a, b] = (await cluster.start(new JetStream({ servers: 1 }), { count: 2, options: PASSIVE })).nodes;
+
+  await b.kill("SIGTERM");
+
+  await once(a, "/status/history", ({ incidents }) => incidents[0].cause === "B was stopped, A carried on");
+});
+
 test("a server of the store that is down is named", async (context) => {
   const cluster = new Cluster();
   context.after(() => cluster.end());

@@ -84,8 +84,13 @@ function checkIncident(shown: ShownIncident, fault: Fault, witness: Witness, mod
   expect(shown.nodes).toHaveLength(fault.lost.length);
   for (const [index, name] of (mode === "alone" ? ["The server"] : fault.lost).entries()) {
     expect(shown.nodes[index]).toContain(`${name} ${expectedFate(fault)}`);
-    expectWithin(step(RegExp(`^${name} was last heard`)), began - HEARTBEAT_MS, applied + 300, "last heard");
-    const back = step(RegExp(`^${name} was back`));
+    expectWithin(
+      step(RegExp(`^${name} (was last heard|last reached the log)`)),
+      began - HEARTBEAT_MS,
+      applied + 300,
+      "last heard",
+    );
+    const back = step(RegExp(`^${name} (was back|reached the log again)`));
     if (mending) expectWithin(back, mending - 100, mended + HEARTBEAT_MS, "back");
     else expect(back).toBeUndefined();
   }

@@ -30,6 +30,7 @@ mod report;
 mod saved;
 mod uptime_file;
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -62,6 +63,8 @@ pub(crate) struct Status {
     record_cursor: tokio::sync::Mutex<saved::RecordCursor>,
     uptime_file: tokio::sync::Mutex<uptime_file::UptimeFileWriter>,
     analysis: tokio::sync::Mutex<Option<Arc<history::UptimeAnalysis>>>,
+    /// True if the next bulletin must not wait for its time.
+    has_urgent_news: AtomicBool,
     awake: Mutex<observer::AwakeTime>,
     /// The reason why writes have not been answered for long.
     stall: Mutex<Option<String>>,

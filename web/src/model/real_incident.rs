@@ -58,11 +58,19 @@ pub(crate) fn timeline(incident: &Incident) -> Vec<(u64, String)> {
     let mut steps = Vec::new();
     for absence in &incident.absences {
         let node = &absence.node;
-        steps.push((absence.last_heard_ms, format!("{node} was last heard")));
-        if let Some((at_ms, by)) = absence.noticed_ms.zip(absence.noticed_by.as_ref()) {
+        let [left, returned] = match absence.reason {
+            AbsenceReason::CutOff => ["last reached the log", "reached the log again"],
+            _ => ["was last heard", "was back"],
+        };
+        steps.push((absence.last_heard_ms, format!("{node} {left}")));
+        // A node that starts alone waits some seconds for the others, long after it has taken over.
+        let is_timely = |ms: &u64| incident.outage.is_none_or(|it| *ms < it.to_ms + 1_000);
+        if let Some((at_ms, by)) =
+            absence.noticed_ms.filter(is_timely).zip(absence.noticed_by.as_ref())
+        {
             steps.push((at_ms, format!("{by} noticed that {node} was silent")));
         }
-        steps.extend(absence.back_ms.map(|at_ms| (at_ms, format!("{node} was back"))));
+        steps.extend(absence.back_ms.map(|at_ms| (at_ms, format!("{node} {returned}"))));
     }
     for takeover in &incident.takeovers {
         steps.push((takeover.at_ms, format!("{} took over from {}", takeover.to, takeover.from)));

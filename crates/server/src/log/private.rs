@@ -10,8 +10,8 @@ pub(crate) fn close_to_others(folder: &Path) {
         // Some have a number or a time in their names.
         let name = name.replace(|sign: char| sign.is_ascii_digit(), "");
         let logs = ["lock", "watermark", "log", "log.", "copy", "unreadable-", "lost-.sqlite"];
-        let views = ["views.toml", "views.proposed.toml"];
-        logs.contains(&&*name) || views.contains(&&*name)
+        let others = ["views.toml", "views.proposed.toml", "uptime"];
+        logs.contains(&&*name) || others.contains(&&*name)
     };
     let own = entries(folder).filter(|entry| entry.file_name().to_str().is_some_and(is_own));
     own.for_each(|entry| close(&entry.path()));

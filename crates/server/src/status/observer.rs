@@ -1,6 +1,7 @@
 //! The task that samples a node and its peers, and gossips what it has found.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use everview_protocol::wire::{Liveness, MemberRole, Takeover};
@@ -162,7 +163,9 @@ impl Observer {
         node.status.followers.forget_old(now, all_heard);
         // The others take this node's heartbeats as proof of accepted writes, until it says otherwise.
         let has_write_failure = peers.first().is_some_and(|own| own.status.write_trouble.is_some());
-        if BULLETIN_INTERVAL <= now - self.told || has_write_failure != self.told_write_failure {
+        let is_urgent = node.status.has_urgent_news.swap(false, Ordering::Relaxed)
+            || has_write_failure != self.told_write_failure;
+        if is_urgent || BULLETIN_INTERVAL <= now - self.told {
             self.told = now;
             self.told_write_failure = has_write_failure;
             node.record_follower_moves(&peers, now, now_ms);

@@ -4,10 +4,12 @@
 //! end all connections. The others send it their news by gossip.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
+use super::observer::SAMPLE_INTERVAL;
 use super::recorder::no_writes;
 use super::{MAX_GAP_MS, lock, log_failure, now_ms};
 use crate::log::memo::UPTIME;
@@ -176,6 +178,11 @@ impl Node {
         lock(&self.status.observations).all.add(stopped, Interval::at(now_ms()));
         let saving = async {
             self.write_uptime_file(true).await;
+            if self.cluster.is_some() && !self.saves_uptime() {
+                // Gossip is not acknowledged, so the observer gets two samples' time to send it.
+                self.status.has_urgent_news.store(true, Ordering::Relaxed);
+                sleep(2 * SAMPLE_INTERVAL).await;
+            }
             self.status.record_cursor.lock().await.write(self).await
         };
         let _ = timeout(STOP_TIMEOUT, saving).await;

@@ -123,6 +123,7 @@ fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
     let is_running = node.state == Liveness::Running;
     let behind = match node.lag.ms {
         _ if !is_known => "unknown".into(),
+        _ if !is_running && node.lag.events == 0 => "unavailable".into(),
         Some(ms) if is_behind(node.lag) => {
             format!("{}, {}", age(ms), counted(node.lag.events, "event"))
         }

@@ -68,7 +68,7 @@ fn down_text(month: Uptime) -> String {
 fn verdict(month: Uptime) -> AnyView {
     let so_far = if month.observed_ms() < month.unknown_ms() { " so far" } else { "" };
     let (tone, words) = match month.is_met() {
-        None => (Tone::Idle, "too early to judge".into()),
+        None => (Tone::Idle, "too early to judge 99.99 %".into()),
         Some(true) => (Tone::Ok, format!("meets 99.99 %{so_far}")),
         Some(false) if !month.is_surely_missed() => (Tone::Warn, "may be below 99.99 %".into()),
         Some(false) => (Tone::Warn, format!("below 99.99 %{so_far}")),
