@@ -132,6 +132,10 @@ fn text_of(figure: &Figure, unit: Unit) -> String {
     figure.value.map_or_else(|| "–".to_owned(), |value| amount(value, unit))
 }
 
+fn exact_text(figure: &Figure) -> String {
+    figure.value.map_or_else(|| "–".to_owned(), |value| value.to_string())
+}
+
 fn filter_of(tile: &TileSpec, figure: &Figure) -> Option<BoardFilter> {
     Some(BoardFilter::new(tile.split_by()?, figure.group.as_ref()?))
 }
@@ -205,14 +209,19 @@ fn number(
 fn key(slot: Slot, tile: &TileSpec, lines: &[Series], rest: u64) -> AnyView {
     let whole =
         if tile.is_median || tile.measure.per != Divisor::One { "Overall" } else { "Total" };
+    let unit = tile.shown_unit();
+    let values: Vec<_> = lines.iter().map(|line| exact_text(&line.figure)).collect();
+    let values = rounded_column(&values, unit);
     let entry = |(index, Series { figure, .. }): (usize, &Series)| {
         let group = figure.group.clone();
         let name = filter_of(tile, figure).map_or_else(
             || view! { <span class="group-filter">{whole}</span> }.into_any(),
             |it| slot.filter_button(it),
         );
-        let value =
-            figure.value.map_or_else(|| "–".to_owned(), |value| rounded(value, tile.shown_unit()));
+        let value = figure
+            .value
+            .filter(|_| unit.is_money())
+            .map_or_else(|| values[index].clone(), |it| rounded(it, unit));
         view! {
             <span class=format!("chart-entry series-{index}")>
                 {name}": "
@@ -235,7 +244,12 @@ fn lines(
     let look = slot.look(&slot.tile.get(), now);
     let Range { start: from, end: to } = times;
     let is_open = now < to && !slot.desk.store().is_finished();
-    let open_after = if is_open { now - window_ms.unwrap_or(0) } else { i64::MAX };
+    // A file may end in the middle of a period. One whose times are the starts of periods has whole ones.
+    let last_start = lines.iter().filter_map(|line| line.points.last()).map(|point| point.0).max();
+    let is_cut_short = last_start
+        .zip(window_ms)
+        .is_some_and(|(start, length)| (start + 1..start + length * 6 / 7).contains(&now));
+    let open_after = if is_open || is_cut_short { now - window_ms.unwrap_or(0) } else { i64::MAX };
     let mut chart = Chart::of_lines(lines, (from, to), open_after, look);
     chart.not_yet =
         is_open.then(|| float(now.max(from).abs_diff(from)) / float(to.abs_diff(from)) * 100.0);
@@ -351,8 +365,7 @@ fn bars(slot: Slot, tile: &TileSpec, bars: Vec<Figure>, rest: u64, whole: Option
     };
     let rest = rest + bars.len().saturating_sub(room) as u64;
     let unit = tile.shown_unit();
-    let value = |figure: &Figure| figure.value.map_or_else(|| "–".to_owned(), |it| it.to_string());
-    let texts = rounded_column(&bars.iter().take(room).map(value).collect::<Vec<_>>(), unit);
+    let texts = rounded_column(&bars.iter().take(room).map(exact_text).collect::<Vec<_>>(), unit);
     let bar = |(figure, text): (Figure, String)| NamedBar {
         name: figure
             .group

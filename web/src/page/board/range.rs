@@ -1,6 +1,6 @@
 //! The controls for what a reader chooses: the range, and the chips of the filters.
 
-use everview_protocol::board::{BoardFilter, BoardSpan, Period};
+use everview_protocol::board::{BoardFilter, BoardSpan, Kind, Period, Reach, TileSpec};
 use leptos::prelude::*;
 
 use super::Desk;
@@ -38,6 +38,16 @@ impl Desk {
     pub(super) fn filter_name(self, filter: &BoardFilter) -> String {
         format!("{}: {}", words(&filter.column), label(&filter.value, self.zone()))
     }
+}
+
+/// Returns true if a tile shows the chosen period of the calendar. Otherwise that is only the step of the charts.
+fn shows_one_period(desk: Desk) -> bool {
+    let follows = |tile: &TileSpec| {
+        tile.names_range()
+            || tile.kind == Kind::Columns
+            || tile.needs_time() && tile.reach == Reach::Period
+    };
+    desk.board.with(|board| board.iter().flat_map(|it| &it.tiles).any(follows))
 }
 
 /// The range that the tiles were last read with.
@@ -78,6 +88,7 @@ pub(super) fn RangeChooser(desk: Desk) -> impl IntoView {
     });
     let bounds = move || {
         Some(match chosen.get()? {
+            RangeChoice::Calendar { .. } if !shows_one_period(desk) => return None,
             RangeChoice::Calendar { .. } => stepper(desk, shown.get()?),
             RangeChoice::Span(BoardSpan::Dates { first, last }) => {
                 date_fields(desk, &[first, last])
@@ -136,7 +147,10 @@ fn range_list(
 ) -> AnyView {
     let name = |range: &Option<RangeChoice>| match range {
         None => "All time".to_owned(),
-        Some(RangeChoice::Calendar { period, .. }) => capital(period.name()),
+        Some(RangeChoice::Calendar { period, .. }) if shows_one_period(desk) => {
+            capital(period.name())
+        }
+        Some(RangeChoice::Calendar { period, .. }) => format!("Charts by {}", period.name()),
         Some(RangeChoice::Span(span)) => {
             capital(rolling_name(span).as_deref().unwrap_or("two dates"))
         }
@@ -166,9 +180,11 @@ fn stepper(desk: Desk, shown: ShownRange) -> AnyView {
         view! { <button type="button" class="icon" aria-label=label title=label on:click=step>{icon.draw()}</button> }
     };
     view! {
-        {go("Previous period", Icon::Back, from_ms - half)}
-        <b>{period_name(&desk.zone().date(from_ms), period)}</b>
-        {go("Next period", Icon::Forward, to_ms + half)}
+        <span class="board-dates">
+            {go("Previous period", Icon::Back, from_ms - half)}
+            <b>{period_name(&desk.zone().date(from_ms), period)}</b>
+            {go("Next period", Icon::Forward, to_ms + half)}
+        </span>
     }
     .into_any()
 }

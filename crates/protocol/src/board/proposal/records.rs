@@ -1,7 +1,6 @@
 //! The board for a table whose rows are all in one view, so that a filter or a range reaches every tile.
 
 use alloc::collections::BTreeSet;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -73,10 +72,13 @@ fn measure(view: &ViewFacts, column: &str) -> Option<Measure> {
 }
 
 fn number(measure: &Measure) -> Tile {
-    // The caption would make it "Total in total".
-    let is_total = measure.per == Divisor::One && measure.name() == "total";
-    let title = if is_total { format!("Sum of “{}”", measure.name()) } else { String::new() };
-    Tile { title, ..tile(Kind::Number, measure, Reach::Total, Size::Small) }
+    let title = match measure.name().as_str() {
+        "total" if measure.per == Divisor::One => "Sum of “total”",
+        // Within a range, only the streams that begin in it count.
+        "streams" if measure.column.is_none() => "Streams started",
+        _ => "",
+    };
+    Tile { title: title.into(), ..tile(Kind::Number, measure, Reach::Total, Size::Small) }
 }
 
 fn has_few_values(engine: &Engine, column: &str) -> bool {

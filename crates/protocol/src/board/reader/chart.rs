@@ -230,6 +230,10 @@ impl Pass<'_> {
         let starts = || groups.values().flat_map(Values::keys).copied();
         if tile.reach != Reach::Period && self.chosen_span.is_none() {
             span.from = starts().min().unwrap_or(self.calendar.start(grain, now)).max(span.from);
+            let latest = self.engine.log().time(self.engine.position());
+            if latest.is_some_and(|time| span.to <= time.millis()) {
+                self.caveats.push("Some events are dated after the end of this chart.".into());
+            }
         }
         let drawn = Span { from: span.from, to: (starts().fold(now, i64::max) + 1).min(span.to) };
         let starts: Vec<i64> = self.calendar.starts(grain, drawn).collect();

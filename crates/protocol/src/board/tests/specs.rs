@@ -281,9 +281,8 @@ fn reading(more_views: &str, tile: &Value, range: &Value) -> Value {
 }
 
 /// Returns the name and the definitions of an alert for values above a limit.
-fn alert(tile: &Value, limit: &str, title: &str) -> [String; 2] {
-    let threshold =
-        json!({ "is_above": true, "limit": limit, "url": "http://localhost/told", "title": title });
+fn alert(tile: &Value, limit: &str, heading: &str) -> [String; 2] {
+    let threshold = json!({ "is_above": true, "limit": limit, "url": "http://localhost/told", "title": heading });
     let answer =
         ask(json!({ "alert": { "tile": tile, "range": berlin(), "threshold": threshold } }));
     ["name", "toml"]
@@ -332,8 +331,8 @@ fn an_alert_shows_on_the_tile_whose_figures_it_watches_and_on_no_other() {
     ];
     let elsewhere =
         json!({ "span": { "last_days": 7 }, "filters": [{ "column": "till", "value": "a" }] });
-    for (watched, title) in tiles.iter().flat_map(|tile| [(tile, ""), (tile, "day > 1")]) {
-        let [name, toml] = alert(watched, "-2.5", title);
+    for (watched, heading) in tiles.iter().flat_map(|tile| [(tile, ""), (tile, "day > 1")]) {
+        let [name, toml] = alert(watched, "-2.5", heading);
         let period = watched.get("reach").map(|_| "day");
         let expected = json!({ "name": name, "is_above": true, "limit": "-2.5", "period": period });
         for tile in &tiles {
