@@ -113,6 +113,7 @@ export const EXAMPLES = {
       { read: { tiles, range: { zone: "Europe/Berlin" } } },
       { why: { tile: { measure }, figure: { group: null } } },
       { alert: { tile: { measure }, threshold: { is_above: true, limit: "5", url: "" } } },
+      { csv: { tile: { measure }, range: { span: { last_days: 7 } } } },
       { read: { tiles, range: { zone: "nowhere" } } },
     ],
   },

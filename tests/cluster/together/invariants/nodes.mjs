@@ -76,6 +76,16 @@ export async function tilesEqualTheModel({ bank, ledger: { version } }, { model 
   }
 }
 
+export async function filteredTilesEqualTheModel({ bank, ledger: { version } }, { model }) {
+  const tiles = [{ measure: { view: "accounts", column: "cents" } }];
+  const read = { tiles, range: { filters: [{ column: "subject", value: SHARED }] } };
+  const account = model.accounts({ version }).find(({ subject }) => subject === SHARED);
+  for (const node of bank.nodes) {
+    const { reading } = await bank.demand("/boards/tiles", { node, body: { read } });
+    assert.equal(reading.tiles[0].content.number.line.figure.value, account?.cents ?? 0);
+  }
+}
+
 export async function erasedStreamsStayErased(world) {
   const streams = [...world.ledger.erased.keys()];
   if (streams.length > 0) await assertErased(world, streams, world.bank.nodes);

@@ -65,7 +65,8 @@ fn definitions_may_be_json() {
 fn a_file_that_is_not_cloudevents_asks_for_a_mapping_and_offers_one() {
     let run = replay(&fixture("plain.csv"), &fixture("plain.toml"), &[]);
     assert_eq!((run.code, run.out.as_str()), (2, ""));
-    assert!(run.err.contains("  --map type=activity --map subject=case\n"), "{}", run.err);
+    let offer = "  --map type=activity --map subject=case --map time=when\n";
+    assert!(run.err.contains(offer), "{}", run.err);
 }
 
 #[test]
