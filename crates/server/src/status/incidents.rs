@@ -59,6 +59,9 @@ pub(super) fn incidents(observations: &Observations, now_ms: u64) -> Vec<Inciden
     parts.absences.retain(absences::is_confirmed);
     while let Some(at_ms) = parts.first_ms() {
         let mut incident = parts.take(Interval::new(at_ms, at_ms + MAX_GAP_MS));
+        // Handovers may follow each other at once, and a cause names only one.
+        let later = incident.takeovers.split_off(incident.takeovers.len().min(1));
+        parts.takeovers.splice(..0, later);
         incident.cause = cause_without_outage(observations, &incident);
         all.push(incident);
     }
