@@ -16,8 +16,8 @@ const { Rows } = await inPackage("rows/index.js");
 const token = tokenOf("staff", "operator");
 const TITLES = ["東京", "Äpfel", "apples", "Zucker", "50% off", "it's", null];
 
-/** A large tile has room for eight rows below its SQL. */
-const LIMIT = 8;
+/** A large tile has room for ten rows. */
+const LIMIT = 10;
 
 /** The grid has a text in place of a condition, and no collation. */
 const SELECTIONS = [
