@@ -1,4 +1,4 @@
-//! What can be said about a value that is computed from rows.
+//! Describes a value that is computed from rows, such as `Sum of 972 rows`.
 
 use everview_protocol::session::WhyPage;
 

@@ -1,4 +1,4 @@
-//! What the name of a column says about its numbers.
+//! Classifies the numbers of a column by its name: amounts, prices, levels and labels.
 //!
 //! Only names that are known for amounts are totalled, since an average is never nonsense where a
 //! total often is.

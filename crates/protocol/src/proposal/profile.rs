@@ -44,7 +44,7 @@ pub(super) struct GroupColumn {
     pub(super) sql: String,
     pub(super) distinct: usize,
     pub(super) is_number: bool,
-    /// What speaks against showing it, the weightiest first.
+    /// The reasons against showing this group, the strongest first.
     doubts: [bool; 6],
 }
 

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 pub struct Incident {
     /// Its start.
     pub at_ms: u64,
-    /// What happened, such as `A fell silent, B took over`.
+    /// The cause in words, such as `A fell silent, B took over`.
     pub cause: String,
     /// The time without writes; none if other nodes carried on.
     pub outage: Option<WriteOutage>,
@@ -60,13 +60,13 @@ pub struct NodeAbsence {
     pub node: String,
     /// The time of its last heartbeat.
     pub last_heard_ms: u64,
-    /// What the node itself has reported about that time.
+    /// The reason that the node itself has reported.
     pub reason: AbsenceReason,
     /// The first node that missed it, if any did.
     pub noticed_by: Option<String>,
     /// The time at which that node missed it.
     pub noticed_ms: Option<u64>,
-    /// The time at which it was heard again.
+    /// The time of its first heartbeat afterwards.
     pub back_ms: Option<u64>,
     /// The number of followers that it had, if another node has counted them.
     pub followers: Option<u64>,

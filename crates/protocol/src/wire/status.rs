@@ -119,7 +119,7 @@ pub struct NodeStatus {
     pub state: Liveness,
     /// The age of its last heartbeat, in milliseconds.
     pub silent_ms: u64,
-    /// For a node that is silent, the last time at which any node heard it, if that is recorded.
+    /// For a node that is silent, the time of its last heartbeat, if that is recorded.
     pub last_heard_ms: Option<u64>,
     /// The reason why its log takes no writes.
     pub write_trouble: Option<String>,

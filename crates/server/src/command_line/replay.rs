@@ -380,17 +380,17 @@ fn read_events(
     let mut input = Input::open(path)?;
     let name = input.name().to_owned();
     let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
-    let mut piece = &start[..];
+    let mut chunk = &start[..];
     let (before, mut size) =
         (log.engine().head().get(), path.metadata().ok().map(|file| file.len()));
-    while !piece.is_empty() {
-        log.receive(&mut reader, piece);
+    while !chunk.is_empty() {
+        log.receive(&mut reader, chunk);
         // The first records tell about how many the file has.
         if let Some(size) = size.take_if(|_| SAMPLE_BYTES <= reader.bytes()) {
             log.expect(before + (log.engine().head().get() - before) * (size / reader.bytes()));
         }
         hand_on(&name, log)?;
-        piece = input.next_piece()?;
+        chunk = input.next_piece()?;
     }
     log.finish(&mut reader);
     hand_on(&name, log)

@@ -1,4 +1,4 @@
-//! What nodes have observed about themselves and each other: facts, and the intervals in which they held.
+//! The observations of nodes about themselves and each other: facts, and the intervals in which they held.
 //!
 //! The set only grows, and adding is a union. So nodes can merge their observations in any order and
 //! any number of times, and two nodes with the same observations have equal sets.

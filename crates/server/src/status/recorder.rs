@@ -13,7 +13,7 @@ pub(super) fn no_writes() -> Fact {
     Fact::Down { cause: NO_WRITES.into() }
 }
 
-/// What the observer has found at one moment.
+/// The state of the cluster at one moment, as the observer has found it.
 #[derive(Debug)]
 pub(super) struct ClusterSample {
     pub(super) now_ms: u64,

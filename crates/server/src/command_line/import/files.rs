@@ -45,13 +45,13 @@ pub(super) fn import(
         let mut input = input.map_err(ReplayError::Read)?;
         let name = input.name().to_owned();
         let (mut reader, start) = options.begin(&mut input, engine.limits())?;
-        let mut piece = &start[..];
+        let mut chunk = &start[..];
         loop {
-            let is_end = piece.is_empty();
+            let is_end = chunk.is_empty();
             if is_end {
                 engine.finish(&mut reader);
             } else {
-                engine.receive(&mut reader, piece);
+                engine.receive(&mut reader, chunk);
             }
             let found = engine.intake().refusals.len() + engine.intake().gaps.len();
             if std::mem::replace(&mut problems, found) < found {
@@ -65,7 +65,7 @@ pub(super) fn import(
             if is_end {
                 break;
             }
-            piece = input.next_piece().map_err(ReplayError::Read)?;
+            chunk = input.next_piece().map_err(ReplayError::Read)?;
         }
     }
     if options.by_time {
