@@ -80,7 +80,7 @@ impl Reader {
         let expects_times = path.is_some() && !self.roles.is_cloud_events();
         let mut ahead = self.clone();
         ahead.roles.forget_time();
-        let mut seen = SeenTimes::default();
+        let mut seen = SeenTimes::of_field(path.iter().flatten().last().map_or("", |name| name));
         let windows = next.chunks(WINDOW_BYTES).map(Some).chain(is_end.then_some(None));
         for window in windows.take(MAX_BYTES / WINDOW_BYTES) {
             let mut sampled = Sampled { records: alloc::vec::Vec::new(), count: usize::MAX };

@@ -49,6 +49,11 @@ pub(super) struct CsvColumns {
     /// A value of each column whose point or comma may be a decimal mark or a thousands separator,
     /// with its column.
     unclear: Vec<(usize, String)>,
+    /// The [`Column::written`] of each column.
+    spellings: Vec<BTreeMap<String, usize>>,
+    /// Later numbers that differ from one of the first only in the zeros at their end, each with its
+    /// column. They stay numbers, since a text would break the sums of the rows before it.
+    respelled: Vec<(usize, String)>,
 }
 
 /// Texts that stand for a missing value in a column of numbers.
@@ -113,6 +118,7 @@ impl CsvColumns {
         self.usual = usual;
         self.has_commas = has_commas;
         self.kinds = Some(columns.iter().map(|column| column.kind(usual, has_commas)).collect());
+        self.spellings = columns.into_iter().map(|column| column.written).collect();
     }
 
     /// Appends a field to `out` as a JSON value.
@@ -137,6 +143,13 @@ impl CsvColumns {
                 *kind = found;
             }
         }
+        if matches!(kind, ColumnKind::Numbers(_))
+            && field.ends_with('0')
+            && let Some(spellings) = self.spellings.get(column)
+            && spellings.get(field.trim_end_matches('0')).is_some_and(|len| *len != field.len())
+        {
+            self.respelled.push((column, field.chars().take(60).collect()));
+        }
         let number = match *kind {
             ColumnKind::Open | ColumnKind::Texts => return quote(field, out),
             ColumnKind::Numbers(DecimalMark::Point) if is_plain(field) => {
@@ -159,6 +172,11 @@ impl CsvColumns {
     /// Returns the examples of unclear numbers, each with its column, and forgets them.
     pub(super) fn take_unclear(&mut self) -> Vec<(usize, String)> {
         core::mem::take(&mut self.unclear)
+    }
+
+    /// Returns the numbers that were written with other zeros before, each with its column, and forgets them.
+    pub(super) fn take_respelled(&mut self) -> Vec<(usize, String)> {
+        core::mem::take(&mut self.respelled)
     }
 
     /// Returns the values that did not fit their columns, each with its column, and forgets them.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::Mapping;
 use super::mapping::{is_scalar, quote_field};
-use super::times::{is_none, is_time, is_time_sized};
+use super::times::{is_none, is_time, is_time_sized, is_year, is_year_field};
 use crate::closest::is_alike;
 use crate::json::Json;
 use crate::time::number_in;
@@ -170,10 +170,11 @@ impl SampledField<'_> {
 
     /// Returns what speaks against the field as the event's time, the weightiest first, or none if
     /// its values are no times.
-    fn time_rank(&self, records: usize) -> Option<([bool; 5], usize)> {
+    fn time_rank(&self, records: usize) -> Option<([bool; 6], usize)> {
         let words = words(&self.name);
         let known = TIMES.iter().position(|name| is_alike(&self.name, name));
         let is_named = known.is_some() || words.iter().any(|it| TIME_WORDS.contains(&it.as_str()));
+        let has_years = is_year_field(&self.name);
         let present = || self.values.iter().filter(|value| !is_none(**value));
         let mut tried = 0;
         let mut times = 0;
@@ -184,15 +185,22 @@ impl SampledField<'_> {
             // An id or an amount can have the size of a time too.
             let fits = number.is_none_or(|number| is_named && is_time_sized(number));
             tried += 1;
-            times += usize::from(fits && is_time(*value));
+            times +=
+                usize::from(fits && is_time(*value) || has_years && number.is_some_and(is_year));
             has_clock |= text.contains(':') || number.is_some() && "20260301".len() < text.len();
         }
         let is_sparse = present().count() * 10 < records * 9;
         let is_secondary =
             words.iter().any(|word| SECONDARY_TIMES.iter().any(|start| word.starts_with(start)));
         let is_constant = self.values.windows(2).all(|pair| pair[0].text() == pair[1].text());
-        let doubts =
-            [self.is_nested, is_sparse, is_secondary, is_constant && known.is_none(), !has_clock];
+        let doubts = [
+            self.is_nested,
+            is_sparse,
+            is_secondary,
+            has_years,
+            is_constant && known.is_none(),
+            !has_clock,
+        ];
         (0 < times && tried * 3 <= times * 4).then_some((doubts, known.unwrap_or(TIMES.len())))
     }
 

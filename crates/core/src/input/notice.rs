@@ -93,6 +93,14 @@ pub enum Remark {
         /// True if they were read as coming first.
         is_first: bool,
     },
+    /// Numbers late in a CSV file that differ from earlier ones only in the zeros at their end, as the
+    /// versions `1.10` and `1.1` do. They were read as equal.
+    TrailingZeros {
+        /// The first of them.
+        value: String,
+        /// The column that it is in.
+        column: String,
+    },
 }
 
 impl Notice {
@@ -147,11 +155,13 @@ impl fmt::Display for Notice {
                 "`{value}` in `{column}` is read as a number with a fraction, not with thousands: nothing else in \
                  the file tells"
             ),
+            Remark::TrailingZeros { value, column } => write!(
+                f,
+                "`{value}` in `{column}` is read as a number, and equals an earlier one with other zeros at its \
+                 end; if these are codes, name the column `{column}_code`"
+            ),
             Remark::SameColumn { column } => {
-                write!(
-                    f,
-                    "more than one column is called `{column}`, of which the last one is read"
-                )
+                write!(f, "more than one column is called `{column}`, of which the last one is read")
             }
             Remark::UnclearYear { is_first: false } => f.write_str(
                 "the dates are read with the year last; if it is first, set the time format `year-first`",

@@ -83,7 +83,9 @@ impl CsvTable {
     /// Returns the new remarks: those about the columns, which are made once, and those about odd
     /// values in the last row.
     pub(super) fn remarks(&mut self) -> impl Iterator<Item = Remark> {
-        let (odd, unclear) = (self.columns.take_odd(), self.columns.take_unclear());
+        let odd = self.columns.take_odd();
+        let unclear = self.columns.take_unclear();
+        let respelled = self.columns.take_respelled();
         let header = self.header.as_ref();
         let is_first = !core::mem::replace(&mut self.is_remarked, true);
         let repeated = header.filter(|_| is_first).and_then(Header::repeated_name);
@@ -94,6 +96,10 @@ impl CsvTable {
         let unclear = unclear.into_iter().filter_map(move |(column, value)| {
             Some(Remark::UnclearNumber { value, column: name(column)? })
         });
-        repeated.map(|column| Remark::SameColumn { column }).into_iter().chain(unclear).chain(odd)
+        let respelled = respelled.into_iter().filter_map(move |(column, value)| {
+            Some(Remark::TrailingZeros { value, column: name(column)? })
+        });
+        let repeated = repeated.map(|column| Remark::SameColumn { column });
+        repeated.into_iter().chain(unclear).chain(odd).chain(respelled)
     }
 }

@@ -4,6 +4,7 @@ use alloc::string::String;
 use core::cmp::Ordering;
 
 use super::column::is_missing;
+use super::guess::words;
 use super::{RefuseReason, Remark};
 use crate::json::Json;
 use crate::time::{
@@ -130,6 +131,15 @@ pub(super) fn is_time_sized(number: Decimal) -> bool {
     0 < seen.dates + seen.days || TimeUnit::of(whole(number)).is_some()
 }
 
+/// Returns true if the name of a field says that its numbers are years.
+pub(super) fn is_year_field(name: &str) -> bool {
+    words(name).last().is_some_and(|word| word == "year")
+}
+
+pub(super) fn is_year(number: Decimal) -> bool {
+    number.to_i64().and_then(|year| written::start_of_month(year, 1)).is_some()
+}
+
 /// Counts of the first times, by how they are written.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct SeenTimes {
@@ -200,12 +210,19 @@ struct SeenNumbers {
     dates: usize,
     /// The number of times that are days of a spreadsheet from 1990 to 2050.
     days: usize,
+    /// Four digits count as a date, since the field is named like a year.
+    accepts_years: bool,
 }
 
 const UNITS: [TimeUnit; 4] =
     [TimeUnit::Seconds, TimeUnit::Milliseconds, TimeUnit::Microseconds, TimeUnit::Nanoseconds];
 
 impl SeenTimes {
+    pub(super) fn of_field(name: &str) -> Self {
+        let numbers = SeenNumbers { accepts_years: is_year_field(name), ..SeenNumbers::default() };
+        Self { numbers, ..Self::default() }
+    }
+
     pub(super) fn add(&mut self, value: Json<'_>) {
         self.count += usize::from(!is_none(value));
         match value.as_str() {
@@ -279,6 +296,7 @@ impl SeenNumbers {
         let is_ours =
             |date: Timestamp| (-2_208_988_800_000..4_102_444_800_000).contains(&date.millis());
         self.dates += usize::from(number.to_i64().and_then(digits).is_some_and(is_ours));
+        self.dates += usize::from(self.accepts_years && is_year(number));
         self.days += usize::from((32_874..54_789).contains(&whole(number)));
     }
 

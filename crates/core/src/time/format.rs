@@ -47,7 +47,7 @@ pub(crate) enum TimeUnit {
     Nanoseconds,
     /// Days since 1899-12-30, with the time of day as a fraction, as in spreadsheets.
     Days,
-    /// Not a count: the digits are those of a date, maybe with a time of day.
+    /// Not a count: the digits are those of a year, or of a date with or without a time of day.
     Digits,
 }
 
@@ -160,9 +160,10 @@ impl TimeFormat {
 
     /// Reads a text that is not a number.
     pub(crate) fn read_written(self, text: &[u8]) -> Result<Timestamp, TimeProblem> {
-        let numbers = match written::read(text).ok_or(TimeProblem::NoTime)? {
-            WrittenTime::Moment(time) => return Ok(time),
-            WrittenTime::Numbers(numbers) => numbers,
+        let numbers = match written::read(text) {
+            Some(WrittenTime::Moment(time)) => return Ok(time),
+            Some(WrittenTime::Numbers(numbers)) => numbers,
+            None => return written::read_month(text).ok_or(TimeProblem::NoTime),
         };
         let DateNumbers { day_first, month_first, year_first, is_dotted } = numbers;
         match self.order {
@@ -204,7 +205,7 @@ impl TimeFormat {
             Some(TimeUnit::Microseconds) => within(number),
             Some(TimeUnit::Nanoseconds) => within(number.div_euclid(1_000)),
             Some(TimeUnit::Days) => day(number.into()),
-            Some(TimeUnit::Digits) => digits(number),
+            Some(TimeUnit::Digits) => digits(number).or_else(|| written::start_of_month(number, 1)),
         }
     }
 

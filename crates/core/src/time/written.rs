@@ -131,6 +131,27 @@ pub(crate) fn read(text: &[u8]) -> Option<WrittenTime> {
     Some(WrittenTime::Numbers(DateNumbers { day_first, month_first, year_first, is_dotted }))
 }
 
+/// Reads a month without a day, such as `2026-03`, `03/2026` or `Mar 2026`, as its first moment.
+pub(super) fn read_month(text: &[u8]) -> Option<Timestamp> {
+    let mut rest = TimeRest(text.trim_ascii());
+    let name = rest.word();
+    let (first, digits) =
+        if name.is_empty() { rest.number()? } else { (number_of_name(&MONTHS, name)?, 2) };
+    rest.one_of(if name.is_empty() { b"-/" } else { b"- " })?;
+    let (year, month) = match digits {
+        4 => (first, rest.number_with_digits(2)?),
+        2 => (rest.number_with_digits(4)?, first),
+        _ => return None,
+    };
+    start_of_month(year, month).filter(|_| rest.0.is_empty())
+}
+
+/// Returns the first moment of a month. Outside the years that tables are about, such numbers are rather codes.
+pub(crate) fn start_of_month(year: i64, month: i64) -> Option<Timestamp> {
+    let is_month = (1500..=2200).contains(&year) && (1..=12).contains(&month);
+    is_month.then(|| Timestamp(days_from_civil(year, month, 1) * MICROS_PER_DAY))
+}
+
 /// Returns true if the text of a time has an offset, or a name for one such as `Z`.
 pub(crate) fn has_offset(text: &[u8]) -> bool {
     let mut rest = TimeRest(text.trim_ascii());

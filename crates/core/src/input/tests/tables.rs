@@ -93,3 +93,31 @@ fn events_of_the_same_time_keep_their_sequence() {
         assert_eq!(types, "abcd", "{rows}");
     }
 }
+
+#[test]
+fn a_month_or_a_year_stands_for_its_first_day() {
+    for (input, expected) in [
+        ("period,sales\n2026-02,1\n2026-03,2\n", "2026-03-01"),
+        ("period,sales\n02/2026,1\n03/2026,2\n", "2026-03-01"),
+        ("period,sales\nFeb 2026,1\nMarch 2026,2\n", "2026-03-01"),
+        ("Year,sales\n1949,1\n1950,2\n", "1950-01-01"),
+        (r#"[{"fiscal_year":"2025"},{"fiscal_year":"2026"}]"#, "2026-01-01"),
+        ("year,sold\n2025,2025-05-06\n2026,2026-05-06\n", "2026-05-06"),
+    ] {
+        let mut restored = Engine::default();
+        restored.read_stored(&opened(input, 100).log().store(Position::START)).unwrap();
+        let time = restored.log().time(Position::new(2)).unwrap();
+        assert_eq!(time.to_string(), format!("{expected}T00:00:00.000Z"), "{input}");
+    }
+    assert_eq!(suggested("amount,part\n2025,4711-03\n2026,4711-04\n").time, None);
+}
+
+#[test]
+fn a_late_number_that_differs_only_in_its_zeros_causes_a_notice() {
+    let input =
+        format!("day,v\n{}2026-01-02,1.10\n2026-01-02,1.20\n", "2026-01-01,1.1\n".repeat(9));
+    let engine = opened(&input, 60);
+    let [notice] = engine.notices() else { panic!("{:?}", engine.notices()) };
+    assert_eq!(notice.count, 1);
+    assert!(notice.to_string().starts_with("/in, line 11: `1.10` in `v` is read as a number"));
+}
