@@ -11,7 +11,7 @@ mod tile;
 mod why;
 
 use everview_protocol::board::{
-    BoardSpec, Outline, TileAnswer, TileFigure, TileQuestion, TileSpec,
+    BoardSpec, Outline, Period, TileAnswer, TileFigure, TileQuestion, TileSpec,
 };
 use leptos::prelude::*;
 use wasm_bindgen::JsCast as _;
@@ -205,10 +205,16 @@ impl Desk {
         });
     }
 
-    /// Asks for the columns of the views: for new views, and whenever the log has doubled.
+    /// Asks for the columns of the views: for new views, whenever the log has doubled, and when an
+    /// import of older events reaches the present.
     fn keep_outline(self) {
         let store = self.store();
         let history = store.history();
+        let has_reached_present = Memo::new(move |before: Option<&bool>| {
+            let event_ms = store.session.with(|open| open.as_ref()?.time_ms);
+            let age_ms = self.clock_ms().zip(event_ms).map(|(now, event)| now - event);
+            before == Some(&true) || age_ms.is_some_and(|age| age < Period::Hour.length_ms())
+        });
         let log = Memo::new(move |_| {
             let names = store.session.with(|open| {
                 open.iter()
@@ -216,7 +222,8 @@ impl Desk {
                     .map(|it| it.name.clone())
                     .collect::<Vec<_>>()
             });
-            (history.get().0, store.is_remote(), store.head().checked_ilog2(), names)
+            let growth = (store.head().checked_ilog2(), has_reached_present.get());
+            (history.get().0, store.is_remote(), growth, names)
         });
         react(move || {
             let (generation, ..) = log.get();
