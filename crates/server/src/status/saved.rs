@@ -185,6 +185,8 @@ impl Node {
             }
             self.status.record_cursor.lock().await.write(self).await
         };
-        let _ = timeout(STOP_TIMEOUT, saving).await;
+        if let Ok(saved) = timeout(STOP_TIMEOUT, saving).await {
+            log_failure("the uptime", saved);
+        }
     }
 }
