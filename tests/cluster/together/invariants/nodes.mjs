@@ -86,6 +86,18 @@ export async function filteredTilesEqualTheModel({ bank, ledger: { version } }, 
   }
 }
 
+export async function rangesLimitTiles({ bank }, { model }) {
+  const tiles = [{ measure: { view: "names" }, time: { column: "due" } }];
+  const days = model.ofType("Claimed").map(({ time }) => time.slice(0, 10));
+  for (const node of bank.nodes) {
+    for (const day of new Set(["2001-01-01", ...days])) {
+      const read = { tiles, range: { span: { dates: { first: day, last: day } } } };
+      const { reading } = await bank.demand("/boards/tiles", { node, body: { read } });
+      assert.equal(reading.tiles[0].content.number.line.figure.value, days.filter((it) => it === day).length, day);
+    }
+  }
+}
+
 export async function erasedStreamsStayErased(world) {
   const streams = [...world.ledger.erased.keys()];
   if (streams.length > 0) await assertErased(world, streams, world.bank.nodes);
