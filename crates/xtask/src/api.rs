@@ -24,6 +24,9 @@ use crate::{node, npm, project, shell, test};
 /// The crates that programs use.
 const CRATES: [&str; 6] = ["core", "cluster", "protocol", "derive", "server", "everview"];
 
+/// Pairs of a crate that programs use and a crate to which some of its items have moved.
+const MOVED_TO: &[(&str, &str)] = &[];
+
 /// The name of the npm package's list.
 const NPM: &str = "npm";
 
@@ -83,7 +86,11 @@ fn offers() -> Result<BTreeMap<String, Offer>> {
         ("routes".to_owned(), program::routes(&everview)?),
     ]);
     for name in CRATES {
-        let source = Source::read(&project::path(&format!("crates/{name}")))?;
+        let folder = |name: &str| project::path(&format!("crates/{name}"));
+        let mut source = Source::read(&folder(name))?;
+        for (_, to) in MOVED_TO.iter().filter(|(from, _)| *from == name) {
+            source.add_dependency(&format!("everview_{to}"), &folder(to))?;
+        }
         let manifest: toml::Table = project::read(&format!("crates/{name}/Cargo.toml"))?.parse()?;
         let library = if name == "everview" { name.to_owned() } else { format!("everview_{name}") };
         let mut offer = Offer::of(&source, &library);
@@ -91,6 +98,11 @@ fn offers() -> Result<BTreeMap<String, Offer>> {
         let features = features.into_iter().flat_map(toml::Table::keys);
         offer.lines.extend(features.map(|feature| format!("{library}: feature {feature}")));
         offers.insert(name.to_owned(), offer);
+    }
+    // The signatures of one crate mention the renamed types of another.
+    let aliases: Vec<_> = offers.values().flat_map(|offer| offer.aliases.clone()).collect();
+    for offer in offers.values_mut() {
+        offer.aliases.extend(aliases.iter().cloned());
     }
     let of_crates = CRATES.iter().flat_map(|name| &offers[*name].lines).cloned().collect();
     offers.insert("auto-traits".to_owned(), auto_traits::offer(&of_crates)?);
@@ -292,7 +304,28 @@ mod tests {
     fn a_type_with_a_new_name_is_the_old_one_as_long_as_there_is_an_alias() {
         let renamed = BEFORE.replace("State", "Condition");
         assert!(lost(BEFORE, &renamed).len() > 3);
-        let alias = "#[deprecated] pub type State = Condition;";
-        assert_eq!(lost(BEFORE, &format!("{renamed} {alias}")), [""; 0]);
+        for alias in [
+            "#[deprecated] pub type State = Condition;",
+            "mod compat { pub use crate::Condition as State; } #[doc(hidden)] pub use compat::State;",
+        ] {
+            assert_eq!(lost(BEFORE, &format!("{renamed} {alias}")), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn items_that_have_moved_to_another_crate_are_still_compared() {
+        let folder = tempfile::tempdir().unwrap();
+        let moved =
+            BEFORE.replace("use order::", "use crate::order::").replace("id: u64", "id: u8");
+        std::fs::create_dir(folder.path().join("src")).unwrap();
+        std::fs::write(folder.path().join("src/lib.rs"), moved).unwrap();
+        let mut after = Source::of_text("pub use stock::{Item, Order, State, Store};");
+        after.add_dependency("stock", folder.path()).unwrap();
+
+        let before = Offer::of(&Source::of_text(BEFORE), "shop").lines;
+        assert_eq!(
+            missing(&before, &Offer::of(&after, "shop")),
+            ["shop::Order::id: u64\n    is now u8"]
+        );
     }
 }

@@ -364,7 +364,32 @@ impl Members {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    #[test]
+    fn gossip_keeps_the_spelling_in_which_releases_send_it() {
+        let resent = |sent| json!(serde_json::from_value::<Notice>(sent).unwrap());
+        for sent in [json!({"Appended": ["A", 1]}), json!({"Waiting": ["A", 1]})] {
+            assert_eq!(resent(sent.clone()), sent);
+        }
+        let heartbeat = json!({
+            "node": "A", "address": "http://a", "epoch": 1, "lineage": "1", "head": 2, "position": 2,
+            "digest": "0", "started": [1, 2], "erasure": {"wanted": null, "prepared": null},
+        });
+        let status = json!({
+            "node": "A", "position": 2, "write_trouble": "full", "trouble": "slow", "has_no_slices": true,
+            "connected": 1, "followers": [], "arrived": [["B", 1]], "answers": {"3": 1},
+            "uptime": {"up": [], "down": [], "facts": []}, "source": null,
+        });
+        for (kind, sent) in [("Heartbeat", heartbeat), ("Bulletin", status)] {
+            let resent = resent(json!({kind: sent}));
+            for (field, value) in sent.as_object().unwrap() {
+                assert_eq!(resent[kind].get(field), Some(value), "{kind}.{field}");
+            }
+        }
+    }
 
     /// Returns the standby B, which has just heard its leader A, and a clock in milliseconds.
     fn standby() -> (Members, impl Fn(u64) -> Instant) {

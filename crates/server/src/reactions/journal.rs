@@ -308,3 +308,43 @@ impl Journal {
         Ok(self.seed.as_deref().unwrap_or_default())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::JournalRecord;
+
+    #[test]
+    fn a_record_keeps_the_spelling_in_which_releases_have_stored_it() {
+        let id = "f123456789abcdef0123456789abcdef";
+        let failure = json!({"state": "held", "reason": "503", "attempts": 1, "next": 9});
+        let job = json!({
+            "key": id, "position": 2, "time": 3, "view": id, "chain": {"root": 1, "depth": 0},
+            "trouble": failure, "stream": id, "delivery": "sent", "identity": id, "rank": 4,
+        });
+        let changes = [
+            json!({"begin": {"cursor": 1, "old": true}}),
+            json!({"cursor": 2}),
+            json!({"note": [id, job]}),
+            json!({"trouble": [id, failure]}),
+            json!({"finish": [id, "left"]}),
+            json!({"rejection": "no"}),
+            json!({"totals": [1, 2, 3, 4]}),
+            json!({"paused": true}),
+            json!("end"),
+        ];
+        let more = [
+            json!({"backoff": {"receiver": id, "until": 5, "reason": "429", "earlier": 1}}),
+            json!({"census": {"view": id, "lineage": id, "skipped": 1, "decision": "retry", "named_by_position": 0}}),
+            json!({"remember": ""}),
+            json!({"forget": ""}),
+        ];
+        let named = |change| ("mail", change);
+        let stored = json!({"worker": "A", "from": 1, "changes": changes.map(named), "more": more.map(named), "imports": 1});
+
+        let record: JournalRecord = serde_json::from_value(stored.clone()).unwrap();
+
+        assert_eq!(json!(record), stored);
+    }
+}

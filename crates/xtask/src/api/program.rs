@@ -74,6 +74,9 @@ fn served(address: SocketAddr) -> Result<BTreeSet<String>> {
 /// Returns what an `OpenAPI` document describes.
 fn described(document: &Value) -> BTreeSet<String> {
     let mut lines = BTreeSet::new();
+    // Generated clients name their types after the schemas.
+    let schemas = members(&document["components"]["schemas"]);
+    lines.extend(schemas.map(|(name, _)| format!("schema {name}: exists")));
     for (path, item) in members(&document["paths"]) {
         for (method, operation) in members(item) {
             let mut add = |what| lines.insert(format!("{} {path}: {what}", method.to_uppercase()));

@@ -16,6 +16,8 @@ const GLOB: &str = "*";
 #[derive(Default)]
 pub(super) struct Source {
     modules: BTreeMap<ModulePath, ParsedModule>,
+    /// The top modules that are other crates.
+    dependencies: Vec<String>,
 }
 
 /// A module without its tests.
@@ -49,6 +51,13 @@ impl Source {
         let mut source = Self::default();
         source.read_file(Vec::new(), &folder.join("src/lib.rs"), &folder.join("src"))?;
         Ok(source)
+    }
+
+    /// Adds a crate whose items this one re-exports. It counts as a private module, so an item that has
+    /// moved there is still compared field by field.
+    pub(super) fn add_dependency(&mut self, library: &str, folder: &Path) -> Result<()> {
+        self.dependencies.push(library.to_owned());
+        self.read_file(vec![library.to_owned()], &folder.join("src/lib.rs"), &folder.join("src"))
     }
 
     /// Parses a crate that is one file.
@@ -145,8 +154,10 @@ impl Source {
         let Some((first, rest)) = path.split_first() else {
             return Target::Module(module.to_vec());
         };
+        let is_in_dependency = module.first().is_some_and(|top| self.dependencies.contains(top));
         match first.as_str() {
-            "crate" => self.resolve(&[], rest),
+            "crate" => self.resolve(&module[..usize::from(is_in_dependency)], rest),
+            name if self.dependencies.contains(first) => self.resolve(&[name.to_owned()], rest),
             "self" => self.resolve(module, rest),
             "super" => self.resolve(&module[..module.len().saturating_sub(1)], rest),
             name => self.find(module, name, rest),
