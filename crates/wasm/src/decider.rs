@@ -273,20 +273,8 @@ impl AnyDecider for Decider {
         let time = last.and_then(|event| event.time).unwrap_or(javascript::moment(0.0));
         let mut context = Context::new(last.map_or("", |event| event.subject), time);
         context.events = stream;
-        self.decide_in(&context, command_type, data)
-    }
-
-    fn decide_in(
-        &self,
-        context: &Context<'_>,
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        StreamDraft::in_one_stream(
-            self.decide_across(context, command_type, data)?,
-            context,
-            command_type,
-        )
+        let decision = self.decide_across(&context, command_type, data)?;
+        StreamDraft::in_one_stream(decision, &context, command_type)
     }
 
     fn decide_across(

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use super::cached::{CachedDecider, TypedRules};
-use super::decider::read_event;
+use super::decider::{forward_to_decide_across, read_event};
 use super::{
     AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
 };
@@ -110,27 +110,7 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
         A::SOURCE
     }
 
-    fn decide(
-        &self,
-        stream: &[Event<'_>],
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        self.decide_in(&Context::after(stream), command_type, data)
-    }
-
-    fn decide_in(
-        &self,
-        context: &Context<'_>,
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        StreamDraft::in_one_stream(
-            self.decide_across(context, command_type, data)?,
-            context,
-            command_type,
-        )
-    }
+    forward_to_decide_across!();
 
     fn decide_across(
         &self,

@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::mem;
 
-use super::decider::read_command;
+use super::decider::{forward_to_decide_across, read_command};
 use super::{
     AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
 };
@@ -140,24 +140,7 @@ impl<R: AnyDecider + TypedRules<State = S>, S: Default> AnyDecider for CachedDec
         self.rules.source()
     }
 
-    fn decide(
-        &self,
-        stream: &[Event<'_>],
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        self.rules.decide(stream, command_type, data)
-    }
-
-    fn decide_in(
-        &self,
-        context: &Context<'_>,
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        let decision = self.decide_across(context, command_type, data)?;
-        StreamDraft::in_one_stream(decision, context, command_type)
-    }
+    forward_to_decide_across!();
 
     fn decide_across(
         &self,

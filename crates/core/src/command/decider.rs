@@ -256,6 +256,33 @@ pub trait AnyDecider {
     }
 }
 
+/// Implements [`AnyDecider::decide`] and [`AnyDecider::decide_in`] by [`AnyDecider::decide_across`].
+///
+/// The trait's defaults lead the other way, for deciders that implement only `decide`.
+macro_rules! forward_to_decide_across {
+    () => {
+        fn decide(
+            &self,
+            stream: &[Event<'_>],
+            command_type: &str,
+            data: Json<'_>,
+        ) -> Result<Decision, DispatchError> {
+            self.decide_in(&Context::after(stream), command_type, data)
+        }
+
+        fn decide_in(
+            &self,
+            context: &Context<'_>,
+            command_type: &str,
+            data: Json<'_>,
+        ) -> Result<Decision, DispatchError> {
+            let decision = self.decide_across(context, command_type, data)?;
+            StreamDraft::in_one_stream(decision, context, command_type)
+        }
+    };
+}
+pub(super) use forward_to_decide_across;
+
 impl<D: Decider> TypedRules for D {
     type State = <D as Decider>::State;
     type Command = <D as Decider>::Command;
@@ -298,27 +325,7 @@ impl<D: Decider> AnyDecider for D {
         D::SOURCE
     }
 
-    fn decide(
-        &self,
-        stream: &[Event<'_>],
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        self.decide_in(&Context::after(stream), command_type, data)
-    }
-
-    fn decide_in(
-        &self,
-        context: &Context<'_>,
-        command_type: &str,
-        data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
-        StreamDraft::in_one_stream(
-            self.decide_across(context, command_type, data)?,
-            context,
-            command_type,
-        )
-    }
+    forward_to_decide_across!();
 
     fn decide_across(
         &self,
