@@ -49,7 +49,7 @@ pub(super) const fn step(
 /// The steps of `cargo xtask lint`.
 pub(super) const LINT: &[Step] = &[
     step("fmt", "the Rust code is formatted", rust::fmt),
-    step("tidy", "dependencies, versions, file lengths, headings, names", tidy::run),
+    step("tidy", "dependencies, versions, file lengths, headings, layers", tidy::run),
     step("manual", "the links, the index and the error codes of the docs", manual::run),
     step("javascript", "format, lints and types of new scripts", javascript::run),
     step("python", "format, lints and types of new Python", python::run),

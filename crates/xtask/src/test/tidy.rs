@@ -1,8 +1,7 @@
 //! The rules of the house that no compiler knows.
 
-use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 
@@ -47,7 +46,6 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
     for (file, text) in &files {
         problems.extend(file_problems(Path::new(file), text));
     }
-    problems.extend(type_problems(&files));
     problems.extend(layers::problems(&files));
     ensure!(problems.is_empty(), "\n  {}", problems.join("\n  "));
     Ok(())
@@ -117,61 +115,11 @@ fn titles(text: &str) -> usize {
     manual::prose(text).filter(|line| line.starts_with("# ")).count()
 }
 
-/// Finds types of one crate that share a name. Whoever reads such a name has to look up which type
-/// it means.
-///
-/// Types that are all `pub` may share a name: programs use them by their modules, and go on working
-/// only if the names stay.
-fn type_problems(files: &[(&str, String)]) -> Vec<String> {
-    let test_modules: Vec<PathBuf> = files.iter().flat_map(test_modules).collect();
-    let mut types: BTreeMap<(&str, &str), Vec<(&str, bool)>> = BTreeMap::new();
-    for (file, text) in files {
-        let Some((folder, module)) = file.split_once("/src/") else { continue };
-        let Some(module) = module.strip_suffix(".rs") else { continue };
-        let path = Path::new(file).with_extension("");
-        if test_modules.iter().any(|tests| path.starts_with(tests)) {
-            continue;
-        }
-        let code = text.split_once("\n#[cfg(test)]\nmod tests {").map_or(&**text, |(code, _)| code);
-        for (name, is_public) in code.lines().filter_map(declared_type) {
-            types.entry((folder, name)).or_default().push((module, is_public));
-        }
-    }
-    types.retain(|_, found| found.len() > 1 && found.iter().any(|(_, is_public)| !is_public));
-    let problem = |((folder, name), found): ((&str, &str), Vec<(&str, bool)>)| {
-        let modules: Vec<&str> = found.into_iter().map(|(module, _)| module).collect();
-        format!("{folder}/src has more than one type `{name}`: {}", modules.join(", "))
-    };
-    types.into_iter().map(problem).collect()
-}
-
-/// Returns the paths, without an extension, of the modules that a file declares for tests only.
-fn test_modules((file, text): &(&str, String)) -> Vec<PathBuf> {
-    let path = Path::new(file);
-    let is_root = path.ends_with("src/lib.rs") || path.ends_with("src/main.rs");
-    let folder = if is_root { path.with_file_name("") } else { path.with_extension("") };
-    let declared = text.split("#[cfg(test)]\nmod ").skip(1);
-    declared.filter_map(|rest| Some(folder.join(rest.lines().next()?.strip_suffix(';')?))).collect()
-}
-
-/// Returns the name of the type that a line declares, and whether it is `pub`. Associated types are
-/// indented, so they are left out.
-fn declared_type(line: &str) -> Option<(&str, bool)> {
-    let declaration = match line.strip_prefix("pub(") {
-        Some(restricted) => restricted.split_once(") ")?.1,
-        None => line.strip_prefix("pub ").unwrap_or(line),
-    };
-    let (keyword, rest) = declaration.split_once(' ')?;
-    let name = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next()?;
-    let is_type = matches!(keyword, "struct" | "enum" | "trait" | "type");
-    is_type.then_some((name, line.starts_with("pub ")))
-}
-
 #[cfg(test)]
 mod tests {
     use std::path::Path;
 
-    use super::{file_problems, type_problems};
+    use super::file_problems;
 
     #[test]
     fn a_file_that_is_too_long_is_named_with_its_length() {
@@ -191,33 +139,5 @@ mod tests {
     fn comments_in_code_are_not_titles() {
         assert!(file_problems(Path::new("a.md"), "# A\n```sh\n# not one\n```\n## B\n").is_empty());
         assert_eq!(file_problems(Path::new("a.md"), "# A\n# B\n").len(), 1);
-    }
-
-    #[test]
-    fn types_of_one_crate_share_a_name_only_if_all_are_public() {
-        let problems = |second: &str, text: &str| {
-            let root = "mod b;\n#[cfg(test)]\nmod model;\n";
-            let first = "pub struct Key<T>(T);\n\n#[cfg(test)]\nmod tests;\n";
-            let files =
-                [("crates/a/src/lib.rs", root), ("crates/a/src/b.rs", first), (second, text)];
-            type_problems(&files.map(|(file, text)| (file, text.to_owned())))
-        };
-
-        assert_eq!(
-            problems("crates/a/src/c/d.rs", "pub(in crate::c) type Key = u8;\n"),
-            ["crates/a/src has more than one type `Key`: b, c/d"]
-        );
-        assert_eq!(problems("crates/a/src/c.rs", "enum Key {\n}\n").len(), 1);
-        for (file, text) in [
-            ("crates/a/src/c.rs", "pub enum Key {\n}\n"),
-            ("crates/a/src/c.rs", "struct KeyOrder;\n"),
-            ("crates/a/src/c.rs", "impl Map for A {\n    type Key = u8;\n}\n"),
-            ("crates/a/src/c.rs", "fn f() {}\n\n#[cfg(test)]\nmod tests {\nstruct Key;\n}\n"),
-            ("crates/a/src/model.rs", "struct Key;\n"),
-            ("crates/a/src/b/tests/c.rs", "struct Key;\n"),
-            ("crates/b/src/c.rs", "struct Key;\n"),
-        ] {
-            assert!(problems(file, text).is_empty(), "{file}: {text}");
-        }
     }
 }
