@@ -5,16 +5,14 @@ mod cached;
 mod context;
 mod decider;
 mod desk;
+mod fingerprint;
 mod local;
-mod message;
 mod middleware;
 mod needs;
 mod outbox;
 mod past;
-pub(crate) mod range;
 mod reason;
-mod receipt;
-mod rows;
+mod row_reads;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -30,23 +28,21 @@ use crate::json::JsonError;
 use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Position, Timestamp};
 
+use crate::log::receipt::Receipts;
 use desk::Desk;
-#[cfg(feature = "serde")]
-pub(crate) use message::WHOLE_NUMBER;
-pub(crate) use receipt::Receipts;
 
+pub use crate::engine::lookup_result::{FoundRow, LookupError, RowAnswer};
+pub use crate::engine::range::RowRange;
+pub use crate::log::message::{Fields, Message, MessageError, ObjectWriter};
+pub use crate::log::receipt::{Outcome, Receipt};
 pub use aggregate::{Aggregate, Decided};
 pub use context::{Context, Envelope};
 pub use decider::{AnyDecider, Decider, Decision, DecisionAcross, Draft, StreamDraft};
-pub use message::{Fields, Message, MessageError, ObjectWriter};
 pub use middleware::{Middleware, Next};
 pub use needs::Need;
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
-pub use range::RowRange;
 pub use reason::RejectionReason;
-pub use receipt::Receipt;
-pub use rows::{FoundRow, LookupError, RowAnswer};
 pub use store::{EventStore, StoreError};
 
 /// The longest idempotency key, in bytes.
@@ -101,20 +97,6 @@ impl Command {
     pub fn metadata(self, name: impl Into<String>, value: impl Into<String>) -> Envelope {
         Envelope::from(self).metadata(name, value)
     }
-}
-
-/// The outcome of a command.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Outcome {
-    /// The command was accepted.
-    Accepted {
-        /// The positions of its events; empty if there was nothing to do.
-        positions: Vec<Position>,
-        /// The version of the stream after them.
-        version: u64,
-    },
-    /// The rules do not allow the command, for this [reason](RejectionReason). Nothing was appended.
-    Rejected(String),
 }
 
 /// A command that could not be decided. Nothing was appended.

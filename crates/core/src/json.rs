@@ -198,6 +198,14 @@ impl<'a> Iterator for Elements<'a> {
     }
 }
 
+/// Returns true if a text may hold JSON, also in base64, judged by its first byte. Only such texts
+/// are unpacked.
+#[inline]
+pub(crate) fn may_hold_json(text: &[u8]) -> bool {
+    // In base64, a text with `{` at its start begins with `e`, and one with `[` begins with `W`.
+    matches!(text.first(), Some(b'{' | b'[' | b'e' | b'W' | b'\\' | b' '))
+}
+
 /// Appends `text` to `out` as a JSON string, with quotes and escapes.
 ///
 /// ```

@@ -13,7 +13,6 @@ mod definition;
 mod digest;
 mod domain;
 mod engine;
-mod event;
 mod hashed;
 mod input;
 pub mod json;
@@ -59,38 +58,35 @@ pub use domain::Domain;
 #[doc(hidden)]
 pub use engine::RangeScan;
 pub use engine::{
-    Basis, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
-    Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks, ImageReader, ImageWriter,
-    InsertError, Inserted, Intake, LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal,
-    RestoreError, RowHistory, SourceRow, StreamReader, Unmatched, View, ViewsHalf, Warning, Why,
-    WhyError, Written,
+    Basis, Breakage, Capsule, CapsuleError, Cause, Changeover, Checkpointed, CompareError, Concern,
+    Contribution, Diff, Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks,
+    ImageReader, ImageWriter, InsertError, Inserted, Intake, ListEdit, ListUpdate, LiveList,
+    LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory, Scan,
+    ScanStep, SourceRow, StreamReader, Trial, Unmatched, View, ViewsHalf, Warning, Why, WhyError,
+    Written,
 };
-pub use engine::{Breakage, Changeover, ListEdit, ListUpdate, LiveList, Scan, ScanStep, Trial};
-pub use event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use input::{
     EventParser, Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark,
     sample, text_of,
 };
-pub use limits::Limits;
-pub use log::{
-    AppendError, AtTime, DUPLICATE_WINDOW, Disorder, Gap, Log, OutOfOrder, StoredError, Stretch,
-};
+pub use limits::{DUPLICATE_WINDOW, Limits};
+pub use log::event::{Event, NewEvent, USER_ATTRIBUTE};
+pub use log::{AppendError, AtTime, Disorder, Gap, Log, OutOfOrder, StoredError, Stretch};
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use reading::{
     Access, Answer, AsOf, Batch, Columns, CursorError, Explain, Found, LeftOut, Read, ReadError,
-    Selection, Since, Violation, contains_in_any_case, is_safe_integer, quote_name, write_csv,
+    Selection, Since, Violation, contains_in_any_case, is_safe_integer, write_csv,
 };
 pub use rng::Rng;
 pub use sql::{
-    EvaluateError, Rollup, RollupColumn, RollupKind, SqlError, SqlProblem, sql_enclosed,
-    sql_literal, sql_name,
+    EvaluateError, Rollup, RollupColumn, RollupKind, SqlError, SqlProblem, quote_name,
+    sql_enclosed, sql_literal, sql_name,
 };
 pub use stale::{Stale, StaleRow};
 pub use table::Delta;
 pub(crate) use time::Civil;
-pub use time::zone::TimeZone;
-pub use time::zone::missing_zones;
+pub use time::zone::{TimeZone, missing_zones};
 pub use time::{
     Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,
 };

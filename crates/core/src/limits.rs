@@ -1,6 +1,8 @@
 //! The limits of an engine and its inputs.
 
-use crate::DUPLICATE_WINDOW;
+/// The default number of latest events among which a log recognises repeated ones.
+/// [`Limits::duplicate_window`] changes it.
+pub const DUPLICATE_WINDOW: usize = 1 << 24;
 
 /// The limits of an engine and of the inputs that it reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

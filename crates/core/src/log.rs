@@ -19,13 +19,16 @@ mod block;
 mod chronology;
 mod duplicates;
 mod earlier;
+pub(crate) mod event;
 mod fields;
 mod ingest;
 mod kinds;
+pub(crate) mod message;
 mod names;
 mod parts;
 mod past;
 mod read;
+pub(crate) mod receipt;
 mod receipts;
 mod seen;
 mod segment;
@@ -42,7 +45,6 @@ use core::num::NonZeroU32;
 use core::ops::Range;
 
 use crate::cold::{ColdError, ColdStorage};
-use crate::command::Receipts;
 use crate::json::JsonError;
 use crate::pages::List;
 use crate::{Epoch, Event, Position, Timestamp};
@@ -65,6 +67,7 @@ use parts::LogPart;
 use past::TimeBlocks;
 pub use past::{AtTime, Disorder};
 pub(crate) use read::EventText;
+use receipt::Receipts;
 pub(crate) use seen::{EventKey, Seen};
 use segment::Entry;
 pub(crate) use segment::Segment;
@@ -76,14 +79,10 @@ pub(crate) use window::LogImage;
 /// The beginning of the name that a node gives an erased stream.
 pub(crate) const ERASED_STREAM: &str = "$erased-";
 
-/// The default number of latest events among which a log recognises repeated ones.
-/// [`crate::Limits::duplicate_window`] changes it.
-pub const DUPLICATE_WINDOW: usize = 1 << 24;
-
 /// An append-only log in memory.
 ///
 /// It refuses an event that it already has ([`AppendError::Duplicate`]), by source and id among the
-/// last [`DUPLICATE_WINDOW`] events. It also refuses events of a leader that was deposed
+/// last [`DUPLICATE_WINDOW`](crate::DUPLICATE_WINDOW) events. It also refuses events of a leader that was deposed
 /// ([`AppendError::Fenced`]).
 ///
 /// ```

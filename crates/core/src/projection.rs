@@ -15,7 +15,7 @@ mod scope;
 use alloc::boxed::Box;
 use alloc::string::String;
 
-use crate::command::MessageError;
+use crate::log::message::MessageError;
 use crate::sql::EvaluateError;
 use crate::unwind::Panicked;
 use crate::{Position, UpcastError};

@@ -4,7 +4,7 @@
 //! condition are matched with the indexes, and the rest is checked row by row. Indexes are updated
 //! from the same changes of rows as everything else, so they are right at any position.
 
-mod aggregate;
+pub(crate) mod aggregate;
 mod cursor;
 mod filter;
 mod found;
@@ -39,7 +39,7 @@ pub(crate) use run::{
 pub use selection::Selection;
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;
-pub use write::{Columns, is_safe_integer, quote_name, write_csv};
+pub use write::{Columns, is_safe_integer, write_csv};
 
 /// A query over one view. A [`Selection`] can say more.
 ///

@@ -21,7 +21,7 @@ pub(crate) use syntax::select::{parse_select, parse_select_over};
 pub(crate) use syntax::source::changed_view;
 pub(crate) use syntax::terms::parse_order;
 pub(crate) use syntax::writing::bind_parameter;
-pub use syntax::writing::{sql_enclosed, sql_literal, sql_name};
+pub use syntax::writing::{quote_name, sql_enclosed, sql_literal, sql_name};
 pub(crate) use tree::aggregate::{Choice, ListAggregate, ListForm, Percentile, Spread};
 pub(crate) use tree::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, SortTerm};
 pub(crate) use tree::function::{CastType, Function};

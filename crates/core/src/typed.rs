@@ -16,26 +16,23 @@
 //! a row, whatever the struct leaves out when it is serialized.
 
 mod cells;
-mod codec;
 mod event;
 mod field_buffer;
 mod handler;
 mod key;
 mod layout;
-#[doc(hidden)]
-pub mod message;
 mod page;
-mod probe;
 mod projection;
 mod rejection;
 mod routes;
 mod row;
-mod row_reader;
 mod scalar;
 mod schema;
 mod table;
 mod view_row;
 
+#[doc(hidden)]
+pub use crate::log::message::derived as message;
 pub use event::EventContext;
 pub use handler::handler;
 pub use key::{AsKey, AsKeyPart, RowKey};

@@ -15,12 +15,11 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use crate::cell::{Cell, Dictionary};
-use crate::event::{EventField, whole};
 use crate::json::{Json, JsonError};
-use crate::order;
+use crate::log::event::{EventField, whole};
 use crate::sql::{EvaluateError, Expr, Leaf, Name, PathStep, Scope, SqlError, parse_expr};
 use crate::unwind::catch_panic;
-use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value};
+use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value, order};
 use recipe::Recipe;
 pub(crate) use recipe::is_corrected;
 

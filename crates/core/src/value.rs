@@ -1,5 +1,8 @@
 //! The values in the rows of views.
 
+#[cfg(feature = "serde")]
+pub(crate) mod codec;
+
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;

@@ -13,7 +13,9 @@ use super::{
 use crate::Event;
 use crate::json::Json;
 #[cfg(feature = "serde")]
-use crate::typed::message::{self, DatumReader, SerdeError};
+use crate::log::message::derived;
+#[cfg(feature = "serde")]
+use crate::log::message::derived::{DatumReader, SerdeError};
 
 /// The state of a stream, which decides the stream's commands. Its default is that of a stream
 /// without events.
@@ -135,13 +137,13 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
         command_type: &str,
         data: DatumReader<'_>,
     ) -> Option<Result<(), SerdeError>> {
-        message::try_data::<A::Command>(command_type, data)
+        derived::try_data::<A::Command>(command_type, data)
     }
 
     #[cfg(feature = "serde")]
     fn type_notices(&self) -> Vec<String> {
-        message::unsupported_types::<A::Command>()
-            .chain(message::unsupported_types::<A::Event>())
+        derived::unsupported_types::<A::Command>()
+            .chain(derived::unsupported_types::<A::Event>())
             .collect()
     }
 }

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::json::Json;
 #[cfg(feature = "serde")]
-use crate::typed::message::{DatumReader, SerdeError};
+use crate::log::message::derived::{DatumReader, SerdeError};
 use crate::{Event, Position};
 
 /// The most states of one generation of the cache, which has two.
@@ -124,7 +124,7 @@ impl<S> StateCache<S> {
 }
 
 impl<R, S> CachedDecider<R, S> {
-    pub(super) const fn new(rules: R) -> Self {
+    pub(crate) const fn new(rules: R) -> Self {
         let cache =
             StateCache { young: BTreeMap::new(), old: BTreeMap::new(), latest: Position::START };
         Self { rules, cache: RefCell::new(cache) }

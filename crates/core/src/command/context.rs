@@ -9,7 +9,7 @@ use core::sync::atomic::{AtomicBool, Ordering};
 
 use everview_thread::LocalRef;
 
-use super::rows::{OTHER_THREAD, Questions};
+use super::row_reads::{OTHER_THREAD, Questions};
 use super::{Command, DispatchError, Draft, EventStore, FoundRow, RowRange};
 use crate::json::Json;
 use crate::{Engine, Event, Timestamp, UpcastError, Value};

@@ -10,7 +10,9 @@ use super::context::unreadable;
 use super::{Context, DispatchError, Message};
 use crate::json::Json;
 #[cfg(feature = "serde")]
-use crate::typed::message::{self, DatumReader, SerdeError};
+use crate::log::message::derived;
+#[cfg(feature = "serde")]
+use crate::log::message::derived::{DatumReader, SerdeError};
 use crate::upcast::version_among;
 use crate::{Event, Position};
 
@@ -281,7 +283,7 @@ macro_rules! forward_to_decide_across {
         }
     };
 }
-pub(super) use forward_to_decide_across;
+pub(crate) use forward_to_decide_across;
 
 impl<D: Decider> TypedRules for D {
     type State = <D as Decider>::State;
@@ -350,13 +352,13 @@ impl<D: Decider> AnyDecider for D {
         command_type: &str,
         data: DatumReader<'_>,
     ) -> Option<Result<(), SerdeError>> {
-        message::try_data::<D::Command>(command_type, data)
+        derived::try_data::<D::Command>(command_type, data)
     }
 
     #[cfg(feature = "serde")]
     fn type_notices(&self) -> Vec<String> {
-        message::unsupported_types::<D::Command>()
-            .chain(message::unsupported_types::<D::Event>())
+        derived::unsupported_types::<D::Command>()
+            .chain(derived::unsupported_types::<D::Event>())
             .collect()
     }
 }
@@ -370,7 +372,7 @@ pub(super) fn read_command<C: Message>(
         #[cfg(feature = "serde")]
         if let Some(index) = C::TYPES.iter().position(|known| *known == command_type)
             && let Some(command) =
-                message::read_row(data, |row| message::decode_message(index, row))
+                derived::read_row(data, |row| derived::decode_message(index, row))
         {
             return Ok(command);
         }

@@ -11,26 +11,27 @@ use alloc::vec::Vec;
 
 use everview_thread::{CurrentThread, LocalRef};
 
-use super::receipt::{Receipts, fingerprint, identity};
-use super::rows::Questions;
+use super::fingerprint::fingerprint;
+use super::row_reads::Questions;
 use super::store::{EventStore, StoreError};
 use super::{
     AnyDecider, Command, Context, Deciders, DecisionAcross, DispatchError, LONGEST_KEY, Outcome,
     Receipt, RejectionReason, StreamDraft, is_event_of,
 };
 use crate::json::Json;
+use crate::log::receipt::{Receipts, identity};
 use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
 
 /// Everything that is needed to decide one command.
 pub(super) struct Desk<'a> {
     pub(super) log: &'a mut dyn EventStore,
-    pub(super) epoch: Epoch,
+    pub(crate) epoch: Epoch,
     pub(super) now: Timestamp,
     pub(super) metadata: &'a [(String, String)],
     /// The receipts that the log does not keep. None if the command is decided ahead of the server,
     /// which leaves no receipt.
-    pub(super) receipts: Option<&'a mut Receipts>,
+    pub(crate) receipts: Option<&'a mut Receipts>,
 }
 
 /// The known use of an idempotency key.

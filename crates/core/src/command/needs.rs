@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
-use super::message::WHOLE_NUMBER;
 use super::{CommandBus, DispatchError, MessageError, ObjectWriter};
 use crate::json::Json;
+use crate::log::message::WHOLE_NUMBER;
 use crate::unwind::catch_panic;
 
 /// A field that a command must have.

@@ -259,7 +259,7 @@ pub(super) struct UserStore<'a> {
 }
 
 impl<'a> UserStore<'a> {
-    pub(super) const fn new(engine: &'a mut Engine, user: Option<&'a str>) -> Self {
+    pub(crate) const fn new(engine: &'a mut Engine, user: Option<&'a str>) -> Self {
         Self { engine, user, critical_views: &[], has_read: Cell::new(false) }
     }
 

@@ -395,7 +395,7 @@ fn the_memory_of_keys_is_bounded() {
     send(&mut bus, &mut log, &pour(10)).unwrap();
     let too_much = pour(1).with_key("first");
     send(&mut bus, &mut log, &too_much).unwrap();
-    for number in 0..receipt::KEPT {
+    for number in 0..crate::log::receipt::KEPT {
         send(&mut bus, &mut log, &pour(1).with_key(format!("{number}"))).unwrap();
     }
     let other = pour(2).with_key("first");

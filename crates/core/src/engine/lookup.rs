@@ -7,9 +7,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::Engine;
+use super::lookup_result::{FoundRow, LookupError};
+use super::range::{ColumnBound, MAX_ROWS, RowRange, is_word};
 use crate::cell::Dictionary;
-use crate::command::range::{ColumnBound, MAX_ROWS, is_word};
-use crate::command::{FoundRow, LookupError, RowRange};
 use crate::reading::{Compiled, ReadSource, ReferenceCache, TrackedQuery, find};
 use crate::table::Slot;
 use crate::{ColumnType, EvaluateError, Key, ReadError, Value};

@@ -10,9 +10,9 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::range::RowRange;
 use super::{Engine, Fold, ViewState};
 use crate::cell::{Cell, Dictionary};
-use crate::command::RowRange;
 use crate::query::QueryView;
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
 use crate::table::{FROZEN, HeldEffect, HeldKey, LOOSE, Slot};

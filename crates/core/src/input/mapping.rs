@@ -12,6 +12,7 @@ use super::times::{self, Times};
 use crate::NewEvent;
 use crate::closest::closest;
 use crate::json::{Json, JsonError, Scanned, Scanner};
+use crate::log::event::DEFAULT_TYPE;
 use crate::log::{EnvelopePaths, Record, Role};
 
 /// The envelope mapping: for each part of an event, the field of the record that holds it.
@@ -75,6 +76,28 @@ impl Mapping {
                 path(&self.data)?,
             ])
         })
+    }
+}
+
+impl NewEvent {
+    /// Reads an event from CloudEvents 1.0 JSON. Without `data`, its data is `null`. Without
+    /// `subject`, its stream is named like its source.
+    ///
+    /// ```
+    /// use everview_core::NewEvent;
+    ///
+    /// let json = r#"{"specversion":"1.0","id":"1","source":"/shop","type":"Paid","subject":"order-1"}"#;
+    /// let event = NewEvent::from_json(json)?;
+    /// assert_eq!((&*event.subject, &*event.data), ("order-1", "null"));
+    /// assert!(NewEvent::from_json("{}").is_err());
+    /// # Ok::<(), everview_core::RefuseReason>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if it cannot be read.
+    pub fn from_json(json: &str) -> Result<Self, RefuseReason> {
+        EventParser::default().parse(json)
     }
 }
 
@@ -165,9 +188,6 @@ fn parse_path(field: &str) -> Result<Vec<String>, MappingError> {
 /// The attributes of CloudEvents, in the order of [`Role`].
 const CLOUD_EVENT_FIELDS: [&str; 7] =
     ["id", "source", "type", "subject", "time", "sequence", "data"];
-
-/// The type of events whose mapping has no type field.
-pub(crate) const DEFAULT_TYPE: &str = "record";
 
 /// A mapping with its fields as paths, and what was found in the records so far.
 #[derive(Debug, Clone)]

@@ -4,15 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::json::Json;
-
-/// Returns true if a text may hold JSON, also in base64, judged by its first byte. Only such texts
-/// are unpacked.
-#[inline]
-pub(crate) fn may_hold_json(text: &[u8]) -> bool {
-    // In base64, a text with `{` at its start begins with `e`, and one with `[` begins with `W`.
-    matches!(text.first(), Some(b'{' | b'[' | b'e' | b'W' | b'\\' | b' '))
-}
+use crate::json::{Json, may_hold_json};
 
 /// Returns the record with its data replaced by the JSON that a string, base64 or the `data_base64`
 /// of CloudEvents holds. `data` is the range of the data in the record, and empty if there is none.

@@ -12,10 +12,11 @@ use core::hint::black_box;
 
 use super::block::{Block, BlockEvent, EnvelopeValues, FieldValue, RecordInput};
 use super::duplicates::id_hash;
+use super::event::DEFAULT_TYPE;
 use super::segment::OpenSegment;
 use super::{Automaton, Gap, KindCode, Log, MAX_EVENTS, Role, Unnamed};
 use crate::hashed::TOUCHED_TOGETHER;
-use crate::input::{DEFAULT_TYPE, may_hold_json};
+use crate::json::may_hold_json;
 use crate::{Epoch, Timestamp};
 
 /// Where the next records come from, and how they end.

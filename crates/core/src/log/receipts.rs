@@ -3,10 +3,9 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use super::receipt::{Receipt, Receipts};
 use super::{EventRun, Log};
-use crate::Position;
-use crate::command::{Receipt, Receipts};
-use crate::order;
+use crate::{Position, order};
 
 impl Log {
     /// Returns the receipts of the latest commands. The log has all events that they refer to.

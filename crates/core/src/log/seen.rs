@@ -5,7 +5,7 @@
 
 use twox_hash::XxHash64;
 
-use super::DUPLICATE_WINDOW;
+use crate::DUPLICATE_WINDOW;
 use crate::hashed::Hashed;
 use crate::pages::{List, narrow};
 

@@ -7,8 +7,8 @@ use core::fmt;
 
 use super::{ProjectError, ProjectorInput};
 use crate::cell::{Cell, Dictionary};
-use crate::command::Message;
 use crate::json::Json;
+use crate::log::message::Message;
 use crate::sql::Nesting;
 use crate::table::Recorder;
 use crate::unwind::catch_panic;

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use crate::json::{Json, quote};
-use crate::{Decimal, Value};
+use crate::{Decimal, Value, quote_name};
 
 /// The largest integer up to which the numbers of JavaScript are exact.
 const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
@@ -143,11 +143,6 @@ pub fn write_csv(row: &[Value], out: &mut String) {
         out.push_str("\"\"");
     }
     out.push_str("\r\n");
-}
-
-/// Returns a name between double quotes, as SQL, mappings and CSV have them.
-pub fn quote_name(name: &str) -> String {
-    alloc::format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 fn separate(index: usize, out: &mut String) {

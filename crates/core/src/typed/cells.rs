@@ -7,19 +7,19 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::codec::{self, CellEncoding, Datum, FieldSink, NamedDatum, Purpose, SerdeError};
 use super::field_buffer::FieldBuffer;
 use super::layout::{RowColumn, RowLayout};
-use super::row_reader::read_row;
 use crate::cell::{Cell, Dictionary};
 use crate::json::{Json, quote};
 use crate::text::is_same;
+use crate::value::codec::row_reader::read_row;
+use crate::value::codec::{self, CellEncoding, Datum, FieldSink, NamedDatum, Purpose, SerdeError};
 use crate::{Decimal, ProjectError, Value, order};
 
 impl RowLayout {
     /// Returns the struct of a row, which has a cell for each column of the layout.
     #[inline]
-    pub(super) fn read<R: DeserializeOwned>(
+    pub(crate) fn read<R: DeserializeOwned>(
         &self,
         cells: &[Cell],
         dictionary: &Dictionary,
@@ -85,7 +85,7 @@ impl RowLayout {
 
     /// Writes a struct into `cells`, which are NULL. `before` has the row's earlier cells, or none.
     #[inline]
-    pub(super) fn write(
+    pub(crate) fn write(
         &self,
         row: &impl Serialize,
         before: &[Cell],

@@ -5,13 +5,13 @@ use core::fmt;
 
 use serde::de::DeserializeOwned;
 
-use super::codec::{self, Datum, DatumReader};
 use super::field_buffer::FieldBuffer;
-use super::message;
 use crate::command::{Message, MessageError};
 use crate::json::Json;
+use crate::log::message::derived;
 use crate::log::{FieldValue, json, text};
 use crate::projection::ProjectorInput;
+use crate::value::codec::{self, Datum, DatumReader};
 use crate::{Event, ProjectError, Timestamp};
 
 /// The facts about an event that a [`TableView`](super::TableView) gets beside its data.
@@ -24,7 +24,7 @@ pub struct EventContext<'a> {
 }
 
 impl<'a> EventContext<'a> {
-    pub(super) fn new(input: &'a ProjectorInput<'a>) -> Self {
+    pub(crate) fn new(input: &'a ProjectorInput<'a>) -> Self {
         Self { stream: input.log.subject_name(input.event.stream), time: input.event.time, input }
     }
 
@@ -58,14 +58,14 @@ pub(super) enum EventData<'a> {
 impl EventData<'_> {
     /// Reads the event as a message, among whose types it has this index.
     #[inline]
-    pub(super) fn message<E: Message>(self, type_index: usize) -> Result<E, ProjectError> {
+    pub(crate) fn message<E: Message>(self, type_index: usize) -> Result<E, ProjectError> {
         self.read_in_place(|reader| E::decode_by_serde(type_index, reader)?.ok())
             .map_or_else(|| self.read_text(E::read), Ok)
     }
 
-    pub(super) fn any<T: DeserializeOwned>(self) -> Result<T, ProjectError> {
+    pub(crate) fn any<T: DeserializeOwned>(self) -> Result<T, ProjectError> {
         self.read_in_place(|reader| codec::decode(reader).ok())
-            .map_or_else(|| self.read_text(|_, data| message::read_any(data)), Ok)
+            .map_or_else(|| self.read_text(|_, data| derived::read_any(data)), Ok)
     }
 
     /// Reads the values where the log has them. Returns none if the event needs its text: it is upcast, has an

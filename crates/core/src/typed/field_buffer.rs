@@ -15,7 +15,7 @@ pub(super) struct FieldBuffer<T> {
 impl<T: Copy + Default> FieldBuffer<T> {
     /// Returns so many defaults, if the buffer is new.
     #[inline]
-    pub(super) fn take(&mut self, len: usize) -> &mut [T] {
+    pub(crate) fn take(&mut self, len: usize) -> &mut [T] {
         if len <= MAX_INLINE {
             return &mut self.inline[..len];
         }

@@ -7,12 +7,12 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::codec::{self, DatumReader, SerdeError};
-use super::message;
 use crate::Event;
 use crate::command::aggregate::SOURCE;
 use crate::command::{AnyDecider, Command, Context, Decision, DispatchError, Draft, MessageError};
 use crate::json::Json;
+use crate::log::message::derived;
+use crate::value::codec::{self, DatumReader, SerdeError};
 
 /// Returns a decider for one type of command. The function gets the command's data as a `T`.
 pub fn handler<T: DeserializeOwned>(
@@ -20,8 +20,8 @@ pub fn handler<T: DeserializeOwned>(
     decide: impl Fn(&Context<'_>, T) -> Decision,
 ) -> impl AnyDecider {
     let decide = move |context: &Context<'_>, data: Json<'_>| {
-        let row = context.metadata("reaction").and_then(|_| message::read_row(data, codec::decode));
-        row.map_or_else(|| message::read_any(data), Ok).map(|data| decide(context, data))
+        let row = context.metadata("reaction").and_then(|_| derived::read_row(data, codec::decode));
+        row.map_or_else(|| derived::read_any(data), Ok).map(|data| decide(context, data))
     };
     CommandHandler { command_type, decide, try_data: |data| T::deserialize(data).map(drop) }
 }
@@ -73,7 +73,7 @@ impl Command {
     /// Creates a command for a stream from the name of its type and any data.
     pub fn named(stream: impl Into<String>, command_type: &str, data: &impl Serialize) -> Self {
         let (stream, command_type, data) =
-            (stream.into(), command_type.into(), message::write(data));
+            (stream.into(), command_type.into(), derived::write(data));
         Self { command_type, stream, data, idempotency_key: None, expected_version: None }
     }
 }
@@ -81,6 +81,6 @@ impl Command {
 impl Draft {
     /// Creates an event from the name of its type and any data.
     pub fn named(event_type: &'static str, data: &impl Serialize) -> Self {
-        Self { event_type: event_type.into(), data: message::write(data) }
+        Self { event_type: event_type.into(), data: derived::write(data) }
     }
 }

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use serde::Serialize;
 
 use super::cells::key_value;
-use super::codec::{self, Datum, FieldSink, SerdeError};
 use crate::Value;
+use crate::value::codec::{self, Datum, FieldSink, SerdeError};
 
 /// The key of a [`ViewRow`](super::ViewRow): a tuple with the types of its one to six `#[key]` fields.
 pub trait RowKey {

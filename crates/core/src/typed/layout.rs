@@ -11,34 +11,33 @@ use core::cell::Cell;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::codec::{
-    self, Attempt, CellEncoding, Datum, DatumReader, ErrorKind, FieldSink, NamedDatum, Purpose,
-    Requested, SerdeError,
-};
-use super::probe;
-use super::row_reader::REST_COLUMN;
 use crate::json::Json;
 use crate::sql::Nesting;
 use crate::unwind::catch_panic;
+use crate::value::codec::row_reader::REST_COLUMN;
+use crate::value::codec::{
+    self, Attempt, CellEncoding, Datum, DatumReader, ErrorKind, FieldSink, NamedDatum, Purpose,
+    Requested, SerdeError, probe,
+};
 
 #[derive(Debug)]
 pub(super) struct RowLayout {
-    pub(super) columns: Vec<RowColumn>,
+    pub(crate) columns: Vec<RowColumn>,
     /// True if the last column is the [`REST_COLUMN`].
     pub(super) has_rest: bool,
-    pub(super) purpose: Purpose,
+    pub(crate) purpose: Purpose,
     /// The reason why the type cannot be a row, or some of its values cannot.
-    pub(super) problem: Option<String>,
+    pub(crate) problem: Option<String>,
     /// A column in which a float has lost digits.
     pub(super) rounded: Cell<Option<usize>>,
 }
 
 #[derive(Debug)]
 pub(super) struct RowColumn {
-    pub(super) name: String,
-    pub(super) encoding: CellEncoding,
+    pub(crate) name: String,
+    pub(crate) encoding: CellEncoding,
     /// The JSON of the field in the default row, unless the field is left out there.
-    pub(super) default: Option<String>,
+    pub(crate) default: Option<String>,
     /// True if its type has no null, so that NULL can only mean that the field was left out.
     pub(super) refuses_null: bool,
 }
@@ -74,7 +73,7 @@ impl RowColumn {
 type RoundTrip = fn(DatumReader<'_>) -> Result<usize, SerdeError>;
 
 impl RowLayout {
-    pub(super) fn of<R: Default + Serialize + DeserializeOwned>(purpose: Purpose) -> Self {
+    pub(crate) fn of<R: Default + Serialize + DeserializeOwned>(purpose: Purpose) -> Self {
         fn columns_of(row: &impl Serialize) -> Result<Vec<RowColumn>, SerdeError> {
             let mut columns = Vec::new();
             codec::write_fields(row, Purpose::TextRow, &mut columns).map(|()| columns)
@@ -133,7 +132,7 @@ impl RowLayout {
         self
     }
 
-    pub(super) fn names(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = String> {
         self.columns.iter().map(|column| column.name.clone())
     }
 

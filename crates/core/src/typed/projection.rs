@@ -12,7 +12,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Projected;
-use super::codec::Purpose;
 use super::event::EventData;
 use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
@@ -21,6 +20,7 @@ use crate::cell::{Cell, Dictionary};
 use crate::command::Message;
 use crate::projection::{AnyProjector, DirectProjector, ProjectorInput};
 use crate::sql::Nesting;
+use crate::value::codec::Purpose;
 use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Rows, Value};
 
 type RowHandler<R> = Box<dyn Fn(&mut R, usize, EventData<'_>) -> Projected + Send>;

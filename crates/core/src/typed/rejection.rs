@@ -7,9 +7,9 @@ use core::fmt::Display;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::message;
 use crate::command::RejectionReason;
 use crate::json::Json;
+use crate::log::message::derived;
 
 /// A reason for which rules reject a command. Its sender gets it back from `try_dispatch`, and all others read
 /// its `Display`.
@@ -25,8 +25,8 @@ pub trait Rejection: Display + Serialize + DeserializeOwned {
 
     /// Returns the [reason](RejectionReason) that rules return.
     fn to_reason(&self) -> String {
-        let name = message::write(&Self::TYPE);
-        let typed = format!(r#"{{"type":{name},"data":{}}}"#, message::write(self));
+        let name = derived::write(&Self::TYPE);
+        let typed = format!(r#"{{"type":{name},"data":{}}}"#, derived::write(self));
         RejectionReason { message: &self.to_string(), typed: Json::parse(&typed).ok() }.seal()
     }
 
@@ -34,6 +34,6 @@ pub trait Rejection: Display + Serialize + DeserializeOwned {
     fn from_reason(reason: &str) -> Option<Self> {
         let typed = RejectionReason::split(reason).typed?;
         typed.get("type")?.as_str().filter(|name| name == Self::TYPE)?;
-        message::read_any(typed.get("data")?).ok()
+        derived::read_any(typed.get("data")?).ok()
     }
 }

@@ -18,7 +18,7 @@ struct EventRoute {
 }
 
 impl<H> EventRoutes<H> {
-    pub(super) const fn new() -> Self {
+    pub(crate) const fn new() -> Self {
         Self { event_types: Vec::new(), routes: Vec::new(), handlers: Vec::new() }
     }
 
@@ -34,7 +34,7 @@ impl<H> EventRoutes<H> {
         self.handlers.push(handler);
     }
 
-    pub(super) fn find(&self, event_type: &str) -> Option<usize> {
+    pub(crate) fn find(&self, event_type: &str) -> Option<usize> {
         self.event_types.iter().position(|known| *known == event_type)
     }
 

@@ -8,8 +8,8 @@ use core::ops::Index;
 
 use serde::de::DeserializeOwned;
 
-use super::codec::{self, Attempt, CellEncoding, Datum, NamedDatum, SerdeError};
-use super::row_reader::read_row;
+use crate::value::codec::row_reader::read_row;
+use crate::value::codec::{self, Attempt, CellEncoding, Datum, NamedDatum, SerdeError};
 use crate::{Columns, Engine, ReadError, Row, Value, View};
 
 /// A row with the names of its columns.

@@ -7,7 +7,7 @@ use serde::de::{MapAccess, Unexpected, Visitor};
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use super::codec::{RAW_JSON, float_json};
+use crate::value::codec::{RAW_JSON, float_json};
 use crate::{Date, Decimal, Timestamp};
 
 macro_rules! as_text {

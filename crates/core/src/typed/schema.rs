@@ -1,4 +1,4 @@
-//! The JSON Schema of a command, found by [probing](super::probe) its type.
+//! The JSON Schema of a command, found by [probing](crate::value::codec::probe) its type.
 //!
 //! Users derive nothing for this. Where serde hides a type, the schema allows any value.
 
@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 
 use serde_json::{Map, Value, json};
 
-use super::codec::{Attempt, Datum, ErrorKind, Requested};
-use super::probe::TypePlace;
 use crate::CommandBus;
 use crate::unwind::catch_panic;
+use crate::value::codec::probe::TypePlace;
+use crate::value::codec::{Attempt, Datum, ErrorKind, Requested};
 
 /// The deepest lists and objects that are described.
 const MAX_SCHEMA_DEPTH: usize = 8;

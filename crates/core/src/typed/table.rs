@@ -10,18 +10,18 @@ use core::marker::PhantomData;
 
 use serde::Serialize;
 
-use super::codec::Purpose;
 use super::event::EventData;
 use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
-use super::message::unsupported_types;
 use super::routes::EventRoutes;
 use super::{AsKey, EventContext, RowKey as _, ViewRow};
 use crate::cell::Cell;
 use crate::command::Message;
+use crate::log::message::derived::unsupported_types;
 use crate::projection::{AnyProjector, ProjectorInput};
 use crate::sql::Nesting;
 use crate::table::Slot;
+use crate::value::codec::Purpose;
 use crate::{DefineError, DefineProblem, Domain, Engine, ProjectError, Rows, Value};
 
 /// The result of folding an event. An error, such as `Err("no such order".into())`, quarantines the event and

@@ -4,7 +4,7 @@ use alloc::string::ToString as _;
 
 use super::RestoreError;
 use super::blob::{Blob, Writer};
-use crate::command::{Outcome, Receipt};
+use crate::log::receipt::{Outcome, Receipt};
 use crate::{Epoch, Position};
 
 pub(super) fn write(out: &mut Writer, receipt: &Receipt) {

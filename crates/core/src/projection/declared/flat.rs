@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::Declared;
 use super::plan::{Action, ClauseOperand, ColumnStep, Compute};
 use crate::cell::{Cell, Dictionary};
-use crate::event::EventField;
+use crate::log::event::EventField;
 use crate::projection::{BatchEvent, BatchValues};
 use crate::sql::Operator;
 use crate::table::{CellChange, Recorder};

@@ -8,7 +8,7 @@ use super::plan::{Action, ClauseOperand, ClauseScope, CompiledClause, Compute, C
 use super::{Declared, KeyPart, column};
 use crate::Position;
 use crate::cell::Cell;
-use crate::event::EventField;
+use crate::log::event::EventField;
 use crate::projection::EventScope;
 use crate::table::{FROZEN, HeldEffect, LOOSE, Table};
 

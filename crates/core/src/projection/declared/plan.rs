@@ -9,7 +9,7 @@ use super::item::ArrayItem;
 use super::list;
 use crate::ColumnType;
 use crate::cell::{Cell, Dictionary};
-use crate::event::{EventField, whole};
+use crate::log::event::{EventField, whole};
 use crate::projection::{EventScope, ProjectError};
 use crate::sql::{EvaluateError, Expr, Operator, Scope, binary};
 

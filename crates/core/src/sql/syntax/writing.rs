@@ -5,8 +5,8 @@ use alloc::string::{String, ToString as _};
 
 use super::expression::parse_expr;
 use super::lexer::{TokenKind, tokens};
+use crate::Value;
 use crate::sql::tree::expr::{Expr, Leaf};
-use crate::{Value, quote_name};
 
 /// Returns the name of a view or column as SQL, in quotes only if it needs them.
 ///
@@ -61,4 +61,9 @@ pub(crate) fn bind_parameter(sql: &str, name: &str, value: &Value) -> String {
         }
     }
     bound
+}
+
+/// Returns a name between double quotes, as SQL, mappings and CSV have them.
+pub fn quote_name(name: &str) -> String {
+    alloc::format!("\"{}\"", name.replace('"', "\"\""))
 }

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::Compiler;
 use crate::cell::{Cell, Dictionary};
-use crate::event::EventField;
+use crate::log::event::EventField;
 use crate::projection::declared::plan::ClauseOperand;
 use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, Scope, SqlError};
 use crate::{ColumnType, DefineError, USER_ATTRIBUTE};

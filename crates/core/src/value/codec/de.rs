@@ -20,7 +20,7 @@ const MAX_FLOAT_DIGITS: usize = 15;
 /// The deserializer of a datum.
 #[derive(Debug, Clone, Copy)]
 pub struct DatumReader<'a> {
-    pub(in crate::typed) datum: Datum<'a>,
+    pub(crate) datum: Datum<'a>,
     pub(super) fallback: Option<Fallback>,
 }
 
@@ -34,7 +34,7 @@ impl<'a> From<Datum<'a>> for DatumReader<'a> {
 impl<'a> DatumReader<'a> {
     /// Returns a reader of another datum within the same attempt.
     #[inline]
-    pub(in crate::typed) fn of(self, datum: Datum<'_>) -> DatumReader<'_> {
+    pub(crate) fn of(self, datum: Datum<'_>) -> DatumReader<'_> {
         DatumReader { datum, fallback: self.fallback }
     }
 

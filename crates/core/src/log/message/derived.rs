@@ -7,11 +7,11 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::codec::{self, Attempt, Datum, NamedDatum};
-pub use super::codec::{DatumReader, SerdeError};
-use super::{probe, row_reader};
-use crate::command::{Message, MessageError, WHOLE_NUMBER};
+use super::{Message, MessageError, WHOLE_NUMBER};
 use crate::json::Json;
+use crate::value::codec::row_reader::with_members;
+use crate::value::codec::{self, Attempt, Datum, NamedDatum, probe, row_reader};
+pub use crate::value::codec::{DatumReader, SerdeError};
 
 /// Where serde puts the name of a variant. A message has it as its type instead, and not in its data.
 #[derive(Debug, Clone, Copy)]
@@ -93,12 +93,6 @@ pub fn check_variant<M: Message>(message: M, expected: &str) -> Result<M, SerdeE
     }
 }
 
-/// Calls a function with the members of an object.
-pub(super) fn with_members<T>(object: Json<'_>, run: impl FnOnce(Vec<NamedDatum<'_>>) -> T) -> T {
-    let members: Vec<_> = object.members().collect();
-    run(members.iter().map(|(name, value)| (&**name, Datum::from(*value))).collect())
-}
-
 /// Reads a derived message whose type has this index. `needed` has the fields that it cannot do without,
 /// and for each whether it is a number.
 pub fn read_derived<M: Message>(
@@ -129,7 +123,7 @@ pub fn write_variant(value: &impl Serialize) -> String {
 }
 
 /// Reads the data of a command or an event as any type.
-pub(super) fn read_any<T: DeserializeOwned>(data: Json<'_>) -> Result<T, MessageError> {
+pub(crate) fn read_any<T: DeserializeOwned>(data: Json<'_>) -> Result<T, MessageError> {
     codec::decoding(codec::decode, |attempt| codec::read(data.into(), attempt))
         .map_err(|error| message_error(&error, &[], data))
 }

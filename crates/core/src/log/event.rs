@@ -5,13 +5,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use crate::command::Message;
-use crate::input::EventParser;
+use super::message::Message;
 use crate::json::{Json, quote};
-use crate::{ColumnType, Epoch, Position, RefuseReason, Timestamp};
+use crate::{ColumnType, Epoch, Position, Timestamp};
 
 /// The `CloudEvents` attribute with the name of the key or token whose request caused an event.
 pub const USER_ATTRIBUTE: &str = "everviewuser";
+
+/// The type of events whose mapping has no type field.
+pub(crate) const DEFAULT_TYPE: &str = "record";
 
 /// An event that is not in a log yet.
 ///
@@ -54,26 +56,6 @@ impl NewEvent {
     /// Returns the same event with a time.
     pub fn at(self, time: Timestamp) -> Self {
         Self { time: Some(time), ..self }
-    }
-
-    /// Reads an event from CloudEvents 1.0 JSON. Without `data`, its data is `null`. Without
-    /// `subject`, its stream is named like its source.
-    ///
-    /// ```
-    /// use everview_core::NewEvent;
-    ///
-    /// let json = r#"{"specversion":"1.0","id":"1","source":"/shop","type":"Paid","subject":"order-1"}"#;
-    /// let event = NewEvent::from_json(json)?;
-    /// assert_eq!((&*event.subject, &*event.data), ("order-1", "null"));
-    /// assert!(NewEvent::from_json("{}").is_err());
-    /// # Ok::<(), everview_core::RefuseReason>(())
-    /// ```
-    ///
-    /// # Errors
-    ///
-    /// Returns the reason if it cannot be read.
-    pub fn from_json(json: &str) -> Result<Self, RefuseReason> {
-        EventParser::default().parse(json)
     }
 
     /// Returns the event as CloudEvents 1.0 JSON, in one line if its data is in one line.

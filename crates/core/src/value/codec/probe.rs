@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::codec::{Attempt, Datum, ErrorKind, PLACEHOLDER, Requested, SerdeError};
+use super::{Attempt, Datum, ErrorKind, PLACEHOLDER, Requested, SerdeError};
 use crate::json::{Json, quote};
 
 /// The most places of a type that are looked at, since a type may contain itself.
@@ -16,31 +16,31 @@ const MAX_PLACES: usize = 500;
 
 /// A place within a type, as the JSON text before and after its value.
 #[derive(Debug, Clone, Default)]
-pub(super) struct TypePlace {
+pub(crate) struct TypePlace {
     before: String,
     after: String,
 }
 
 impl TypePlace {
-    pub(super) fn between(&self, before: &str, after: &str) -> Self {
+    pub(crate) fn between(&self, before: &str, after: &str) -> Self {
         Self { before: [&self.before, before].concat(), after: [after, &self.after].concat() }
     }
 
     /// Returns the place of a field, of the content of a variant, or of a value in a map.
-    pub(super) fn member(&self, name: &str) -> Self {
+    pub(crate) fn member(&self, name: &str) -> Self {
         let mut before = String::from("{");
         quote(name, &mut before);
         self.between(&(before + ":"), "}")
     }
 
     /// Reads JSON that has a value here and nothing beside it. Returns the error, if there is one.
-    pub(super) fn try_value(&self, value: &str, attempt: &mut Attempt<'_>) -> Option<SerdeError> {
+    pub(crate) fn try_value(&self, value: &str, attempt: &mut Attempt<'_>) -> Option<SerdeError> {
         let json = [&self.before, value, &self.after].concat();
         attempt(Datum::from(Json::from_checked(&json)).into()).err()
     }
 
     /// Returns what the type asks for here, with the error that has the depth and the options.
-    pub(super) fn probe(&self, attempt: &mut Attempt<'_>) -> Option<(Requested, SerdeError)> {
+    pub(crate) fn probe(&self, attempt: &mut Attempt<'_>) -> Option<(Requested, SerdeError)> {
         let error = self.try_value(PLACEHOLDER, attempt)?;
         let ErrorKind::Requested(requested) = error.kind() else { return None };
         Some((requested, error))
@@ -48,7 +48,7 @@ impl TypePlace {
 }
 
 /// Returns the reason why some values of a type would not come back from JSON, if it has one.
-pub(super) fn unsupported(attempt: &mut Attempt<'_>) -> Option<String> {
+pub(crate) fn unsupported(attempt: &mut Attempt<'_>) -> Option<String> {
     let mut places = Vec::from([TypePlace::default()]);
     for index in 0..MAX_PLACES {
         let place = places.get(index)?.clone();

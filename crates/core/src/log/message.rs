@@ -1,12 +1,16 @@
 //! Commands and events as a type name and JSON.
 
+#[cfg(feature = "serde")]
+#[doc(hidden)]
+pub mod derived;
+
 use alloc::borrow::{Cow, ToOwned as _};
 use alloc::string::String;
 use core::fmt::Write as _;
 
 use crate::json::{Json, quote};
 #[cfg(feature = "serde")]
-use crate::typed::message::{DatumReader, SerdeError};
+use derived::{DatumReader, SerdeError};
 
 /// A command or an event that can be written as a type name with JSON data, and read back.
 ///

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{FoundRow, LookupError};
+use super::lookup_result::{FoundRow, LookupError};
 use crate::json::Json;
 use crate::value::amount_of;
 use crate::{Engine, Read, Value};
@@ -12,7 +12,7 @@ use crate::{Engine, Read, Value};
 /// The most rows of a range.
 pub(crate) const MAX_ROWS: usize = 1_000;
 
-/// The rows of a view whose columns pass some comparisons, for [`Context::rows`](super::Context::rows).
+/// The rows of a view whose columns pass some comparisons, for [`Context::rows`](crate::command::Context::rows).
 ///
 /// One of the columns must be the first of the view's key, or of one of its indexes.
 ///
@@ -29,7 +29,7 @@ pub struct RowRange {
     order: Option<String>,
     limit: usize,
     /// Finds its rows. Stores call it through the range, so that rules without ranges link no SQL.
-    pub(super) scan: fn(&Engine, &Self) -> Result<Vec<FoundRow>, LookupError>,
+    pub(crate) scan: fn(&Engine, &Self) -> Result<Vec<FoundRow>, LookupError>,
 }
 
 impl PartialEq for RowRange {
@@ -63,7 +63,7 @@ impl RowRange {
 
     /// Reads a range as rules in TypeScript write it, such as `{"eq":{"room":"attic"},"limit":1}`.
     /// Returns none for anything else.
-    pub(super) fn from_json(view: &str, json: Json<'_>) -> Option<Self> {
+    pub(crate) fn from_json(view: &str, json: Json<'_>) -> Option<Self> {
         let mut range = Self::new(view);
         for (name, part) in json.members() {
             let operator = match &*name {

@@ -5,14 +5,14 @@
 
 use alloc::vec::Vec;
 
-use super::codec::{self, Attempt, Datum, NamedDatum, Requested, SerdeError};
-use super::message::with_members;
+use super::{Attempt, Datum, NamedDatum, Requested, SerdeError};
 use crate::json::Json;
+use crate::value::codec;
 
 /// The last column of a struct whose fields vary: an object with the fields that have no column, or NULL.
-pub(super) const REST_COLUMN: &str = "$rest";
+pub(crate) const REST_COLUMN: &str = "$rest";
 
-pub(super) fn read_row(
+pub(crate) fn read_row(
     mut fields: Vec<NamedDatum<'_>>,
     attempt: &mut Attempt<'_>,
 ) -> Result<(), SerdeError> {
@@ -29,7 +29,7 @@ pub(super) fn read_row(
 
 /// Reads the data of a reaction's command. That is a row, or for `on_response` and `on_failure` an object whose
 /// first member is the `row`.
-pub(super) fn read_reaction_data(
+pub(crate) fn read_reaction_data(
     data: Json<'_>,
     attempt: &mut Attempt<'_>,
 ) -> Result<(), SerdeError> {
@@ -97,4 +97,10 @@ fn read_varying(
         }
     }
     result
+}
+
+/// Calls a function with the members of an object.
+pub(crate) fn with_members<T>(object: Json<'_>, run: impl FnOnce(Vec<NamedDatum<'_>>) -> T) -> T {
+    let members: Vec<_> = object.members().collect();
+    run(members.iter().map(|(name, value)| (&**name, Datum::from(*value))).collect())
 }

@@ -1,15 +1,28 @@
 //! Receipts: which command used an idempotency key, and what its outcome was.
 
 use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::String;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
-use xxhash_rust::xxh3::Xxh3;
-
-use super::{Command, Outcome};
 use crate::{Epoch, Event, Position};
 
 /// The number of receipts that are kept. The oldest ones are dropped.
 pub(crate) const KEPT: usize = 1 << 16;
+
+/// The outcome of a command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Outcome {
+    /// The command was accepted.
+    Accepted {
+        /// The positions of its events; empty if there was nothing to do.
+        positions: Vec<Position>,
+        /// The version of the stream after them.
+        version: u64,
+    },
+    /// The rules do not allow the command, for this [reason](crate::command::RejectionReason). Nothing was appended.
+    Rejected(String),
+}
 
 /// The record of a command with an idempotency key: which command it was, and its outcome.
 ///
@@ -17,7 +30,7 @@ pub(crate) const KEPT: usize = 1 << 16;
 /// keep the latest 65,536 beside their events. Stored events have none: once they are read back, a
 /// key's events tell which command it belongs to, and a command without events is decided anew. If
 /// you keep events elsewhere, keep the receipts there too, in the same step:
-/// [`EventStore::keep_receipt`](super::EventStore::keep_receipt).
+/// [`EventStore::keep_receipt`](crate::command::EventStore::keep_receipt).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Receipt {
@@ -43,30 +56,15 @@ impl Receipt {
         Self { key: key.into(), command, outcome, last }
     }
 
-    /// Returns true if it is the receipt of this command.
-    pub fn is_of(&self, command: &Command) -> bool {
-        self.command == fingerprint(command)
-    }
-
     /// Returns true if the stream has the event that the receipt refers to.
-    pub(super) fn is_true_of(&self, stream: &[Event<'_>]) -> bool {
+    pub(crate) fn is_true_of(&self, stream: &[Event<'_>]) -> bool {
         self.last.is_none_or(|last| stream.iter().any(|event| last == identity(event)))
     }
 }
 
 /// Identifies an event: no two histories have different events of one epoch at one position.
-pub(super) const fn identity(event: &Event<'_>) -> (Position, Epoch) {
+pub(crate) const fn identity(event: &Event<'_>) -> (Position, Epoch) {
     (event.position, event.epoch)
-}
-
-/// Returns a hash that tells a command from others with the same key.
-pub(super) fn fingerprint(command: &Command) -> u64 {
-    let mut hasher = Xxh3::new();
-    for part in [&command.command_type, &command.stream, &command.data] {
-        hasher.update(&(part.len() as u64).to_le_bytes());
-        hasher.update(part.as_bytes());
-    }
-    hasher.digest()
 }
 
 #[derive(Debug, Clone, Default)]

@@ -19,7 +19,7 @@ const RAW_NUMBER: &str = "$serde_json::private::Number";
 type Serialized = Result<(), SerdeError>;
 
 /// Takes the fields of a row.
-pub(in crate::typed) trait FieldSink {
+pub(crate) trait FieldSink {
     fn field(&mut self, name: &str, value: Datum<'_>) -> Serialized;
 
     /// Takes an integer. It and [`FieldSink::text`] are the common cases, which a sink may handle more quickly.
@@ -37,7 +37,7 @@ pub(in crate::typed) trait FieldSink {
 
 /// The purpose for which a value is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::typed) enum Purpose {
+pub(crate) enum Purpose {
     /// A command or an event. One machine writes it for all, so only hash collections are sorted.
     Message,
     /// A row of a `Projection` whose readers get lists and objects as texts.
@@ -53,7 +53,7 @@ pub(super) fn write_json<T: Serialize + ?Sized>(value: &T, json: &mut String) ->
 
 /// Gives a sink each field of a struct or a map.
 #[inline]
-pub(in crate::typed) fn write_fields(
+pub(crate) fn write_fields(
     row: &impl Serialize,
     purpose: Purpose,
     sink: &mut dyn FieldSink,
@@ -63,10 +63,7 @@ pub(in crate::typed) fn write_fields(
 }
 
 /// Gives a sink a value as a field without a name.
-pub(in crate::typed) fn write_field(
-    value: &impl Serialize,
-    sink: &mut dyn FieldSink,
-) -> Serialized {
+pub(crate) fn write_field(value: &impl Serialize, sink: &mut dyn FieldSink) -> Serialized {
     let target = WriteTarget::Field(sink, "");
     let purpose = Purpose::NestedRow;
     value.serialize(DatumWriter { json: &mut String::new(), target, purpose, depth: 1 })

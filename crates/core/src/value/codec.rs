@@ -14,6 +14,8 @@
 mod access;
 mod de;
 mod error;
+pub(crate) mod probe;
+pub(crate) mod row_reader;
 mod ser;
 
 use alloc::format;
@@ -26,10 +28,10 @@ use crate::json::{Json, quote};
 pub use de::DatumReader;
 pub use error::SerdeError;
 pub(crate) use error::{ErrorKind, Requested};
-pub(super) use ser::{FieldSink, Purpose, write_field, write_fields};
+pub(crate) use ser::{FieldSink, Purpose, write_field, write_fields};
 
 /// The name by which `serde_json` recognises JSON text that it has to pass on as it is.
-pub(super) const RAW_JSON: &str = "$serde_json::private::RawValue";
+pub(crate) const RAW_JSON: &str = "$serde_json::private::RawValue";
 
 /// Stands for a value in JSON text whose type is to be found out. No checked JSON has it.
 pub(super) const PLACEHOLDER: &str = "?";
@@ -73,7 +75,7 @@ pub(crate) enum CellEncoding {
 
 impl CellEncoding {
     /// Returns the JSON that a text stands for, unless the text stands for itself.
-    pub(super) fn json(self, text: &str) -> Option<Json<'_>> {
+    pub(crate) fn json(self, text: &str) -> Option<Json<'_>> {
         match self {
             Self::Plain => None,
             Self::Structured if !text.starts_with(['[', '{', '"']) => None,
@@ -82,7 +84,7 @@ impl CellEncoding {
     }
 
     /// Returns the digits of a decimal in such a column.
-    pub(super) fn digits(self, number: Decimal) -> String {
+    pub(crate) fn digits(self, number: Decimal) -> String {
         // These columns store whole numbers as integers, so this one was a float.
         let was_float = self == Self::Structured && number.to_i64().is_some();
         format!("{number}{}", if was_float { ".0" } else { "" })
@@ -106,11 +108,11 @@ impl<'a> From<Json<'a>> for Datum<'a> {
 }
 
 impl Datum<'_> {
-    pub(super) const fn is_null(self) -> bool {
+    pub(crate) const fn is_null(self) -> bool {
         matches!(self, Self::Null)
     }
 
-    pub(super) fn write_json(self, out: &mut String) {
+    pub(crate) fn write_json(self, out: &mut String) {
         match self {
             Self::Null | Self::Variant(..) | Self::Placeholder => out.push_str("null"),
             Self::Bool(truth) => out.push_str(if truth { "true" } else { "false" }),
@@ -150,7 +152,7 @@ enum Fallback {
 pub(crate) type Attempt<'a> = dyn FnMut(DatumReader<'_>) -> Result<(), SerdeError> + 'a;
 
 /// Reads a datum exactly, or else with the first fallback that the type accepts.
-pub(super) fn read(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Result<(), SerdeError> {
+pub(crate) fn read(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Result<(), SerdeError> {
     let mut result = attempt(datum.into());
     for fallback in [Fallback::TypedKeys, Fallback::JsonCells, Fallback::Floats] {
         result = result.or_else(|_| attempt(DatumReader { datum, fallback: Some(fallback) }));
@@ -159,7 +161,7 @@ pub(super) fn read(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Result<(), Se
 }
 
 /// Lets `run` make its attempts with `decode`, and returns the value of the one that has succeeded.
-pub(super) fn decoding<T>(
+pub(crate) fn decoding<T>(
     decode: impl Fn(DatumReader<'_>) -> Result<T, SerdeError>,
     run: impl FnOnce(&mut Attempt<'_>) -> Result<(), SerdeError>,
 ) -> Result<T, SerdeError> {
@@ -169,14 +171,14 @@ pub(super) fn decoding<T>(
 }
 
 /// Deserializes a `T`. Unlike `T::deserialize`, this function takes a reader of any lifetime.
-pub(super) fn decode<T: serde::de::DeserializeOwned>(
+pub(crate) fn decode<T: serde::de::DeserializeOwned>(
     reader: DatumReader<'_>,
 ) -> Result<T, SerdeError> {
     T::deserialize(reader)
 }
 
 /// Returns what a type asks for at the [`Datum::Placeholder`] within a datum.
-pub(super) fn requested(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Option<Requested> {
+pub(crate) fn requested(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Option<Requested> {
     match attempt(datum.into()).err()?.kind() {
         ErrorKind::Requested(requested) => Some(requested),
         _ => None,
@@ -184,13 +186,13 @@ pub(super) fn requested(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Option<R
 }
 
 /// Returns the JSON text of a command, an event or a rejection.
-pub(super) fn to_json<T: Serialize + ?Sized>(value: &T) -> Result<String, SerdeError> {
+pub(crate) fn to_json<T: Serialize + ?Sized>(value: &T) -> Result<String, SerdeError> {
     let mut json = String::new();
     ser::write_json(value, &mut json)?;
     Ok(json)
 }
 
 /// Returns the shortest JSON number that is read as this float, or `null` if there is none.
-pub(super) fn float_json(float: impl Serialize) -> String {
+pub(crate) fn float_json(float: impl Serialize) -> String {
     serde_json::to_string(&float).unwrap_or_default()
 }

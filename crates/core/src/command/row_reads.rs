@@ -1,0 +1,47 @@
+//! Reads rows for one decision, and remembers whether a read has failed.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+use core::cell::{Cell, OnceCell};
+use core::sync::atomic::{AtomicBool, Ordering};
+
+use super::{EventStore, FoundRow, RowRange};
+use crate::Value;
+
+/// The reason why a context has no views on another thread.
+pub(super) const OTHER_THREAD: &str =
+    "expected rows and upcasters to be read on the thread that got the context, found another one";
+
+/// The questions of one decision to the views.
+#[derive(Default)]
+pub(super) struct Questions {
+    pub(super) has_read: Cell<bool>,
+    /// The first reason why a row could not be read.
+    pub(super) failure: OnceCell<String>,
+    pub(super) is_off_thread: AtomicBool,
+}
+
+fn with_rows(log: &dyn EventStore) -> &dyn EventStore {
+    log.views().map_or(log, |engine| engine)
+}
+
+impl Questions {
+    pub(crate) fn row(&self, log: &dyn EventStore, view: &str, key: &[Value]) -> Option<FoundRow> {
+        self.has_read.set(true);
+        with_rows(log).row(view, key).map_err(|problem| self.failure.set(problem)).ok()?
+    }
+
+    pub(crate) fn rows(&self, log: &dyn EventStore, range: &RowRange) -> Vec<FoundRow> {
+        self.has_read.set(true);
+        with_rows(log)
+            .rows(range)
+            .map_err(|error| self.failure.set(error.to_string()))
+            .unwrap_or_default()
+    }
+
+    /// Returns the reason why a question got no answer. A decision that follows must not count.
+    pub(super) fn failure(&self) -> Option<String> {
+        let off_thread = || self.is_off_thread.load(Ordering::Relaxed).then(|| OTHER_THREAD.into());
+        self.failure.get().cloned().or_else(off_thread)
+    }
+}
