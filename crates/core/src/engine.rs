@@ -56,10 +56,10 @@ use alloc::vec::Vec;
 
 use crate::budget::ViewBudget;
 use crate::cell::Dictionary;
+use crate::dataflow::Query;
 use crate::projection::{
     AnyProjector, BatchProjector, Declared, EventBatch, Paths, Scratch, StreamCells,
 };
-use crate::query::Query;
 use crate::reading::{Index, ReferenceCache};
 use crate::table::{CellChange, Table};
 use crate::upcast::{Coded, Upcasters};

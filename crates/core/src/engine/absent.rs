@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::{Engine, Program};
 use crate::sql::{Reads, parse_select};
-use crate::{Definitions, ViewDefinition, query};
+use crate::{Definitions, ViewDefinition, dataflow};
 
 impl Engine {
     /// Takes note of definitions that a server has accepted. A view that they use and do not declare is
@@ -52,7 +52,7 @@ fn sources(view: &ViewDefinition) -> Vec<String> {
     let ViewDefinition::Query(sql) = view else { return Vec::new() };
     let mut names = Vec::new();
     for select in parse_select(sql).iter().flatten() {
-        for (reads, _) in query::sources(&select.statement) {
+        for (reads, _) in dataflow::sources(&select.statement) {
             if let Reads::View(name) = reads {
                 names.push(name.clone());
             }

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use super::{Engine, Fold, Index, Timeline, ViewState, Views};
 use crate::Position;
 use crate::cell::Dictionary;
-use crate::query::QueryState;
+use crate::dataflow::QueryState;
 use crate::table::TableState;
 
 /// The most checkpoints that are kept. Beyond it, every other one is dropped.

@@ -2,26 +2,23 @@
 
 use alloc::borrow::Borrow;
 use alloc::boxed::Box;
-use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
-use alloc::vec;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::{
     AnyProjector, BatchProjector, Engine, Fold, Program, Projector, Quarantine, Registered,
     Retaining, ViewState, Views,
 };
-use crate::order;
 use crate::projection::Declared;
-use crate::query;
 use crate::reading::{Index, ReferenceCache};
 use crate::sql::{Inner, MAX_COLUMNS, Reads, parse_select, parse_select_over};
 use crate::table::{Retention, Table};
 use crate::upcast::{Coded, Unusable, Upcasters};
 use crate::{
     DefineError, DefineProblem, Definitions, Event, IndexDefinition, SqlError, SqlProblem,
-    ViewDefinition,
+    ViewDefinition, dataflow, order,
 };
 
 impl Engine {
@@ -281,7 +278,7 @@ impl Views {
             .iter()
             .map(|&(name, sql)| {
                 let selects = parse_select(sql).map_err(|problem| error(name, "sql", problem))?;
-                let read = selects.iter().flat_map(|select| query::sources(&select.statement));
+                let read = selects.iter().flat_map(|select| dataflow::sources(&select.statement));
                 let sources = read.filter_map(|(reads, offset)| match reads {
                     Reads::View(view) => Some((view.clone(), offset)),
                     Reads::Inner(_) | Reads::Nothing => None,
@@ -328,13 +325,13 @@ impl Views {
                 Reads::Inner(number) => inner.get(*number).copied(),
                 Reads::Nothing => None,
             };
-            let sources: Vec<usize> = query::sources(statement).filter_map(source).collect();
+            let sources: Vec<usize> = dataflow::sources(statement).filter_map(source).collect();
             let shape = |index: &usize| self.all[*index].shape();
             let mut shapes: Vec<_> = sources.iter().map(shape).collect();
             if sources.is_empty() {
-                shapes.push(query::SourceShape::default());
+                shapes.push(dataflow::SourceShape::default());
             }
-            let (mut query, columns) = query::bind(statement, &shapes, &mut self.dictionary)
+            let (mut query, columns) = dataflow::bind(statement, &shapes, &mut self.dictionary)
                 .map_err(|problem| error(waiting.name, "sql", problem))?;
             query.limit_ranks(&selects, inner.len(), &columns);
             let mut table = Table::new(columns, query.key_width());

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use super::{Fold, ViewState, Views};
 use crate::OverBudget;
-use crate::query::{Query, QueryOutput};
+use crate::dataflow::{Query, QueryOutput};
 use crate::table::{FrozenRows, Slot, Table};
 
 /// The number of rows that are read between two looks at the work that is left.

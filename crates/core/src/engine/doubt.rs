@@ -14,7 +14,7 @@ use hashbrown::HashMap;
 
 use super::{Engine, Fold, ViewState, Views};
 use crate::cell::Cell;
-use crate::query::{Query, QueryOutput};
+use crate::dataflow::{Query, QueryOutput};
 use crate::table::{ChangedRow, FrozenRows, Slot, Table};
 use crate::{Key, OverBudget, Row};
 

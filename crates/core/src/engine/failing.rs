@@ -3,7 +3,7 @@
 use alloc::string::ToString as _;
 
 use super::{Engine, Fold, Quarantine, ViewState, Views};
-use crate::query::Query;
+use crate::dataflow::Query;
 use crate::table::Table;
 use crate::{OverBudget, ReadError, ViewSize};
 

@@ -9,15 +9,14 @@ use core::cell::Cell;
 use super::kinds::EventKind;
 use super::{Fold, Timeline, ViewState, Views, retaining};
 use crate::cell::Dictionary;
+use crate::dataflow::QueryOutput;
 use crate::log::Block;
-use crate::order;
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, FlatData, KindOf, PendingEvent,
     ProjectorInput,
 };
-use crate::query::QueryOutput;
 use crate::table::{Clock, Recorder};
-use crate::{Event, Log, OverBudget, Position, ProjectError};
+use crate::{Event, Log, OverBudget, Position, ProjectError, order};
 
 /// An event that a view refused, with the index of the view.
 type Refusal = (Position, usize, ProjectError);

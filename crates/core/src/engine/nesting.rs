@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::{Engine, Fold, View, ViewState};
 use crate::Columns;
 use crate::cell::Dictionary;
-use crate::query::SourceShape;
+use crate::dataflow::SourceShape;
 use crate::reading::bind_aggregates;
 use crate::sql::Nesting;
 

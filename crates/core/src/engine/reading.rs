@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use super::nesting::nested;
 use super::{Changeover, Engine, ViewState, Views};
 use crate::cell::Dictionary;
-use crate::query::SourceShape;
+use crate::dataflow::SourceShape;
 use crate::reading::{ReadSource, Subscription, aggregate, bind_aggregates, find};
 use crate::table::Slot;
 use crate::{

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use super::range::RowRange;
 use super::{Engine, Fold, ViewState};
 use crate::cell::{Cell, Dictionary};
-use crate::query::QueryView;
+use crate::dataflow::QueryView;
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
 use crate::table::{FROZEN, HeldEffect, HeldKey, LOOSE, Slot};
 use crate::{Position, Stale, StaleRow, Value};

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use super::{Fold, ViewState};
 use crate::cell::Dictionary;
-use crate::query::Query;
+use crate::dataflow::Query;
 use crate::table::Slot;
 use crate::{ColumnType, Digest, EvaluateError, Key, OverBudget, Row, Value};
 

@@ -5,12 +5,11 @@ use alloc::vec::Vec;
 
 use super::{Engine, Fold, ViewState, Views};
 use crate::cell::Cell;
+use crate::dataflow::{Origin, OriginRow};
 use crate::log::EventText;
-use crate::order;
 use crate::projection::{EventScope, Traced};
-use crate::query::{Origin, OriginRow};
 use crate::table::{Slot, Table};
-use crate::{Epoch, Key, Log, Position, ReadError, Value};
+use crate::{Epoch, Key, Log, Position, ReadError, Value, order};
 
 /// The reasons for a cell's value at the playhead.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::ReadError;
 use crate::cell::Dictionary;
-use crate::query::{self, Query, SourceShape};
+use crate::dataflow::{self, Query, SourceShape};
 use crate::sql::{Inner, SqlError, parse_select};
 use crate::table::{Slot, Table};
 use crate::{EvaluateError, Key, Row};
@@ -41,11 +41,11 @@ pub(crate) fn bind_aggregates(
     let [Inner { statement, .. }] = selects.as_slice() else {
         return Err(wrong(SqlError::unsupported("a SELECT among aggregates", SELECT.len())));
     };
-    if query::sources(statement).count() != 1 {
+    if dataflow::sources(statement).count() != 1 {
         return Err(wrong(SqlError::unsupported("UNION ALL", SELECT.len())));
     }
     let shape = SourceShape { key_width: shape.key_width.max(1), ..shape };
-    let (query, columns) = query::bind(statement, &[shape], dictionary).map_err(wrong)?;
+    let (query, columns) = dataflow::bind(statement, &[shape], dictionary).map_err(wrong)?;
     if query.key_width() != 0 {
         let problem = SqlError::unsupported("what is no aggregate", SELECT.len());
         return Err(wrong(problem));
@@ -68,7 +68,7 @@ pub(crate) fn aggregate(
     rows.settle(dictionary);
     let mut result = Table::new(columns, 0);
     query.begin(&mut result, dictionary);
-    let output = &mut query::QueryOutput { table: &mut result, dictionary, budget: u64::MAX };
+    let output = &mut dataflow::QueryOutput { table: &mut result, dictionary, budget: u64::MAX };
     // Without a join, it takes no more than the rows do.
     let _ = query.take(0, &rows, output).and_then(|()| query.finish(output));
     result.settle(dictionary);

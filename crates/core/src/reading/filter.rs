@@ -8,9 +8,8 @@ use memchr::memchr2_iter;
 use super::Selection;
 use super::interval::{Intervals, is_open_for_texts};
 use crate::cell::{Cell, Dictionary};
+use crate::dataflow::{Operand, RowScope};
 pub(super) use crate::letters::has_only_ascii_cases;
-use crate::query::Operand;
-use crate::query::RowScope;
 use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, SqlError};
 use crate::{SqlProblem, Value, order, sql};
 

@@ -16,7 +16,7 @@ use hashbrown::HashMap;
 
 use super::run::{Compiled, ReadSource, compare};
 use crate::cell::{Cell, Dictionary};
-use crate::query::{Moves, Query};
+use crate::dataflow::{Moves, Query};
 use crate::sorted::{Sorted, SortedPlace};
 use crate::table::{Slot, Table};
 use crate::{EvaluateError, Key};

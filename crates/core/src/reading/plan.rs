@@ -7,7 +7,7 @@ use super::filter::Filter;
 use super::index::{Index, Level};
 use super::interval::Intervals;
 use crate::cell::{Cell, Dictionary};
-use crate::query::Term;
+use crate::dataflow::Term;
 use crate::table::{Slot, Table};
 
 /// The requested order of rows. Equal rows are in the order of their keys.

@@ -8,10 +8,9 @@ use super::plan::ReadOrder;
 use super::run::{Compiled, ReadSource};
 use super::{AsOf, ListState, Selection};
 use crate::cell::{Cell, Dictionary};
-use crate::order;
-use crate::query::Query;
+use crate::dataflow::Query;
 use crate::table::{Slot, Table};
-use crate::{Delta, Key, Row};
+use crate::{Delta, Key, Row, order};
 
 /// The net changes to the answer of a query since the last poll.
 #[derive(Debug, Clone, PartialEq, Eq)]

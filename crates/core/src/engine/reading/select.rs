@@ -9,10 +9,11 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use crate::engine::{Fold, Views};
-use crate::query;
 use crate::sql::{Reads, parse_select};
 use crate::stale::WantedRows;
-use crate::{DefineError, DefineProblem, Log, OverBudget, ReadError, Selection, SqlError};
+use crate::{
+    DefineError, DefineProblem, Log, OverBudget, ReadError, Selection, SqlError, dataflow,
+};
 pub(in crate::engine) use copy::CopiedShape;
 use copy::CopiedSource;
 
@@ -39,7 +40,7 @@ impl PrivateSelect {
         views.budget.chosen = Some(selection.budget.unwrap_or(u64::MAX).min(engine.budget.bytes()));
         let mut sources = Vec::new();
         for select in parse_select(sql).map_err(invalid)? {
-            for (reads, offset) in query::sources(&select.statement) {
+            for (reads, offset) in dataflow::sources(&select.statement) {
                 if let Reads::View(name) = reads
                     && views.index(name).is_none()
                 {

@@ -7,9 +7,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use crate::cell::Dictionary;
+use crate::dataflow::{Operand, RowScope};
 use crate::engine::{Engine, ViewState};
 use crate::json::Json;
-use crate::query::{Operand, RowScope};
 use crate::sql::{Aggregation, Expr, Function, Leaf, Name, Nesting, PathStep};
 use crate::time::moment;
 use crate::{Position, Value};

@@ -7,9 +7,8 @@ use super::operands::{OperandKind, OperandSampler};
 use super::operators::{BOOLEAN_AS_TEXT, JSON_ORDER};
 use crate::engine::expressions::{for_each_in_expr, for_each_in_select, for_each_in_upcaster};
 use crate::engine::{Engine, ViewState};
-use crate::sql::parse_select;
-use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, Reads};
-use crate::{Selection, Value, ViewDefinition, query};
+use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, Reads, parse_select};
+use crate::{Selection, Value, ViewDefinition, dataflow};
 
 const BACKSLASH: &str = "a backslash in LIKE is a character like any other; write ESCAPE '\\'";
 const NEGATIVE_LENGTH: &str = "left and right give an empty text for a negative length; write \
@@ -67,7 +66,7 @@ impl Engine {
     pub fn spelling_advice(&self, selection: &Selection) -> Vec<&'static str> {
         let sql = selection.select.as_deref().unwrap_or_default();
         let selects = parse_select(sql).unwrap_or_default();
-        let sources = selects.iter().flat_map(|select| query::sources(&select.statement));
+        let sources = selects.iter().flat_map(|select| dataflow::sources(&select.statement));
         let names = sources.filter_map(|(reads, _)| match reads {
             Reads::View(name) => Some(&**name),
             _ => None,

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use super::{Compiled, ReadSource};
 use crate::cell::{Cell, Dictionary};
-use crate::query::Term;
+use crate::dataflow::Term;
 use crate::reading::cursor::{Cursor, LastRow, RowReference, RowValues, checksum};
 use crate::table::Slot;
 use crate::{Digest, Position};

@@ -8,7 +8,7 @@ use core::ops::ControlFlow;
 
 use super::{Compiled, Cursor, Last, PageEnd, ReadOrder, ReadSource, Wanted};
 use crate::cell::{Cell, Dictionary};
-use crate::query::{Query, Term};
+use crate::dataflow::{Query, Term};
 use crate::sorted::Sorted;
 use crate::table::{FrozenRows, Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position, Row};

@@ -1,15 +1,14 @@
 //! Copies the rows of a view, or its changes by events, among the views of a private `SELECT`.
 
 use alloc::collections::BTreeSet;
-use alloc::format;
 use alloc::rc::Rc;
-use alloc::vec;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::{invalid, undefined};
 use crate::cell::{Cell, Dictionary};
+use crate::dataflow::Term;
 use crate::engine::{Fold, Views};
-use crate::query::Term;
 use crate::sql::{Nesting, changed_view};
 use crate::table::{EventCursor, RowCursor, Slot, Table};
 use crate::{Log, Position, ReadError, SqlError};

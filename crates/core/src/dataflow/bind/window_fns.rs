@@ -1,0 +1,99 @@
+//! Binds the window functions of a SELECT.
+
+use alloc::vec::Vec;
+
+use super::{Operand, Overs, SqlError, Top, Wide};
+use crate::dataflow::top_k::Term;
+use crate::dataflow::window_fn::OverColumn;
+use crate::sql::{Expr, Leaf, OverCall, Select, first_over};
+
+/// The number of the first function's value, until the width of a row is known.
+const VALUES: usize = 1 << 30;
+
+/// Binds the window functions in these columns, if there are any. Also returns the index of the
+/// first expression that defines partitions.
+pub(super) fn bind(
+    wide: &mut Wide<'_>,
+    select: &Select,
+    items: &[Expr<Leaf>],
+) -> Result<Option<(Overs, usize)>, SqlError> {
+    if select.overs.is_empty() {
+        return Ok(None);
+    }
+    let mut bound = Vec::new();
+    for (number, call) in select.overs.iter().enumerate() {
+        let argument = call.argument.as_ref().map(|argument| {
+            let argument = wide.names.over_row(argument)?;
+            Ok::<_, SqlError>(wide.column(argument))
+        });
+        let OverCall { function, frame, .. } = *call;
+        let is_it = |item: &Expr<Leaf>| matches!(item, Expr::Leaf(Leaf::Name(name)) if name.over() == Some(call.number));
+        let (argument, column) = (argument.transpose()?, items.iter().position(is_it));
+        let column = OverColumn { function, argument, frame, number, column, most: i64::MAX };
+        bound.push((order(wide, call)?, column));
+    }
+    let mut computed = Vec::new();
+    for (column, item) in items.iter().enumerate() {
+        if first_over(item).is_some() {
+            computed.push((column, over_values(wide, select, item)?));
+        }
+    }
+    let partitions = wide.exprs.len();
+    let mut orders: Vec<(Top, Vec<OverColumn>)> = Vec::new();
+    for (call, (terms, column)) in select.overs.iter().zip(bound) {
+        let known = orders.iter_mut().find(|(top, columns)| {
+            top.terms() == terms && select.overs[columns[0].number].partition == call.partition
+        });
+        if let Some((_, columns)) = known {
+            columns.push(column);
+            continue;
+        }
+        let start = wide.exprs.len();
+        for expr in &call.partition {
+            let expr = wide.names.over_row(expr)?;
+            wide.exprs.push(expr);
+        }
+        let top = Top::new((start..wide.exprs.len()).collect(), terms, None);
+        orders.push((top, Vec::from([column])));
+    }
+    let width = wide.exprs.len();
+    for (_, expr) in &mut computed {
+        expr.for_each_leaf_mut(&mut |operand| {
+            if let Operand::Column(column @ VALUES..) = operand {
+                *column = *column - VALUES + width;
+            }
+        });
+    }
+    Ok(Some((Overs::new(orders, computed), partitions)))
+}
+
+/// Returns the terms of ORDER BY. Names in it mean columns of the sources first.
+fn order(wide: &mut Wide<'_>, call: &OverCall) -> Result<Vec<Term>, SqlError> {
+    let mut terms = Vec::new();
+    for term in &call.order {
+        let expr = wide.names.over_row(&term.expr)?;
+        wide.sort_by(expr, term.is_downwards, term.nulls.is_some(), &mut terms);
+    }
+    Ok(terms)
+}
+
+/// Returns the expression of a column over a row and the values of the window functions.
+fn over_values(
+    wide: &mut Wide<'_>,
+    select: &Select,
+    item: &Expr<Leaf>,
+) -> Result<Expr<Operand>, SqlError> {
+    item.try_map(&mut |node| {
+        if let Expr::Leaf(Leaf::Name(name)) = node
+            && let Some(number) = name.over()
+        {
+            let place = select.overs.iter().position(|call| call.number == number);
+            return Ok(Some(Expr::Leaf(Operand::Column(VALUES + place.unwrap_or(0)))));
+        }
+        if first_over(node).is_some() {
+            return Ok(None);
+        }
+        let expr = wide.names.over_row(node)?;
+        Ok(Some(Expr::Leaf(Operand::Column(wide.column(expr)))))
+    })
+}

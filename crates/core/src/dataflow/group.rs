@@ -1,0 +1,258 @@
+//! `GROUP BY`: groups, and what rows contribute to them.
+
+use alloc::vec::Vec;
+
+use super::aggregate::{AggregateState, Aggregates};
+use super::delta_batch::StreamChange;
+use super::{Operand, QueryContext, RowScope, passes};
+use crate::cell::{Cell, Dictionary};
+use crate::pages::Pages;
+use crate::sql::{EvaluateError, Expr, Function, StepTime};
+use crate::table::{Slot, Table};
+
+/// The groups of a query.
+#[derive(Debug, Clone)]
+pub(super) struct Group {
+    pub(super) filter: Option<Expr<Operand>>,
+    /// Expressions over the columns of the source.
+    pub(super) keys: Vec<Expr<Operand>>,
+    pub(super) aggregates: Aggregates,
+    /// An expression over the group's keys, followed by its aggregates.
+    pub(super) having: Option<Expr<Operand>>,
+    /// The cells before the keys in the key of a group's row.
+    pub(super) prefix: Vec<Cell>,
+    /// The number of cells in the key of a row.
+    pub(super) key_width: usize,
+    /// The number of rows of each group, by the slot of the group's row in the result.
+    tallies: Pages<Tally>,
+    /// The groups that changed and that [`Group::next_changed`] has not returned yet.
+    changed: Vec<Slot>,
+    key: Vec<Cell>,
+    /// The place of the window in the key, and the starts of the windows that the row lies in.
+    windows: (usize, Vec<Cell>),
+}
+
+/// The state of groups that depends on the rows of the source.
+#[derive(Debug, Clone)]
+pub(super) struct GroupState {
+    tallies: Pages<Tally>,
+    held: AggregateState,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Tally {
+    rows: u32,
+    is_changed: bool,
+}
+
+impl GroupState {
+    pub(super) fn share(&mut self, other: &Self) {
+        self.tallies.share(&other.tallies);
+        self.held.share(&other.held);
+    }
+}
+
+impl Group {
+    pub(super) fn new(
+        filter: Option<Expr<Operand>>,
+        keys: Vec<Expr<Operand>>,
+        aggregates: Aggregates,
+        having: Option<Expr<Operand>>,
+    ) -> Self {
+        Self {
+            filter,
+            key_width: keys.len(),
+            keys,
+            aggregates,
+            having,
+            prefix: Vec::new(),
+            tallies: Pages::new(1),
+            changed: Vec::new(),
+            key: Vec::new(),
+            windows: (0, Vec::new()),
+        }
+    }
+
+    /// Returns the current state. No changed group may be waiting.
+    pub(super) fn checkpoint(&self) -> GroupState {
+        GroupState { tallies: self.tallies.clone(), held: self.aggregates.checkpoint() }
+    }
+
+    pub(super) fn restore(&mut self, kept: &GroupState) {
+        self.tallies.clone_from(&kept.tallies);
+        self.aggregates.restore(&kept.held);
+        self.changed.clear();
+    }
+
+    /// Adds the one group that an aggregate without GROUP BY always has.
+    pub(super) fn begin(&mut self, table: &mut Table) {
+        if self.keys.is_empty() {
+            self.key.clone_from(&self.prefix);
+            self.key.resize(self.key_width, Cell::NULL);
+            let slot = table.slot(&self.key);
+            self.note(slot, 0);
+        }
+    }
+
+    /// Takes back what the old row contributed, and adds what the new one does. Returns the error
+    /// if the new row could not be computed.
+    pub(super) fn change(
+        &mut self,
+        change: StreamChange<'_>,
+        context: &mut QueryContext<'_>,
+    ) -> Option<EvaluateError> {
+        let mut error = None;
+        for (row, sign) in [(change.before, -1), (change.after, 1)] {
+            let Some(row) = row else { continue };
+            match self.compute(&mut RowScope { row, dictionary: context.dictionary }) {
+                Ok(false) => {}
+                Ok(true) => self.add(sign, change.key, context.table, context.dictionary),
+                // The error of the old row was returned when it was new.
+                Err(found) => error = (sign > 0).then_some(found),
+            }
+        }
+        error
+    }
+
+    /// Computes what a row contributes, and to which groups. Returns false if it contributes
+    /// nothing.
+    fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<bool, EvaluateError> {
+        if !passes(self.filter.as_ref(), "WHERE", scope)? {
+            return Ok(false);
+        }
+        self.windows.1.clear();
+        self.key.clone_from(&self.prefix);
+        for expr in &self.keys {
+            if let Expr::Call(function @ Function::Hop { .. }, arguments) = expr {
+                self.windows.0 = self.key.len();
+                let time = arguments[0].time(*function, scope)?;
+                windows(*function, time, scope.dictionary, &mut self.windows.1)?;
+                self.key.push(Cell::NULL);
+                continue;
+            }
+            let cell = expr.evaluate(scope)?;
+            // Equal values mean the same group. It must not show which of them came first.
+            self.key.push(scope.dictionary.canonical(cell));
+        }
+        self.key.resize(self.key_width, Cell::NULL);
+        self.aggregates.compute(scope)?;
+        Ok(true)
+    }
+
+    /// Returns the first measure that an expression over the group's keys and aggregates uses.
+    pub(super) fn measure_of(&self, expr: &Expr<Operand>) -> Option<usize> {
+        let mut measure = None;
+        expr.for_each_leaf(&mut |operand| {
+            if let Operand::Column(column) = operand {
+                measure = measure.or(column.checked_sub(self.keys.len()));
+            }
+        });
+        measure
+    }
+
+    /// Returns what a row contributes to a measure of the group with this key, or none if the row
+    /// is not in the group. Without a measure, that is NULL.
+    pub(super) fn gives(
+        &mut self,
+        key: &[Cell],
+        measure: Option<usize>,
+        scope: &mut RowScope<'_>,
+    ) -> Result<Option<Cell>, EvaluateError> {
+        // Most rows belong to other groups, and nearly all of those differ in a text.
+        let is_elsewhere = |(expr, key): (&Expr<Operand>, &Cell)| match expr {
+            Expr::Leaf(Operand::Column(column)) => {
+                scope.row[*column].is_text() && scope.row[*column] != *key
+            }
+            _ => false,
+        };
+        let keys = key.iter().skip(self.prefix.len());
+        if self.keys.iter().zip(keys).any(is_elsewhere) || !self.compute(scope)? {
+            return Ok(None);
+        }
+        let (place, windows) = &self.windows;
+        let is_of_group = if windows.is_empty() {
+            self.key == key
+        } else {
+            windows.iter().any(|start| {
+                let mut cells = self.key.iter().zip(key).enumerate();
+                cells.all(
+                    |(at, (own, other))| if at == *place { start == other } else { own == other },
+                )
+            })
+        };
+        if !is_of_group {
+            return Ok(None);
+        }
+        measure.map_or(Ok(Some(Cell::NULL)), |measure| self.aggregates.gives(measure, scope))
+    }
+
+    fn add(&mut self, sign: i64, row: &[Cell], table: &mut Table, dictionary: &Dictionary) {
+        for window in 0..self.windows.1.len().max(1) {
+            if let Some(start) = self.windows.1.get(window) {
+                self.key[self.windows.0] = *start;
+            }
+            let slot = table.slot(&self.key);
+            self.note(slot, if sign < 0 { -1 } else { 1 });
+            self.aggregates.add(slot, sign, row, dictionary);
+        }
+    }
+
+    fn note(&mut self, slot: Slot, sign: i32) {
+        let tally = &mut self.tallies.get_mut(slot as usize)[0];
+        tally.rows = tally.rows.wrapping_add_signed(sign);
+        if !core::mem::replace(&mut tally.is_changed, true) {
+            self.changed.push(slot);
+        }
+    }
+
+    /// Returns the next changed group. Each is returned once.
+    pub(super) fn next_changed(&mut self) -> Option<Slot> {
+        let slot = self.changed.pop()?;
+        self.tallies.get_mut(slot as usize)[0].is_changed = false;
+        Some(slot)
+    }
+
+    /// Returns the number of rows of a group.
+    pub(super) fn size(&self, slot: Slot) -> u32 {
+        self.tallies.get(slot as usize).map_or(0, |tally| tally[0].rows)
+    }
+
+    /// Writes the group's keys and aggregates to `row`. Returns true if the group is in the result.
+    pub(super) fn result(
+        &self,
+        slot: Slot,
+        table: &Table,
+        dictionary: &mut Dictionary,
+        row: &mut Vec<Cell>,
+    ) -> Result<bool, EvaluateError> {
+        let rows = self.size(slot);
+        if rows == 0 && !self.keys.is_empty() {
+            return Ok(false);
+        }
+        row.clear();
+        row.extend_from_slice(&table.key(slot)[self.prefix.len()..][..self.keys.len()]);
+        self.aggregates.results(slot, rows.into(), dictionary, row)?;
+        passes(self.having.as_ref(), "HAVING", &mut RowScope { row, dictionary })
+    }
+}
+
+/// Adds the starts of all windows that a time lies in. For NULL that is NULL.
+#[inline(never)]
+fn windows(
+    hop: Function,
+    time: Option<StepTime>,
+    dictionary: &mut Dictionary,
+    starts: &mut Vec<Cell>,
+) -> Result<(), EvaluateError> {
+    let Function::Hop { slide, size } = hop else { return Ok(()) };
+    let Some(time) = time else {
+        starts.push(Cell::NULL);
+        return Ok(());
+    };
+    let mut start = slide.start(time.micros);
+    while time.micros < start.saturating_add(size.micros()) {
+        starts.push(time.window(start, hop)?.cell(dictionary));
+        start -= slide.micros();
+    }
+    Ok(())
+}

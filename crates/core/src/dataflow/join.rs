@@ -1,0 +1,295 @@
+//! Joins: pairs of rows from two sides, found by the cells that must be equal.
+
+mod pairing;
+mod ranges;
+mod side;
+mod stale;
+
+use alloc::vec::Vec;
+
+use super::delta_batch::{Stream, StreamChange};
+use super::{BATCH, QueryContext};
+use crate::cell::{Cell, Dictionary};
+use crate::pages::Pages;
+use crate::table::Slot;
+pub(super) use pairing::JoinParts;
+use pairing::{Half, Pairing};
+pub(super) use ranges::Bounds;
+pub(super) use side::SideParts;
+use side::{Meeting, Side, SideState};
+
+/// An inner, left, right or full join. It keeps both sides, each with an index of the cells that must be equal.
+/// So a change on one side finds its partners without looking at other rows.
+#[derive(Debug, Clone)]
+pub(super) struct Join {
+    left: Side,
+    right: Side,
+    pairing: Pairing,
+    /// For a left join, the number of partners of each left row.
+    partners: Option<Pages<u32>>,
+    /// For a right join, the number of partners of each right row.
+    right_partners: Option<Pages<u32>>,
+    /// The number of pairs with equal join values and ranges that meet, whatever the rest of the
+    /// condition says.
+    pub(super) pairs: u64,
+    key_order: Vec<usize>,
+    meetings: Vec<Meeting>,
+}
+
+/// The state of a join that depends on the rows of its sides.
+#[derive(Debug, Clone)]
+pub(super) struct JoinState {
+    left: SideState,
+    right: SideState,
+    partners: Option<Pages<u32>>,
+    right_partners: Option<Pages<u32>>,
+    pairs: u64,
+}
+
+impl JoinState {
+    pub(super) fn share(&mut self, other: &Self) {
+        self.left.share(&other.left);
+        self.right.share(&other.right);
+        if let (Some(partners), Some(other)) = (&mut self.partners, &other.partners) {
+            partners.share(other);
+        }
+        if let (Some(partners), Some(other)) = (&mut self.right_partners, &other.right_partners) {
+            partners.share(other);
+        }
+    }
+}
+
+impl Join {
+    pub(super) fn new(parts: JoinParts) -> Self {
+        let [left, right] = parts.sides.map(Side::new);
+        Self {
+            left,
+            right,
+            pairing: Pairing::new(parts.residual, parts.is_last, parts.stage),
+            partners: parts.is_left.then(|| Pages::new(1)),
+            right_partners: parts.is_right.then(|| Pages::new(1)),
+            pairs: 0,
+            key_order: parts.key_order,
+            meetings: Vec::new(),
+        }
+    }
+
+    pub(super) fn checkpoint(&self) -> JoinState {
+        let (left, right) = (self.left.checkpoint(), self.right.checkpoint());
+        JoinState {
+            left,
+            right,
+            partners: self.partners.clone(),
+            right_partners: self.right_partners.clone(),
+            pairs: self.pairs,
+        }
+    }
+
+    pub(super) fn restore(&mut self, kept: &JoinState) {
+        self.left.restore(&kept.left);
+        self.right.restore(&kept.right);
+        self.partners.clone_from(&kept.partners);
+        self.right_partners.clone_from(&kept.right_partners);
+        self.pairs = kept.pairs;
+    }
+
+    /// Returns the memory of both sides and of the numbers of pairs, roughly, in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        self.left.bytes() + self.right.bytes() + self.pairing.bytes()
+    }
+
+    /// Increases the numbers of the stages under which errors are noted.
+    pub(super) fn shift_stages(&mut self, by: u16) {
+        self.pairing.stage += by;
+    }
+
+    /// Returns the cells that follow the key of a right row. In a full join, the mark tells a right
+    /// row without a partner from a left one, even if both keys are NULL.
+    pub(super) const fn mark(&self) -> &'static [Cell] {
+        if self.right_partners.is_some() { &[Cell::TRUE] } else { &[] }
+    }
+
+    /// Returns an empty stream for the changes of pairs.
+    pub(super) fn stream(&self) -> Stream {
+        let (left, right) = (&self.left, &self.right);
+        Stream::new(left.key_width + right.key_width, left.width + right.width)
+    }
+
+    /// Takes in changes of the left side from the index `next` on, and adds the changes of pairs to
+    /// `out`. It stops once a batch of pairs is compared, so that `out` stays small.
+    pub(super) fn change_left(
+        &mut self,
+        (changes, next): (&Stream, &mut usize),
+        out: &mut Stream,
+        context: &mut QueryContext<'_>,
+    ) {
+        let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
+            self;
+        let end = context.work + BATCH as u64;
+        for change in changes.iter_from(*next) {
+            if end <= context.work {
+                break;
+            }
+            *next += 1;
+            left.arrive(change, pairing.stage, context);
+            if left.is_idle(change.slot) {
+                left.settle(change, context.dictionary);
+                continue;
+            }
+            let alone = Half { key: change.key, after: None, ..left.standing(change.slot) };
+            let had = partners
+                .as_mut()
+                .map(|partners| core::mem::take(&mut partners.get_mut(change.slot as usize)[0]));
+            let was_alone = had == Some(0) && alone.before.is_some();
+            if was_alone {
+                pairing.tell_alone(alone, right, out);
+            }
+            let mut count = 0;
+            left.meet((change.slot, partners.is_some()), right, meetings, context);
+            for meeting in &*meetings {
+                let (half, partner) =
+                    (left.half(change, *meeting), right.standing(meeting.partner));
+                *pairs = pairs.wrapping_add_signed(half.growth());
+                let verdicts = pairing.judge(half, partner, context);
+                if let Some(all) = right_partners {
+                    let count = &mut all.get_mut(partner.slot as usize)[0];
+                    let had = *count;
+                    *count = had + u32::from(verdicts.1.counts()) - u32::from(verdicts.0.counts());
+                    if had == 0 && *count > 0 {
+                        pairing.tell_right_alone(left, Half { after: None, ..partner }, out);
+                    }
+                    pairing.tell(half, partner, verdicts, out);
+                    if had > 0 && *count == 0 {
+                        pairing.tell_right_alone(left, Half { before: None, ..partner }, out);
+                    }
+                } else {
+                    pairing.tell(half, partner, verdicts, out);
+                }
+                count += u32::from(verdicts.1.counts());
+            }
+            if let Some(partners) = partners {
+                partners.get_mut(change.slot as usize)[0] = count;
+                let after = left.arriving(change);
+                if count == 0 && after.is_some() {
+                    if was_alone {
+                        out.pop();
+                    }
+                    let before = alone.before.filter(|_| was_alone);
+                    pairing.tell_alone(Half { before, after, ..alone }, right, out);
+                }
+            }
+            left.settle(change, context.dictionary);
+        }
+        out.arrange_keys(key_order);
+    }
+
+    /// Calls `see` with each pair, and with each row that stays without a partner, as new.
+    pub(super) fn all(
+        &mut self,
+        see: &mut dyn FnMut(StreamChange<'_>, &mut Dictionary),
+        context: &mut QueryContext<'_>,
+    ) {
+        let out = &mut self.stream();
+        let Self { left, right, pairing, partners, right_partners, key_order, meetings, .. } = self;
+        for slot in 0..left.slots() {
+            let new = Half { before: None, ..left.standing(slot) };
+            if new.after.is_none() {
+                continue;
+            }
+            let mut count = 0;
+            meetings.clear();
+            left.search((slot, false, true), right, meetings, context);
+            for meeting in &*meetings {
+                let partner = right.standing(meeting.partner);
+                let verdicts = pairing.judge(new, partner, context);
+                pairing.tell(new, partner, verdicts, out);
+                count += u32::from(verdicts.1.counts());
+            }
+            if count == 0 && partners.is_some() {
+                pairing.tell_alone(new, right, out);
+            }
+            out.arrange_keys(key_order);
+            out.iter_from(0).for_each(|change| see(change, context.dictionary));
+            out.clear();
+        }
+        for (slot, count) in (0..).zip(right_partners.iter().flat_map(Pages::rows)) {
+            if count[0] == 0 {
+                pairing.tell_right_alone(left, Half { before: None, ..right.standing(slot) }, out);
+                out.iter_from(0).for_each(|change| see(change, context.dictionary));
+                out.clear();
+            }
+        }
+    }
+
+    /// Takes in changes of the right side, like [`Join::change_left`].
+    pub(super) fn change_right(
+        &mut self,
+        (changes, next): (&Stream, &mut usize),
+        out: &mut Stream,
+        context: &mut QueryContext<'_>,
+    ) {
+        let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
+            self;
+        let end = context.work + BATCH as u64;
+        for change in changes.iter_from(*next) {
+            if end <= context.work {
+                break;
+            }
+            *next += 1;
+            right.arrive(change, pairing.stage + 1, context);
+            if !right.is_idle(change.slot) {
+                let own =
+                    right_partners.as_mut().map(|all| &mut all.get_mut(change.slot as usize)[0]);
+                let (alone, mut found) =
+                    (Half { key: change.key, ..right.standing(change.slot) }, 0);
+                if own.as_deref() == Some(&0) {
+                    pairing.tell_right_alone(left, Half { after: None, ..alone }, out);
+                }
+                right.meet((change.slot, own.is_some()), left, meetings, context);
+                for meeting in &*meetings {
+                    let (half, partner) =
+                        (right.half(change, *meeting), left.standing(meeting.partner));
+                    *pairs = pairs.wrapping_add_signed(half.growth());
+                    let verdicts = pairing.judge(partner, half, context);
+                    let (was, is) = (verdicts.0.counts(), verdicts.1.counts());
+                    found += u32::from(is);
+                    let mut count =
+                        partners.as_mut().map(|all| &mut all.get_mut(partner.slot as usize)[0]);
+                    // A pair may have the same key as the left row alone, which has to be removed
+                    // first.
+                    if let Some(count) = &mut count
+                        && !was
+                        && is
+                    {
+                        if **count == 0 {
+                            let gone = Half { after: None, ..partner };
+                            pairing.tell_alone(gone, right, out);
+                        }
+                        **count += 1;
+                    }
+                    pairing.tell(partner, half, verdicts, out);
+                    if let Some(count) = count
+                        && was
+                        && !is
+                    {
+                        *count -= 1;
+                        if *count == 0 {
+                            let back = Half { before: None, ..partner };
+                            pairing.tell_alone(back, right, out);
+                        }
+                    }
+                }
+                if let Some(own) = own {
+                    *own = found;
+                    let after = right.arriving(change).filter(|_| found == 0);
+                    pairing.tell_right_alone(left, Half { before: None, after, ..alone }, out);
+                }
+            }
+            right.settle(change, context.dictionary);
+        }
+        out.arrange_keys(key_order);
+    }
+}
+
+/// The missing other row of a row without a partner.
+const NO_PARTNER: Slot = Slot::MAX;

@@ -1,0 +1,97 @@
+//! A window function, and the data with which its values are computed anew.
+
+use alloc::collections::BTreeSet;
+
+use super::values::OverValues;
+use crate::cell::{Cell, Dictionary};
+use crate::dataflow::aggregate::Sum;
+use crate::dataflow::top_k::{Ground, ResultCells, Top};
+use crate::sql::{Aggregation, EvaluateError, Frame, OverFunction};
+use crate::table::{Slot, Table};
+
+/// A window function.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::dataflow) struct OverColumn {
+    pub(in crate::dataflow) function: OverFunction,
+    /// The column of the row that it reads.
+    pub(in crate::dataflow) argument: Option<usize>,
+    pub(in crate::dataflow) frame: Frame,
+    /// Its number among all window functions of the query.
+    pub(in crate::dataflow) number: usize,
+    /// The column of the result that is its value and nothing else.
+    pub(in crate::dataflow) column: Option<usize>,
+    /// The highest rank that is read. Rows beyond it are hidden, and all have the next rank.
+    pub(in crate::dataflow) most: i64,
+}
+
+impl OverColumn {
+    /// Returns the number of rows before a row that its value depends on, or negated those after it.
+    /// Returns `None` if it depends on all rows from the start of the partition.
+    pub(super) fn reach(&self) -> Option<i64> {
+        match (self.function, self.frame) {
+            (OverFunction::Lag(rows), _) => Some(rows),
+            (_, Frame::Rows(rows)) if self.fineness().is_none() => i64::try_from(rows).ok(),
+            _ => None,
+        }
+    }
+
+    /// Returns a number if it is a rank. In no row is a finer rank lower than a coarser one.
+    pub(super) const fn fineness(&self) -> Option<u8> {
+        match self.function {
+            OverFunction::DenseRank => Some(0),
+            OverFunction::Rank => Some(1),
+            OverFunction::RowNumber => Some(2),
+            _ => None,
+        }
+    }
+
+    /// Returns true if a row with these values of all functions is beyond the highest rank.
+    pub(super) fn hides(&self, values: &[Cell]) -> bool {
+        values[self.number].small_integer().is_some_and(|rank| rank > self.most)
+    }
+
+    /// Returns the memory that it takes for each row, in bytes.
+    pub(super) fn row_bytes(&self) -> usize {
+        let sums = matches!(self.function, OverFunction::Aggregate(aggregate)
+            if !matches!(aggregate, Aggregation::Min | Aggregation::Max));
+        2 * size_of::<Cell>() + if sums && self.reach().is_none() { size_of::<Sum>() } else { 0 }
+    }
+}
+
+/// The computation of one function after some changes.
+pub(super) struct Pass<'a> {
+    pub(super) function: &'a OverColumn,
+    pub(super) order: &'a Top,
+    pub(super) rows: &'a ResultCells,
+    pub(super) table: &'a Table,
+    pub(super) dictionary: &'a mut Dictionary,
+    pub(super) values: &'a mut OverValues,
+    /// The rows with other values.
+    pub(super) touched: &'a mut BTreeSet<Slot>,
+    /// Each row that is read or written counts as 1.
+    pub(super) work: &'a mut u64,
+}
+
+impl Pass<'_> {
+    pub(super) fn ground(&self) -> Ground<'_> {
+        Ground { rows: self.rows, table: self.table, dictionary: self.dictionary }
+    }
+
+    /// Returns the value that the function reads in a row. `COUNT(*)` counts each row.
+    pub(super) fn argument(&mut self, slot: Slot) -> Cell {
+        *self.work += 1;
+        let read = self.function.argument.zip(self.rows.get(slot));
+        read.map_or(Cell::TRUE, |(column, row)| row[column])
+    }
+
+    /// Sets the value in a row. Returns true if it changed.
+    #[inline(never)]
+    pub(super) fn set(&mut self, slot: Slot, value: Result<Cell, EvaluateError>) -> bool {
+        *self.work += 1;
+        let differs = self.values.set(slot, self.function.number, value);
+        if differs {
+            self.touched.insert(slot);
+        }
+        differs
+    }
+}
