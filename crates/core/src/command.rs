@@ -4,14 +4,14 @@ pub(crate) mod aggregate;
 mod cached;
 mod context;
 mod decider;
-mod desk;
+mod dispatcher;
 mod fingerprint;
 mod local;
 mod middleware;
-mod needs;
 mod outbox;
 mod past;
 mod reason;
+mod required_fields;
 mod row_reads;
 mod store;
 #[cfg(test)]
@@ -24,25 +24,25 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::json::JsonError;
+use crate::encoding::json::JsonError;
 use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Position, Timestamp};
 
 use crate::log::receipt::Receipts;
-use desk::Desk;
+use dispatcher::Desk;
 
-pub use crate::engine::lookup_result::{FoundRow, LookupError, RowAnswer};
-pub use crate::engine::range::RowRange;
+pub use crate::engine::query::lookup_result::{FoundRow, LookupError, RowAnswer};
+pub use crate::engine::query::row_range::RowRange;
 pub use crate::log::message::{Fields, Message, MessageError, ObjectWriter};
 pub use crate::log::receipt::{Outcome, Receipt};
 pub use aggregate::{Aggregate, Decided};
 pub use context::{Context, Envelope};
 pub use decider::{AnyDecider, Decider, Decision, DecisionAcross, Draft, StreamDraft};
 pub use middleware::{Middleware, Next};
-pub use needs::Need;
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
 pub use reason::RejectionReason;
+pub use required_fields::Need;
 pub use store::{EventStore, StoreError};
 
 /// The longest idempotency key, in bytes.

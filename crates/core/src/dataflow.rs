@@ -24,9 +24,9 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr, Nesting, Scope};
 use crate::table::{ChangedRow, Slot, Table};
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Key, OverBudget};
 pub(crate) use bind::{SourceShape, bind, sources};
 use budget_meter::Meter;

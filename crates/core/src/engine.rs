@@ -1,53 +1,13 @@
 //! The engine: the event log, its views and the playhead.
 
-mod absent;
-mod append;
-mod basis;
-mod build;
-mod capsule;
-mod changeover;
-mod checkpoint;
-mod chronology;
-mod corrections;
-mod deferred;
 mod define;
-mod deriving;
-mod diff;
-mod doubt;
-mod excursion;
-mod expressions;
-mod failing;
+mod diagnostics;
 mod fold;
-mod fork;
-mod forks;
-mod halves;
-mod history;
-mod image;
-mod intake;
-mod interpreter;
-mod kinds;
-mod late;
-mod lookup;
-pub(crate) mod lookup_result;
+mod ingest;
 mod memory;
-mod nesting;
-mod quarantine;
-pub(crate) mod range;
-mod read;
-mod reading;
-mod retaining;
-mod search;
+pub(crate) mod query;
 mod snapshot;
-mod stale;
-mod stored;
-mod successor;
-mod timeline;
-mod trial;
-mod unmatched;
-mod view;
-mod warning;
-mod why;
-mod window;
+mod time_travel;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -55,51 +15,51 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::budget::ViewBudget;
-use crate::cell::Dictionary;
 use crate::dataflow::Query;
 use crate::projection::{
     AnyProjector, BatchProjector, Declared, EventBatch, Paths, Scratch, StreamCells,
 };
-use crate::reading::{Index, ReferenceCache};
+use crate::query::{Index, ReferenceCache};
 use crate::table::{CellChange, Table};
 use crate::upcast::{Coded, Upcasters};
+use crate::value::cell::Dictionary;
 use crate::{
     DefineError, Definitions, Digest, IndexDefinition, Limits, Log, Notice, OverBudget, Position,
     Projector,
 };
-pub use basis::Basis;
-use build::Build;
-pub use build::{Progress, Rehearsal};
-pub use capsule::{Capsule, CapsuleError, Divergence};
-pub use changeover::Changeover;
-use checkpoint::Checkpoints;
-use deferred::DeferredPast;
-pub use diff::Diff;
-pub use doubt::Doubt;
-pub use fork::{CompareError, Edit, ForkError};
-pub use forks::{Fork, ForkPlan, Forks};
-pub use halves::{LogEnd, LogHalf, ViewsHalf};
-pub use history::{RowHistory, Written};
-pub use image::{ImageReader, ImageWriter};
-pub use intake::Intake;
-use interpreter::{INTERPRETER, Interpreter};
-use kinds::Kinds;
-pub use late::{InsertError, Inserted};
-pub use lookup::RangeScan;
+use define::build::Build;
+pub use define::build::{Progress, Rehearsal};
+pub use define::dependencies::Basis;
+pub use diagnostics::doubt::Doubt;
+pub use diagnostics::stale::StreamReader;
+pub use diagnostics::unmatched_names::Unmatched;
+pub use diagnostics::warning::{Concern, Warning};
+use fold::event_types::Kinds;
+use fold::interpreter::{INTERPRETER, Interpreter};
+use fold::quarantine::Quarantine;
+pub use fold::quarantine::Quarantined;
+use fold::retention::Retaining;
+pub use fold::trial::{Breakage, Trial};
+pub use ingest::counters::Intake;
+pub use ingest::late_events::{InsertError, Inserted};
+pub use ingest::stages::{LogEnd, LogHalf, ViewsHalf};
+pub use memory::swap_diff::Changeover;
 pub use memory::{Checkpointed, Memory};
-use quarantine::Quarantine;
-pub use quarantine::Quarantined;
-use reading::{CopiedShape, StaleCache, Subscriptions};
-pub use reading::{ListEdit, ListUpdate, LiveList, Scan, ScanStep};
-use retaining::Retaining;
+pub use query::lookup::RangeScan;
+pub use query::view::View;
+use query::{CopiedShape, StaleCache, Subscriptions};
+pub use query::{ListEdit, ListUpdate, LiveList, Scan, ScanStep};
 pub use snapshot::RestoreError;
-pub use stale::StreamReader;
-use timeline::Timeline;
-pub use trial::{Breakage, Trial};
-pub use unmatched::Unmatched;
-pub use view::View;
-pub use warning::{Concern, Warning};
-pub use why::{Cause, Contribution, SourceRow, Why, WhyError};
+pub use snapshot::capsule::{Capsule, CapsuleError, Divergence};
+pub use snapshot::table_dump::{ImageReader, ImageWriter};
+use time_travel::checkpoint::Checkpoints;
+use time_travel::deferred_past::DeferredPast;
+pub use time_travel::diff::Diff;
+pub use time_travel::fork::{CompareError, Edit, ForkError};
+pub use time_travel::fork_tree::{Fork, ForkPlan, Forks};
+pub use time_travel::row_history::{RowHistory, Written};
+use time_travel::timeline::Timeline;
+pub use time_travel::why::{Cause, Contribution, SourceRow, Why, WhyError};
 
 /// An event log and the views over it, which can be moved to any position.
 ///
@@ -165,7 +125,7 @@ pub struct Engine {
     timeline: Timeline,
     /// The views that are being built, if there are any.
     building: Option<Box<Build>>,
-    awaited: Option<Box<successor::Awaited>>,
+    awaited: Option<Box<memory::successor::Awaited>>,
     /// The reason why the last build was given up, if it was.
     build_error: Option<DefineError>,
     /// The previous definition of the views, with the tables that the current views did not take
@@ -194,7 +154,7 @@ struct Program {
 
 /// The views of one set of definitions.
 #[derive(Debug, Clone, Default)]
-struct Views {
+pub(crate) struct Views {
     /// Tells these views from others, whose cells and slots mean something else.
     identity: Rc<()>,
     all: Vec<ViewState>,
@@ -233,7 +193,7 @@ struct Views {
 }
 
 #[derive(Debug, Clone)]
-struct ViewState {
+pub(crate) struct ViewState {
     name: String,
     key_columns: usize,
     table: Table,

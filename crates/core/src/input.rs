@@ -5,16 +5,16 @@
 //! its line, its offset and the reason, and reading goes on with the next one. Nothing here opens a
 //! file: callers pass in the bytes, already unpacked.
 
-mod ahead;
 mod batch;
-mod column;
 mod csv;
+mod csv_columns;
+mod csv_table;
+mod detect;
+mod embedded_json;
 mod encoding;
 mod event_stream;
-mod form;
-mod frame;
-mod framed;
-mod guess;
+mod framing;
+mod lookahead;
 mod mapping;
 mod notice;
 mod otlp;
@@ -22,7 +22,7 @@ mod payload;
 mod refusal;
 mod sampled;
 mod standard;
-mod table;
+mod suggest_mapping;
 mod times;
 
 use alloc::borrow::Cow;
@@ -31,13 +31,14 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::Limits;
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::log::{EnvelopePaths, Record, input_with};
+use csv_table::{CsvTable, Line};
+use detect::Form;
+use embedded_json::RECORD_SEPARATOR;
 pub use encoding::text_of;
 use event_stream::PendingMessage;
-use form::Form;
-use frame::{Framer, InputPiece, PieceSink};
-use framed::RECORD_SEPARATOR;
+use framing::{Framer, InputPiece, PieceSink};
 use mapping::Roles;
 pub use mapping::{EventParser, Mapping, MappingError};
 pub(crate) use notice::note;
@@ -46,7 +47,6 @@ pub(crate) use refusal::excerpt;
 pub use refusal::{RefuseReason, Refused};
 use sampled::Sampled;
 pub use sampled::sample;
-use table::{CsvTable, Line};
 
 /// The format of an input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -299,7 +299,7 @@ impl Reader {
         }
         if self.format == Format::Csv {
             self.row(place, &text, sink);
-        } else if framed::is_event_line(text.trim_ascii_start()) {
+        } else if embedded_json::is_event_line(text.trim_ascii_start()) {
             self.event_line(place, text.trim_ascii(), sink);
         } else {
             self.json(place, &text, sink);
@@ -348,7 +348,7 @@ impl Reader {
             Some(b'[') if Json::parse(json).is_ok() => {
                 return self.list(place, json, Json::from_checked(json), sink);
             }
-            Some(_) => framed::split_at_object(json),
+            Some(_) => embedded_json::split_at_object(json),
         };
         let Some((before, object)) = found else { return self.object(place, json, sink) };
         sink.remark(place, Remark::TextBefore { text: before.chars().take(100).collect() });
@@ -398,7 +398,7 @@ impl Reader {
             }
         }
         match read {
-            Err(RefuseReason::Json(_)) if framed::split_concatenated(json).is_some() => {
+            Err(RefuseReason::Json(_)) if embedded_json::split_concatenated(json).is_some() => {
                 self.concatenated(place, json, sink);
             }
             Err(RefuseReason::Json(_)) if json.contains("\n{") => {
@@ -416,7 +416,7 @@ impl Reader {
 
     /// Reads objects that follow each other without a line end.
     fn concatenated(&mut self, mut place: InputPlace, mut text: &str, sink: &mut impl Sink) {
-        while let Some((object, rest)) = framed::split_concatenated(text) {
+        while let Some((object, rest)) = embedded_json::split_concatenated(text) {
             self.object(place, object.trim_ascii_end(), sink);
             place = place.after(object);
             text = rest;

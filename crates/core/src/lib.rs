@@ -4,57 +4,44 @@
 extern crate alloc;
 
 mod budget;
-mod cell;
-mod closest;
-mod cold;
+mod collections;
 pub mod command;
 mod dataflow;
-mod decimal;
 mod definition;
-mod digest;
 mod domain;
+mod encoding;
 mod engine;
-mod hashed;
 mod input;
-pub mod json;
-mod letters;
 mod limits;
 mod log;
-mod order;
 #[cfg(feature = "orders")]
 pub mod orders;
-mod pack;
-mod pages;
 mod position;
 mod projection;
-mod reading;
+mod query;
 mod rng;
-mod simd;
-mod sorted;
+mod spill;
 mod sql;
 mod stale;
+mod suggest;
 mod table;
 #[cfg(feature = "testkit")]
 pub mod testkit;
-mod text;
-mod time;
 #[cfg(feature = "serde")]
 pub mod typed;
 mod unwind;
 mod upcast;
 mod value;
-mod version;
 
 pub use budget::{OverBudget, VIEW_BUDGET, ViewSize};
-pub use cold::{ColdError, ColdFile, ColdStorage};
 pub use command::{Command, CommandBus, Decider, DispatchError, EventStore, Outcome};
-pub use decimal::{Decimal, DecimalError};
 pub use definition::{
     Append, Clause, ColumnDefinition, ColumnType, DefineError, DefineProblem, Definitions,
     IndexDefinition, Retain, Split, TableDefinition, Upcaster, UpcasterProblem, ViewDefinition,
 };
-pub use digest::Digest;
 pub use domain::Domain;
+pub use encoding::digest::Digest;
+pub use encoding::json;
 #[doc(hidden)]
 pub use engine::RangeScan;
 pub use engine::{
@@ -74,21 +61,23 @@ pub use log::event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use log::{AppendError, AtTime, Disorder, Gap, Log, OutOfOrder, StoredError, Stretch};
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
-pub use reading::{
+pub use query::{
     Access, Answer, AsOf, Batch, Columns, CursorError, Explain, Found, LeftOut, Read, ReadError,
     Selection, Since, Violation, contains_in_any_case, is_safe_integer, write_csv,
 };
 pub use rng::Rng;
+pub use spill::{ColdError, ColdFile, ColdStorage};
 pub use sql::{
     EvaluateError, Rollup, RollupColumn, RollupKind, SqlError, SqlProblem, quote_name,
     sql_enclosed, sql_literal, sql_name,
 };
 pub use stale::{Stale, StaleRow};
 pub use table::Delta;
-pub(crate) use time::Civil;
-pub use time::zone::{TimeZone, missing_zones};
-pub use time::{
+pub use upcast::{UpcastError, UpcastProblem};
+pub use value::decimal::{Decimal, DecimalError};
+pub(crate) use value::time::Civil;
+pub use value::time::zone::{TimeZone, missing_zones};
+pub use value::time::{
     Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,
 };
-pub use upcast::{UpcastError, UpcastProblem};
 pub use value::{Key, Row, Value};

@@ -13,28 +13,28 @@
 //! which the automaton then learns, and anything that has to be refused or noted.
 
 mod append;
-mod arrange;
 mod automaton;
+mod before_snapshot;
 mod block;
 mod chronology;
-mod duplicates;
-mod earlier;
+mod dedup_window;
+mod deduplication;
 pub(crate) mod event;
+mod eviction;
 mod fields;
 mod ingest;
 mod kinds;
 pub(crate) mod message;
 mod names;
-mod parts;
-mod past;
 mod read;
 pub(crate) mod receipt;
 mod receipts;
-mod seen;
+mod reorder;
 mod segment;
+mod segment_list;
 mod stored;
+mod time_search;
 mod transfer;
-mod window;
 
 use alloc::borrow::Cow;
 use alloc::rc::Rc;
@@ -44,12 +44,11 @@ use alloc::vec::Vec;
 use core::num::NonZeroU32;
 use core::ops::Range;
 
-use crate::cold::{ColdError, ColdStorage};
-use crate::json::JsonError;
-use crate::pages::List;
+use crate::collections::paged::List;
+use crate::encoding::json::JsonError;
+use crate::spill::{ColdError, ColdStorage};
 use crate::{Epoch, Event, Position, Timestamp};
 pub(crate) use append::Unnamed;
-pub(crate) use arrange::EventRun;
 pub(crate) use automaton::{Automaton, EdgeId};
 #[cfg(feature = "serde")]
 pub(crate) use block::text;
@@ -57,24 +56,25 @@ pub(crate) use block::{Block, FieldValue, PackedValue, TextMemo, json};
 use block::{BlockWriter, Layout};
 use chronology::Chronology;
 pub use chronology::OutOfOrder;
+pub(crate) use dedup_window::{EventKey, Seen};
+pub(crate) use eviction::LogImage;
 use fields::Example;
 use ingest::Staging;
 pub(crate) use ingest::{Ingested, RecordOrigin};
 use kinds::RecordKinds;
 pub(crate) use kinds::{EnvelopePaths, KindCode, Role, input_with};
 pub(crate) use names::NameTable;
-use parts::LogPart;
-use past::TimeBlocks;
-pub use past::{AtTime, Disorder};
 pub(crate) use read::EventText;
 use receipt::Receipts;
-pub(crate) use seen::{EventKey, Seen};
+pub(crate) use reorder::EventRun;
 use segment::Entry;
 pub(crate) use segment::Segment;
+use segment_list::LogPart;
 pub use stored::StoredError;
+use time_search::TimeBlocks;
+pub use time_search::{AtTime, Disorder};
 pub use transfer::Stretch;
 pub(crate) use transfer::{LogRemains, Transferred};
-pub(crate) use window::LogImage;
 
 /// The beginning of the name that a node gives an erased stream.
 pub(crate) const ERASED_STREAM: &str = "$erased-";

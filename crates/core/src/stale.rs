@@ -8,7 +8,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::cell::{Cell, Dictionary};
+use crate::value::cell::{Cell, Dictionary};
 use crate::{EvaluateError, Position, Value};
 
 /// The work of a search after which whole views count as stale. A compared row counts as 1.

@@ -1,16 +1,16 @@
 //! Tables: rows by key.
 
-mod aside;
-mod away;
+mod blocked_keys;
 mod changes;
 mod cursor;
 mod digest;
-mod held;
 mod history;
 mod key_order;
+mod quarantine_effects;
 mod recorder;
 mod retention;
 mod slots;
+mod spilled_history;
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -18,16 +18,16 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::ops::Range;
 
-use crate::cell::{Cell, Dictionary};
-use crate::pages::{List, Pages};
+use crate::collections::paged::{List, Pages};
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Key, Position, Row, Value};
-use aside::Aside;
+use blocked_keys::Aside;
 use changes::Changes;
 pub(crate) use cursor::{EventCursor, RowCursor};
 use digest::RowsDigest;
-pub(crate) use held::{Candidates, FROZEN, Held, HeldEffect, HeldKey, LOOSE};
 pub(crate) use history::{CellChange, History};
 use key_order::KeyOrder;
+pub(crate) use quarantine_effects::{Candidates, FROZEN, Held, HeldEffect, HeldKey, LOOSE};
 pub(crate) use recorder::Recorder;
 pub(crate) use retention::{Clock, Moment, Retention};
 use slots::Slots;

@@ -14,12 +14,13 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::cell::{Cell, Dictionary};
-use crate::json::{Json, JsonError};
+use crate::collections::sort;
+use crate::encoding::json::{Json, JsonError};
 use crate::log::event::{EventField, whole};
 use crate::sql::{EvaluateError, Expr, Leaf, Name, PathStep, Scope, SqlError, parse_expr};
 use crate::unwind::catch_panic;
-use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value, order};
+use crate::value::cell::{Cell, Dictionary};
+use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value};
 use recipe::Recipe;
 pub(crate) use recipe::is_corrected;
 
@@ -214,7 +215,7 @@ impl Upcasters {
             &*step.to
         };
         let mut ends: Vec<&str> = firsts.iter().map(end).collect();
-        order::sort(&mut ends, Ord::cmp);
+        sort::sort(&mut ends, Ord::cmp);
         ends.dedup();
         ends
     }

@@ -1,5 +1,11 @@
 //! The values in the rows of views.
 
+pub(crate) mod cell;
+pub(crate) mod collation;
+pub(crate) mod decimal;
+pub(crate) mod interner;
+pub(crate) mod time;
+
 #[cfg(feature = "serde")]
 pub(crate) mod codec;
 
@@ -11,8 +17,8 @@ use core::fmt;
 use core::hash::{Hash, Hasher};
 
 use crate::Decimal;
-use crate::json::Json;
-use crate::time::moment;
+use crate::encoding::json::Json;
+use time::moment;
 
 /// A value of a row. Numbers are exact, never binary floats.
 ///
@@ -259,7 +265,7 @@ impl From<&str> for Value {
 #[cfg(test)]
 mod tests {
     use super::Value;
-    use crate::json::Json;
+    use crate::encoding::json::Json;
     use alloc::vec::Vec;
 
     #[test]

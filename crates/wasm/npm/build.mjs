@@ -45,7 +45,7 @@ function split(module) {
   const gaps = JSON.parse(readFileSync(list)).map((range) => [...range, "seldom"]);
   rmSync(list);
   if (entries.includes("zones.ts")) {
-    const zones = readFileSync(join(import.meta.dirname, "../../core/src/time/zone/zones.txt"));
+    const zones = readFileSync(join(import.meta.dirname, "../../core/src/value/time/zone/zones.txt"));
     const start = module.indexOf(zones);
     if (start < 0) throw new Error("expected the bytes of zones.txt in the module, in one piece");
     gaps.push([start, start + zones.length, "zones"]);

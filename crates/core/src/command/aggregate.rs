@@ -11,7 +11,7 @@ use super::{
     AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
 };
 use crate::Event;
-use crate::json::Json;
+use crate::encoding::json::Json;
 #[cfg(feature = "serde")]
 use crate::log::message::derived;
 #[cfg(feature = "serde")]

@@ -19,7 +19,7 @@ use super::decider::{forward_to_decide_across, read_command};
 use super::{
     AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
 };
-use crate::json::Json;
+use crate::encoding::json::Json;
 #[cfg(feature = "serde")]
 use crate::log::message::derived::{DatumReader, SerdeError};
 use crate::{Event, Position};

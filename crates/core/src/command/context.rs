@@ -11,7 +11,7 @@ use everview_thread::LocalRef;
 
 use super::row_reads::{OTHER_THREAD, Questions};
 use super::{Command, DispatchError, Draft, EventStore, FoundRow, RowRange};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::{Engine, Event, Timestamp, UpcastError, Value};
 
 /// The circumstances in which a command is decided.

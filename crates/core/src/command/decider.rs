@@ -8,7 +8,7 @@ use core::fmt::Display;
 use super::cached::{CachedDecider, TypedRules};
 use super::context::unreadable;
 use super::{Context, DispatchError, Message};
-use crate::json::Json;
+use crate::encoding::json::Json;
 #[cfg(feature = "serde")]
 use crate::log::message::derived;
 #[cfg(feature = "serde")]

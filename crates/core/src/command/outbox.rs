@@ -1,6 +1,6 @@
 //! Commands that are shown before the server has decided them.
 
-mod grounds;
+mod read_set;
 mod rebase;
 
 use alloc::format;
@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use super::store::UserStore;
 use super::{Command, CommandBus, DispatchError, Outcome};
 use crate::{Engine, Position, Timestamp, Upcaster};
-use grounds::{Grounds, RecordingStore, StreamSummary};
+use read_set::{Grounds, RecordingStore, StreamSummary};
 
 /// The commands that a client has sent and that the server has not decided yet. They are also
 /// decided here, ahead of the server, and their events are shown at once: they stand at the end of

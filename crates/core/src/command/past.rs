@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::store::{EventStore, StoreError};
 use super::{Draft, FoundRow, LookupError, RowAnswer, RowRange};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 
 /// A log as it was at a position. Events that are decided on are kept beside the log, which stays

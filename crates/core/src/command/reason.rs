@@ -10,7 +10,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::json::Json;
+use crate::encoding::json::Json;
 
 /// Stands before and after the typed value. JSON cannot contain this character.
 const SEPARATOR: char = '\u{1e}';

@@ -9,7 +9,7 @@ use alloc::{format, vec};
 use core::cell::RefCell;
 
 use super::*;
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::{Engine, Epoch, Event, Log, NewEvent, Position, Timestamp};
 
 /// A glass that holds ten. A command that would make it overflow is rejected.

@@ -13,10 +13,10 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
 use super::{Operand, RowScope};
-use crate::cell::{Cell, Dictionary};
-use crate::pages::Pages;
+use crate::collections::paged::Pages;
 use crate::sql::{Aggregation, EvaluateError, Expr};
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Decimal, Value};
 use collector::{Collected, Collector};
 use multiset::{Bag, CountedValue};

@@ -21,11 +21,11 @@ use super::top_k::{Term, Top};
 use super::window_fn::Overs;
 use super::{Branch, Operand, Query, ResultPlan, Unnest};
 use crate::Value;
-use crate::cell::Dictionary;
 use crate::sql::{
     Expr, FromItem, Leaf, Nesting, PathStep, Reads, Select, SortTerm, SqlError, SqlProblem,
     Statement, first_over,
 };
+use crate::value::cell::Dictionary;
 use join::Joins;
 use names::{Input, SelectNames};
 

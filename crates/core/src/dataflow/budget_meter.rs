@@ -2,8 +2,8 @@
 
 use super::{Branch, Query, QueryContext, QueryOutput, ResultPlan};
 use crate::OverBudget;
-use crate::cell::Cell;
 use crate::table::Table;
+use crate::value::cell::Cell;
 
 /// The bytes of a noted error with its key, roughly.
 const ERROR_BYTES: u64 = 200;

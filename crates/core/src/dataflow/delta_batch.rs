@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use crate::cell::Cell;
 use crate::table::Slot;
+use crate::value::cell::Cell;
 
 /// The change of one row.
 #[derive(Debug, Clone, Copy)]

@@ -6,10 +6,10 @@ use core::cmp::Ordering;
 
 use super::delta_batch::StreamChange;
 use super::{BATCH, Branch, Operand, Query, QueryContext, ResultPlan, RowScope, Unnest};
-use crate::cell::{Cell, Dictionary};
-use crate::order;
+use crate::collections::sort;
 use crate::sql::Expr;
 use crate::table::Table;
+use crate::value::cell::{Cell, Dictionary};
 
 /// A source row, or several joined ones, from which a cell of the result was computed.
 #[derive(Debug, Clone)]
@@ -110,7 +110,7 @@ impl Branch {
             by_amount.then_with(|| compare_keys(&a.key, &b.key, dictionary))
         };
         let keep_first = |parts: &mut Vec<RowAmount>, dictionary: &Dictionary| {
-            order::sort(parts, |a, b| by_place(a, b, dictionary));
+            sort::sort(parts, |a, b| by_place(a, b, dictionary));
             parts.truncate(most);
         };
         let mut parts = Vec::<RowAmount>::new();
@@ -168,7 +168,7 @@ impl Branch {
                 argument.into_iter().for_each(see);
             }
         }
-        crate::order::sort(&mut used, Ord::cmp);
+        crate::collections::sort::sort(&mut used, Ord::cmp);
         used.dedup();
         let is_joined = !self.joins.is_empty();
         let of_source = |((table, reads), place): ((&&Table, &Vec<usize>), &usize)| {

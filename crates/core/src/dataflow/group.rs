@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use super::aggregate::{AggregateState, Aggregates};
 use super::delta_batch::StreamChange;
 use super::{Operand, QueryContext, RowScope, passes};
-use crate::cell::{Cell, Dictionary};
-use crate::pages::Pages;
+use crate::collections::paged::Pages;
 use crate::sql::{EvaluateError, Expr, Function, StepTime};
 use crate::table::{Slot, Table};
+use crate::value::cell::{Cell, Dictionary};
 
 /// The groups of a query.
 #[derive(Debug, Clone)]

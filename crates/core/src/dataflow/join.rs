@@ -9,9 +9,9 @@ use alloc::vec::Vec;
 
 use super::delta_batch::{Stream, StreamChange};
 use super::{BATCH, QueryContext};
-use crate::cell::{Cell, Dictionary};
-use crate::pages::Pages;
+use crate::collections::paged::Pages;
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 pub(super) use pairing::JoinParts;
 use pairing::{Half, Pairing};
 pub(super) use ranges::Bounds;

@@ -7,9 +7,9 @@ use super::top_k::{Ground, ResultCells, Shown, Term, Top, TopState};
 use super::window_fn::{OverState, Overs};
 use super::{Moves, Operand, QueryContext, RowScope};
 use crate::Value;
-use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::{Slot, Table};
+use crate::value::cell::{Cell, Dictionary};
 
 /// The expressions of a result row: its columns, followed by those for sorting and partitioning.
 #[derive(Debug, Clone)]

@@ -9,11 +9,12 @@ use core::mem::take;
 
 use super::group::Group;
 use super::{Branch, EACH, GROUPED, Operand, Query, ResultPlan, RowScope, Unnest, window_fn};
+use crate::collections::sort;
 use crate::log::ERASED_STREAM;
 use crate::sql::{Expr, Function, Operator};
 use crate::stale::{Pattern, StaleSearch, WantedRows, exactly, known, unknown};
 use crate::table::Table;
-use crate::{Stale, StaleRow, Value, order};
+use crate::{Stale, StaleRow, Value};
 
 /// The view of a query, under the name of its definition.
 #[derive(Clone, Copy)]
@@ -245,7 +246,7 @@ impl Group {
         }
         let by_group =
             |a: &StaleRow, b: &StaleRow| a.key.cmp(&b.key).then(a.is_missing.cmp(&b.is_missing));
-        order::sort(&mut members, |a, b| by_group(a, b).then_with(|| a.cells.cmp(&b.cells)));
+        sort::sort(&mut members, |a, b| by_group(a, b).then_with(|| a.cells.cmp(&b.cells)));
         let mut groups = Vec::new();
         for same in members.chunk_by(|a, b| by_group(a, b).is_eq()) {
             let group = &same[0];

@@ -7,10 +7,10 @@ use core::cmp::Ordering;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use crate::cell::{Cell, Dictionary};
-use crate::pages::Pages;
-use crate::sorted::{Sorted, SortedPlace};
+use crate::collections::paged::Pages;
+use crate::collections::sorted_list::{Sorted, SortedPlace};
 use crate::table::{Slot, Table};
+use crate::value::cell::{Cell, Dictionary};
 
 /// A column of a result row to sort by, and the direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use super::delta_batch::StreamChange;
 use super::{Operand, QueryContext, RowScope};
 use crate::Value;
-use crate::cell::Cell;
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::sql::{EvaluateError, Expr, Function, JsonFunction};
+use crate::value::cell::Cell;
 
 /// One of the two SELECTs that the parser makes of a `json_each`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -13,10 +13,10 @@ use alloc::vec::Vec;
 
 use super::top_k::{Ground, ResultCells, RowAt, Top, TopState};
 use super::{CHANGE_WORK, Operand, QueryContext, RowScope};
-use crate::cell::{Cell, Dictionary};
-use crate::order;
+use crate::collections::sort;
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 pub(super) use pass::OverColumn;
 use pass::Pass;
 use values::OverValues;
@@ -176,7 +176,7 @@ impl Overs {
             let (ground, marked) = (Ground { rows, table, dictionary }, &core::mem::take(marked));
             let mut marks: Vec<RowAt> =
                 marked.iter().filter_map(|slot| order.at(*slot, ground)).collect();
-            order::sort(&mut marks, |a, b| a.place.cmp(&b.place));
+            sort::sort(&mut marks, |a, b| a.place.cmp(&b.place));
             for function in functions {
                 let (values, touched) = (&mut self.state, &mut self.touched);
                 let mut pass =

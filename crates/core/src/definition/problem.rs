@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::Append;
-use crate::cold::ColdError;
+use crate::spill::ColdError;
 use crate::sql::{EvaluateError, SqlError};
 use crate::{OverBudget, Position};
 

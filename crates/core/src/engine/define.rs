@@ -1,5 +1,12 @@
 //! Defines the views of an engine.
 
+mod absent_views;
+pub(super) mod backfill;
+pub(super) mod build;
+pub(super) mod dependencies;
+pub(super) mod expressions;
+pub(super) mod nested_columns;
+
 use alloc::borrow::Borrow;
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -11,14 +18,15 @@ use super::{
     AnyProjector, BatchProjector, Engine, Fold, Program, Projector, Quarantine, Registered,
     Retaining, ViewState, Views,
 };
+use crate::collections::sort;
 use crate::projection::Declared;
-use crate::reading::{Index, ReferenceCache};
+use crate::query::{Index, ReferenceCache};
 use crate::sql::{Inner, MAX_COLUMNS, Reads, parse_select, parse_select_over};
 use crate::table::{Retention, Table};
 use crate::upcast::{Coded, Unusable, Upcasters};
 use crate::{
     DefineError, DefineProblem, Definitions, Event, IndexDefinition, SqlError, SqlProblem,
-    ViewDefinition, dataflow, order,
+    ViewDefinition, dataflow,
 };
 
 impl Engine {
@@ -287,7 +295,7 @@ impl Views {
             })
             .collect::<Result<Vec<_>, DefineError>>()?;
         measure_chains(&mut waiting)?;
-        order::sort(&mut waiting, |a, b| a.chain.cmp(&b.chain));
+        sort::sort(&mut waiting, |a, b| a.chain.cmp(&b.chain));
         while !waiting.is_empty() {
             let before = waiting.len();
             let mut still = Vec::new();
@@ -403,8 +411,8 @@ impl Views {
     /// Sorts the views by `rank`, and updates the indexes by which they refer to each other.
     fn list_by(&mut self, rank: impl Fn(&str) -> usize) {
         let ranks: Vec<usize> = self.all.iter().map(|view| rank(view.definition())).collect();
-        let order = order::order(ranks.len(), &mut |a, b| ranks[a].cmp(&ranks[b]));
-        let mut places = order::order(order.len(), &mut |a, b| order[a].cmp(&order[b]));
+        let order = sort::order(ranks.len(), &mut |a, b| ranks[a].cmp(&ranks[b]));
+        let mut places = sort::order(order.len(), &mut |a, b| order[a].cmp(&order[b]));
         for view in &mut self.all {
             if let Fold::Query { sources, .. } = &mut view.fold {
                 for source in sources {
@@ -445,7 +453,7 @@ const LONGEST_CHAIN: usize = 1_000;
 
 /// Sets the length of each view's chain, and returns an error if one is too long.
 fn measure_chains(waiting: &mut [Waiting<'_>]) -> Result<(), DefineError> {
-    let by_name = order::order(waiting.len(), &mut |a, b| waiting[a].name.cmp(waiting[b].name));
+    let by_name = sort::order(waiting.len(), &mut |a, b| waiting[a].name.cmp(waiting[b].name));
     let find = |(name, _): &(String, usize)| {
         let at = by_name.binary_search_by(|index| waiting[*index].name.cmp(name));
         at.ok().map(|at| by_name[at])

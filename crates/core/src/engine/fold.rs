@@ -3,12 +3,18 @@
 //! Rows are folded one by one. Passes over whole columns would save 4 % in WebAssembly, which does
 //! not pay for a second way to fold.
 
+pub(super) mod event_types;
+pub(super) mod interpreter;
+mod over_budget;
+pub(super) mod quarantine;
+pub(super) mod retention;
+pub(super) mod trial;
+
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use super::kinds::EventKind;
-use super::{Fold, Timeline, ViewState, Views, retaining};
-use crate::cell::Dictionary;
+use super::{Fold, Timeline, ViewState, Views};
+use crate::collections::sort;
 use crate::dataflow::QueryOutput;
 use crate::log::Block;
 use crate::projection::{
@@ -16,7 +22,9 @@ use crate::projection::{
     ProjectorInput,
 };
 use crate::table::{Clock, Recorder};
-use crate::{Event, Log, OverBudget, Position, ProjectError, order};
+use crate::value::cell::Dictionary;
+use crate::{Event, Log, OverBudget, Position, ProjectError};
+use event_types::EventKind;
 
 /// An event that a view refused, with the index of the view.
 type Refusal = (Position, usize, ProjectError);
@@ -86,7 +94,7 @@ impl Views {
         refused.retain(|(position, view, _)| {
             !log.is_erased(*position) && self.all[*view].failure.is_none()
         });
-        order::sort(&mut refused, |(a, ..), (b, ..)| a.cmp(b));
+        sort::sort(&mut refused, |(a, ..), (b, ..)| a.cmp(b));
         for (position, index, error) in refused {
             self.hold(index, position, log, block);
             let ViewState { quarantine, name, .. } = &mut self.all[index];
@@ -177,7 +185,7 @@ impl Views {
         let (clauses, event_number) =
             (kinds.clauses(event.kind, index), timeline.event(event.position));
         if table.retention.is_some() {
-            retaining::begin(table, event, clock);
+            retention::begin(table, event, clock);
         }
         changes.clear();
         let mut recorder = Recorder { table, changes };
@@ -194,7 +202,7 @@ impl Views {
             table.history.push(event_number, changes);
         }
         if table.retention.is_some() {
-            retaining::remove_due(table, event_number, changes);
+            retention::remove_due(table, event_number, changes);
         }
         result.err().map(|error| (event.position, index, error))
     }

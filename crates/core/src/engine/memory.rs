@@ -1,8 +1,12 @@
 //! The memory of an engine: how much it is, and how to reduce it.
 
+mod eviction;
+pub(super) mod successor;
+pub(super) mod swap_diff;
+
 use super::{Checkpoints, Engine, Views};
 use crate::Position;
-use crate::cold::{ColdError, ColdStorage};
+use crate::spill::{ColdError, ColdStorage};
 use crate::table::{History, Table};
 
 /// The memory of an engine by purpose, in bytes, spare capacity included. It does not include the

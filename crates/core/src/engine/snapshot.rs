@@ -9,9 +9,12 @@
 //! events. All numbers are little endian. [`packed`] describes the frame around the content.
 
 pub(super) mod blob;
+pub(super) mod capsule;
+pub(super) mod corrections;
 mod outdated;
 pub(super) mod packed;
 mod receipts;
+pub(super) mod table_dump;
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -19,11 +22,11 @@ use core::mem::swap;
 
 use super::{Engine, Fold, Quarantine, Timeline, ViewState, Views};
 use crate::budget::ViewBudget;
-use crate::cell::Cell;
+use crate::collections::sort;
+use crate::encoding::format_version::unread;
 use crate::log::{EventKey, Log, NameTable, Seen};
-use crate::order;
 use crate::table::{Clock, Moment, Retention, Slot};
-use crate::version::unread;
+use crate::value::cell::Cell;
 use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position};
 use blob::{Blob, Writer};
 use packed::Flaw;
@@ -122,7 +125,7 @@ fn write_retention(out: &mut Writer, retention: Option<&Retention>, rows: &[Slot
     let (micros, most) = retention.map_or((None, None), Retention::limits);
     out.option(micros.map(i64::cast_unsigned));
     out.option(most);
-    let by_slot = order::order(rows.len(), &mut |a, b| rows[a].cmp(&rows[b]));
+    let by_slot = sort::order(rows.len(), &mut |a, b| rows[a].cmp(&rows[b]));
     let waiting = retention.into_iter().flat_map(Retention::waiting);
     out.list(waiting, |out, (slot, Moment { position, clock })| {
         let found = by_slot.binary_search_by_key(&slot, |at| rows[*at]);

@@ -1,22 +1,21 @@
 mod batched;
 mod build;
-mod changeover;
+mod eviction;
 mod joins;
-mod kept;
 mod lists;
 mod lookup;
-mod overs;
 mod quarantine;
 mod retention;
+mod round_trip;
 mod stale;
 mod stale_counts;
+mod swap_diff;
 mod values;
-mod window;
+mod window_fns;
 
-use alloc::format;
 use alloc::string::{String, ToString};
-use alloc::vec;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::{Engine, RestoreError};
 use crate::{

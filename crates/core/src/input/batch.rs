@@ -4,9 +4,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Mapping;
-use super::guess::has_type;
 use super::mapping::Roles;
-use crate::json::Json;
+use super::suggest_mapping::has_type;
+use crate::encoding::json::Json;
 use crate::log::Role;
 
 /// The deepest level at which the list is looked for.

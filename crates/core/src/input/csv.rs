@@ -5,8 +5,8 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::RefuseReason;
-use super::column::CsvColumns;
-use crate::json::quote;
+use super::csv_columns::CsvColumns;
+use crate::encoding::json::quote;
 
 /// The header of a CSV file: the names of the fields and the separator.
 #[derive(Debug, Clone)]
@@ -55,7 +55,7 @@ impl Header {
     /// Returns a name that several columns share.
     pub(super) fn repeated_name(&self) -> Option<String> {
         let mut names: Vec<&String> = self.names.iter().filter(|name| !name.is_empty()).collect();
-        crate::order::sort(&mut names, Ord::cmp);
+        crate::collections::sort::sort(&mut names, Ord::cmp);
         names.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0].clone())
     }
 

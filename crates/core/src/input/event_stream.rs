@@ -5,9 +5,9 @@
 
 use alloc::string::String;
 
-use super::frame::BracketDepth;
+use super::framing::BracketDepth;
 use super::{InputPlace, Reader, RefuseReason, Sink};
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 use crate::log::Role;
 
 /// The server-sent event whose lines are being read.

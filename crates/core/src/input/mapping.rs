@@ -10,10 +10,10 @@ use core::ops::Range;
 use super::RefuseReason;
 use super::times::{self, Times};
 use crate::NewEvent;
-use crate::closest::closest;
-use crate::json::{Json, JsonError, Scanned, Scanner};
+use crate::encoding::json::{Json, JsonError, Scanned, Scanner};
 use crate::log::event::DEFAULT_TYPE;
 use crate::log::{EnvelopePaths, Record, Role};
+use crate::suggest::closest;
 
 /// The envelope mapping: for each part of an event, the field of the record that holds it.
 ///

@@ -7,7 +7,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::RefuseReason;
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 
 /// The names of the three nested lists, for each signal.
 const SIGNALS: [[&str; 3]; 2] =

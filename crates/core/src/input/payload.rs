@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::json::{Json, may_hold_json};
+use crate::encoding::json::{Json, may_hold_json};
 
 /// Returns the record with its data replaced by the JSON that a string, base64 or the `data_base64`
 /// of CloudEvents holds. `data` is the range of the data in the record, and empty if there is none.

@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-use crate::json::JsonError;
+use crate::encoding::json::JsonError;
 use crate::{AppendError, TimeProblem, TimestampError};
 
 /// A record that was refused.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::batch::table_in;
 use super::{Format, InputPlace, Mapping, Reader, RefuseReason, Remark, Sink};
 use crate::Limits;
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::log::Record;
 
 /// Returns the first records of an input as JSON texts, to guess a mapping from and to show.

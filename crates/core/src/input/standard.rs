@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{Mapping, Reader, Sampled, Stage};
-use crate::json::Json;
+use crate::encoding::json::Json;
 
 /// The number of bytes of refused records after which the first record is no longer looked for.
 const LOOKED_AT: usize = 1 << 16;

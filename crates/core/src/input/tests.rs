@@ -6,7 +6,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::frame::Framer;
+use super::framing::Framer;
 use super::{Format, InputPlace, Mapping, Reader};
 use crate::{Engine, Limits, Position};
 

@@ -3,12 +3,12 @@
 use alloc::string::String;
 use core::cmp::Ordering;
 
-use super::column::is_missing;
-use super::guess::words;
+use super::csv_columns::is_missing;
+use super::suggest_mapping::words;
 use super::{RefuseReason, Remark};
-use crate::json::Json;
-use crate::time::{
-    DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, number_in, whole, written,
+use crate::encoding::json::Json;
+use crate::value::time::{
+    DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, number_in, parse, whole,
 };
 use crate::{Decimal, TimeFormat, TimeProblem, Timestamp, TimestampError};
 
@@ -106,7 +106,7 @@ impl Timestamp {
     /// ```
     pub fn from_formatted(value: Json<'_>) -> Option<Self> {
         let times = Times::of_single(value);
-        let written = value.as_str().and_then(|text| written::read(text.as_bytes()));
+        let written = value.as_str().and_then(|text| parse::read(text.as_bytes()));
         let has_format = times.format != TimeFormat::default()
             || matches!(written, Some(WrittenTime::Numbers(_)));
         has_format.then(|| times.read(value, String::new).ok()).flatten()
@@ -137,7 +137,7 @@ pub(super) fn is_year_field(name: &str) -> bool {
 }
 
 pub(super) fn is_year(number: Decimal) -> bool {
-    number.to_i64().and_then(|year| written::start_of_month(year, 1)).is_some()
+    number.to_i64().and_then(|year| parse::start_of_month(year, 1)).is_some()
 }
 
 /// Counts of the first times, by how they are written.
@@ -248,7 +248,7 @@ impl SeenTimes {
         if let Some(number) = number_in(text) {
             return self.numbers.add(number);
         }
-        let Some(WrittenTime::Numbers(numbers)) = written::read(text) else {
+        let Some(WrittenTime::Numbers(numbers)) = parse::read(text) else {
             // `01/01/2026` is clear by itself, but does not tell how the next day is written.
             let mut parts = text.split(|byte| b"/-".contains(byte));
             self.either += usize::from(parts.next() == parts.next() && text.len() >= 6);

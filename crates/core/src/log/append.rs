@@ -7,13 +7,13 @@ use alloc::sync::Arc;
 
 use super::automaton::FormatId;
 use super::block::{Block, FieldValue, PackedValue, RecordInput};
-use super::duplicates::id_hash;
+use super::deduplication::id_hash;
 use super::segment::{Entry, OpenSegment};
 use super::{
     AppendError, EventKey, Gap, KindCode, Log, MAX_EVENTS, Record, Role, index_of, sequence_after,
     version_bits,
 };
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 use crate::{Epoch, NewEvent, Position, USER_ATTRIBUTE};
 
 /// The id for a record without one: a text followed by a number.

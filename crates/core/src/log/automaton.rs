@@ -23,10 +23,10 @@ use core::ops::Range;
 
 use super::block::{EnvelopeOffsets, FieldValue, NO_OFFSET};
 use super::{EnvelopePaths, Role};
-use crate::hashed::Hashed;
-use crate::json::{MAX_DEPTH, starts_with};
-use crate::simd::{self, LANES, Lanes};
-use crate::text::hash;
+use crate::collections::hash_index::Hashed;
+use crate::encoding::json::{MAX_DEPTH, starts_with};
+use crate::encoding::simd::{self, LANES, Lanes};
+use crate::value::interner::hash;
 use crate::{TimeFormat, Timestamp};
 
 pub(crate) type EdgeId = u16;

@@ -33,16 +33,15 @@ use core::ops::Range;
 
 use super::Role;
 use super::automaton::{Automaton, EdgeId, FormatId};
-use crate::pages::narrow;
+use crate::collections::paged::narrow;
 use crate::{TimeFormat, Timestamp};
 pub(super) use columns::{put as put_column, take as take_column};
 pub(super) use matcher::RecordInput;
 use texts::TextTable;
 pub(super) use uuid::Uuid;
-pub(super) use value::parse_integer;
-pub(super) use value::read_time;
 use value::{FAR_MOMENT, JSON, LARGE_INTEGER, NEAR_MOMENT, SMALL_INTEGER, TEXT, UUID};
 pub(crate) use value::{FieldValue, PackedValue, TextMemo, json, text};
+pub(super) use value::{parse_integer, read_time};
 pub(super) use writer::{BlockMark, BlockWriter};
 
 /// The most events in a block. It is small in tests, so that short logs have several blocks.

@@ -5,7 +5,8 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::{EventRun, Log, Role};
-use crate::{Position, Timestamp, order};
+use crate::collections::sort;
+use crate::{Position, Timestamp};
 
 /// The state of the check while events are appended.
 #[derive(Debug, Clone, Copy, Default)]
@@ -94,7 +95,7 @@ impl Log {
                 last
             })
             .collect();
-        let mut indices = order::order(times.len(), &mut |a, b| times[a].cmp(&times[b]));
+        let mut indices = sort::order(times.len(), &mut |a, b| times[a].cmp(&times[b]));
         let is_newest_first = times.last() < times.first()
             && times.is_sorted_by(|a, b| b <= a)
             && self.positions().all(|position| self.time(position).is_some());
@@ -131,7 +132,7 @@ impl Log {
         let by_source: Vec<_> =
             by_stream.iter().map(|it| it.map(|it| SequenceNumber { stream: 0, ..it })).collect();
         let mut sorted: Vec<_> = by_source.iter().flatten().collect();
-        order::sort(&mut sorted, Ord::cmp);
+        sort::sort(&mut sorted, Ord::cmp);
         if sorted.windows(2).any(|pair| pair[0] == pair[1]) { by_stream } else { by_source }
     }
 
@@ -163,9 +164,9 @@ struct SequenceNumber {
 /// Sorts the indices of events by their numbers. Only events that count together swap places.
 fn sort_by_sequence(indices: &mut [usize], numbers: &[Option<SequenceNumber>]) {
     let counter = |place: usize| numbers[indices[place]].map(|it| (it.source, it.stream));
-    let places = order::order(indices.len(), &mut |a, b| counter(a).cmp(&counter(b)));
+    let places = sort::order(indices.len(), &mut |a, b| counter(a).cmp(&counter(b)));
     let mut sorted = indices.to_vec();
-    order::sort(&mut sorted, |a, b| numbers[*a].cmp(&numbers[*b]));
+    sort::sort(&mut sorted, |a, b| numbers[*a].cmp(&numbers[*b]));
     for (place, index) in places.into_iter().zip(sorted) {
         indices[place] = index;
     }

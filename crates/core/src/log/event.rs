@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use super::message::Message;
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 use crate::{ColumnType, Epoch, Position, Timestamp};
 
 /// The `CloudEvents` attribute with the name of the key or token whose request caused an event.

@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::automaton::FormatId;
-use super::parts::SegmentLocation;
+use super::segment_list::SegmentLocation;
 use super::{Layout, Log, NameTable, Role, Segment};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::sql::PathStep;
 
 /// The most examples that are read in a search.

@@ -11,12 +11,12 @@ use alloc::vec::Vec;
 use core::hint::black_box;
 
 use super::block::{Block, BlockEvent, EnvelopeValues, FieldValue, RecordInput};
-use super::duplicates::id_hash;
+use super::deduplication::id_hash;
 use super::event::DEFAULT_TYPE;
 use super::segment::OpenSegment;
 use super::{Automaton, Gap, KindCode, Log, MAX_EVENTS, Role, Unnamed};
-use crate::hashed::TOUCHED_TOGETHER;
-use crate::json::may_hold_json;
+use crate::collections::hash_index::TOUCHED_TOGETHER;
+use crate::encoding::json::may_hold_json;
 use crate::{Epoch, Timestamp};
 
 /// Where the next records come from, and how they end.

@@ -8,7 +8,7 @@ use alloc::borrow::{Cow, ToOwned as _};
 use alloc::string::String;
 use core::fmt::Write as _;
 
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 #[cfg(feature = "serde")]
 use derived::{DatumReader, SerdeError};
 

@@ -1,9 +1,9 @@
 //! Names that recur, stored once and counted.
 
 use super::FieldValue;
-use crate::hashed::Hashed;
-use crate::pages::List;
-use crate::text::{Texts, hash};
+use crate::collections::hash_index::Hashed;
+use crate::collections::paged::List;
+use crate::value::interner::{Texts, hash};
 
 /// A table of names, numbered from 0 in the order of their first appearance.
 #[derive(Debug, Clone, Default)]

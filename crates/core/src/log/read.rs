@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use core::ops::Range;
 
 use super::{Automaton, Log, Role};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::{Epoch, Event, Position, Timestamp};
 
 /// The room with which the text of a record begins. Growing to it from nothing would take longer than the writing.

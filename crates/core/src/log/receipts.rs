@@ -5,7 +5,8 @@ use alloc::vec::Vec;
 
 use super::receipt::{Receipt, Receipts};
 use super::{EventRun, Log};
-use crate::{Position, order};
+use crate::Position;
+use crate::collections::sort;
 
 impl Log {
     /// Returns the receipts of the latest commands. The log has all events that they refer to.
@@ -44,7 +45,7 @@ impl Log {
                 (run.after.get(), run.count, next - run.count)
             })
             .collect();
-        order::sort(&mut runs, Ord::cmp);
+        sort::sort(&mut runs, Ord::cmp);
         let moved = |position: Position| {
             if position <= after {
                 return Some(position);

@@ -6,7 +6,7 @@ use core::cell::OnceCell;
 
 use super::EventIndex;
 use super::block::{Block, put_column, take_column};
-use crate::cold::{ColdStorage, Extent};
+use crate::spill::{ColdStorage, Extent};
 
 /// Consecutive events.
 #[derive(Debug, Clone, Default)]

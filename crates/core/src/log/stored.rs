@@ -14,8 +14,8 @@ mod read;
 mod write;
 
 use crate::AppendError;
-use crate::cold::ColdError;
-use crate::version::unread;
+use crate::encoding::format_version::unread;
+use crate::spill::ColdError;
 
 /// The first bytes of all stored events.
 const MAGIC: &[u8; 8] = b"evstored";

@@ -38,7 +38,7 @@ fn an_event_comes_back_as_it_was_given() {
         ("7", "a \"quoted\" stream", Epoch::new(3))
     );
     assert_eq!(found.data.trim(), "{\"x\": [1, 2]}");
-    assert!(crate::json::Json::parse(&found.raw).is_ok());
+    assert!(crate::encoding::json::Json::parse(&found.raw).is_ok());
 }
 
 #[test]

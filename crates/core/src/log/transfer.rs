@@ -9,10 +9,10 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::parts::SegmentLocation;
 use super::segment::{OwnedSegment, Segment};
+use super::segment_list::SegmentLocation;
 use super::{Automaton, Chronology, Layout, Log, NameTable, RecordKinds};
-use crate::hashed::Hashed;
+use crate::collections::hash_index::Hashed;
 
 /// The number of first segments that are never dropped. Most inputs show by then whether they repeat
 /// events or go back in time.

@@ -3,7 +3,7 @@
 use alloc::string::String;
 
 use crate::command::{Fields, Message, MessageError, ObjectWriter};
-use crate::json::Json;
+use crate::encoding::json::Json;
 
 /// A command for an order.
 #[derive(Debug, Clone, PartialEq, Eq)]

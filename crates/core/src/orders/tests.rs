@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::*;
 use crate::command::{CommandBus, Message as _, Outcome};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::testkit::given;
 use crate::{Epoch, Log, NewEvent, Position};
 

@@ -11,11 +11,11 @@ use core::ops::Range;
 
 use super::field::Paths;
 use super::scope::{EventNames, StreamCells};
-use crate::cell::{Cell, Dictionary};
-use crate::json::Json;
+use crate::collections::paged::narrow;
+use crate::encoding::json::Json;
 use crate::log::{Block, EdgeId, EventText, FieldValue, PackedValue, TextMemo, json};
-use crate::pages::narrow;
 use crate::upcast::{Lifted, Upcasters};
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Log, Position, Timestamp, UpcastError, Value};
 
 /// The most events in a batch.

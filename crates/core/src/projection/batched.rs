@@ -8,10 +8,10 @@ use core::fmt;
 
 use super::projector::OTHER_VERSION;
 use super::{DirectProjector, ProjectError};
-use crate::cell::{Cell, Dictionary};
 use crate::table::{CellChange, Recorder, Table};
 use crate::unwind::catch_panic;
 use crate::upcast::{Lifted, unversioned};
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Event, Row, Value};
 
 /// A pure function from events to the rows of a view that takes many events at once. It suits code

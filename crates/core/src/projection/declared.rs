@@ -4,11 +4,11 @@
 mod column;
 mod compile;
 mod flat;
-mod holding;
 mod item;
 mod list;
 mod pending;
 mod plan;
+mod quarantine_effects;
 mod trace;
 
 use alloc::boxed::Box;
@@ -17,15 +17,15 @@ use alloc::vec::Vec;
 
 use super::{EventScope, ProjectError};
 use crate::ColumnType;
-use crate::cell::Cell;
 use crate::sql::{Name, Nesting};
 use crate::table::{Recorder, Table};
+use crate::value::cell::Cell;
 pub(crate) use flat::FlatData;
 use flat::FlatPlan;
-pub(crate) use holding::HeldEvent;
 use item::ArrayItem;
 use pending::PendingRows;
 use plan::{ClauseScope, CompiledClause, Compute, Effect};
+pub(crate) use quarantine_effects::HeldEvent;
 pub(crate) use trace::Traced;
 
 /// A compiled table view.

@@ -4,9 +4,9 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::Value;
-use crate::cell::{Cell, Dictionary};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::sql::{EvaluateError, Name, PathStep};
+use crate::value::cell::{Cell, Dictionary};
 
 /// The paths into the data that views use, as a tree. Each path has a slot.
 #[derive(Debug, Clone, Default)]

@@ -6,13 +6,13 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::{ProjectError, ProjectorInput};
-use crate::cell::{Cell, Dictionary};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::log::message::Message;
 use crate::sql::Nesting;
 use crate::table::Recorder;
 use crate::unwind::catch_panic;
 use crate::upcast::version_among;
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Event, Row, Value};
 
 /// A pure function from typed events to the rows of a view.

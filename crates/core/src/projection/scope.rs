@@ -3,13 +3,13 @@
 use super::batch::{BatchEvent, BatchValues};
 use super::field::{Paths, cell as cell_of, number_error};
 use crate::Log;
-use crate::cell::{Cell, Dictionary};
-use crate::hashed::TOUCHED_TOGETHER;
-use crate::json::Json;
+use crate::collections::hash_index::TOUCHED_TOGETHER;
+use crate::collections::paged::List;
+use crate::encoding::json::Json;
 use crate::log::event::{EventField, whole};
 use crate::log::{EventText, Role};
-use crate::pages::List;
 use crate::sql::{EvaluateError, Name, PathStep};
+use crate::value::cell::{Cell, Dictionary};
 
 /// An event of a batch with its values.
 #[derive(Debug)]

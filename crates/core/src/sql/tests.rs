@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 
 use super::{EvaluateError, Inner, Leaf, Reads, Scope, parse_expr, parse_select};
-use crate::cell::{Cell, Dictionary};
+use crate::value::cell::{Cell, Dictionary};
 
 /// Evaluates an expression and returns the value or the error as a text. `n` is 5, `t` is 'Text',
 /// and every other name is NULL.

@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 
 use super::{Slot, present};
-use crate::cell::Cell;
-use crate::pages::{List, Pages};
+use crate::collections::paged::{List, Pages};
+use crate::value::cell::Cell;
 
 /// Rows by slot, with the cells that they had.
 #[derive(Debug, Clone, Default)]

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use super::history::HistoryCursor;
 use super::{ChangedRow, FrozenRows, Slot, Table, present};
-use crate::cell::Cell;
-use crate::pages::Pages;
+use crate::collections::paged::Pages;
+use crate::value::cell::Cell;
 
 /// Tells the net changes of rows. It shares the memory of the rows that have not changed.
 #[derive(Debug, Clone)]

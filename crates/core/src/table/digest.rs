@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use super::{Changes, is_bulk, present};
 use crate::Digest;
-use crate::cell::{Cell, Dictionary};
-use crate::pages::{List, Pages};
+use crate::collections::paged::{List, Pages};
+use crate::value::cell::{Cell, Dictionary};
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct RowsDigest {

@@ -19,11 +19,11 @@ use foldhash::fast::FixedState;
 use hashbrown::HashSet;
 
 use super::Slot;
-use super::away::{AnyBlock, Away};
-use crate::cell::Cell;
-use crate::cold::ColdStorage;
-use crate::pack::{LENGTH_BYTES, Packed, Unpacker};
-use crate::pages::List;
+use super::spilled_history::{AnyBlock, Away};
+use crate::collections::paged::List;
+use crate::encoding::varint::{LENGTH_BYTES, Packed, Unpacker};
+use crate::spill::ColdStorage;
+use crate::value::cell::Cell;
 pub(super) use cursor::HistoryCursor;
 
 /// The least and the most changes in a block. To read one of them, the changes before it have to be

@@ -6,9 +6,9 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use super::{Slot, Table, is_bulk};
-use crate::cell::Dictionary;
-use crate::order;
-use crate::sorted::Sorted;
+use crate::collections::sort;
+use crate::collections::sorted_list::Sorted;
+use crate::value::cell::Dictionary;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct KeyOrder {
@@ -40,7 +40,7 @@ impl Table {
                 return earlier;
             }
             let mut every: Vec<Slot> = slots(0..count).collect();
-            order::sort(&mut every, |a, b| self.by_key(*a, *b, dictionary));
+            sort::sort(&mut every, |a, b| self.by_key(*a, *b, dictionary));
             every.into_iter().collect()
         });
         let is_there = |slot: &Slot| self.row(*slot).is_some();

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{CellChange, Slot, Table};
-use crate::cell::Cell;
+use crate::value::cell::Cell;
 
 /// Changes rows of one view for one event.
 #[derive(Debug)]

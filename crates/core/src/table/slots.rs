@@ -3,9 +3,9 @@
 use hashbrown::HashTable;
 
 use super::Slot;
-use crate::cell::Cell;
-use crate::hashed::mix;
-use crate::pages::List;
+use crate::collections::hash_index::mix;
+use crate::collections::paged::List;
+use crate::value::cell::Cell;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Slots {
@@ -72,7 +72,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::{ROOM, Slots};
-    use crate::cell::{Cell, Dictionary};
+    use crate::value::cell::{Cell, Dictionary};
 
     #[test]
     fn keys_keep_their_slots_whatever_their_codes_are() {

@@ -3,7 +3,7 @@ use alloc::vec::Vec;
 
 use super::{Table, digest};
 use crate::Rng;
-use crate::cell::{Cell, Dictionary};
+use crate::value::cell::{Cell, Dictionary};
 
 #[test]
 fn digest_and_order_are_right_however_seldom_they_are_read() {

@@ -9,12 +9,13 @@ use serde::de::DeserializeOwned;
 
 use super::field_buffer::FieldBuffer;
 use super::layout::{RowColumn, RowLayout};
-use crate::cell::{Cell, Dictionary};
-use crate::json::{Json, quote};
-use crate::text::is_same;
+use crate::collections::sort;
+use crate::encoding::json::{Json, quote};
+use crate::value::cell::{Cell, Dictionary};
 use crate::value::codec::row_reader::read_row;
 use crate::value::codec::{self, CellEncoding, Datum, FieldSink, NamedDatum, Purpose, SerdeError};
-use crate::{Decimal, ProjectError, Value, order};
+use crate::value::interner::is_same;
+use crate::{Decimal, ProjectError, Value};
 
 impl RowLayout {
     /// Returns the struct of a row, which has a cell for each column of the layout.
@@ -240,7 +241,7 @@ impl CellSink<'_> {
 
     #[cold]
     fn write_rest(mut self) {
-        order::sort(&mut self.rest, Ord::cmp);
+        sort::sort(&mut self.rest, Ord::cmp);
         let object = format!("{{{}}}", self.rest.join(","));
         self.cells[self.cells.len() - 1] = self.dictionary.version(&object);
     }

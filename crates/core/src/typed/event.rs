@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 
 use super::field_buffer::FieldBuffer;
 use crate::command::{Message, MessageError};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::log::message::derived;
 use crate::log::{FieldValue, json, text};
 use crate::projection::ProjectorInput;

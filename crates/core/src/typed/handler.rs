@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use crate::Event;
 use crate::command::aggregate::SOURCE;
 use crate::command::{AnyDecider, Command, Context, Decision, DispatchError, Draft, MessageError};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::log::message::derived;
 use crate::value::codec::{self, DatumReader, SerdeError};
 

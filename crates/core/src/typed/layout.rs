@@ -11,7 +11,7 @@ use core::cell::Cell;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::sql::Nesting;
 use crate::unwind::catch_panic;
 use crate::value::codec::row_reader::REST_COLUMN;

@@ -16,10 +16,10 @@ use super::event::EventData;
 use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
 use super::routes::EventRoutes;
-use crate::cell::{Cell, Dictionary};
 use crate::command::Message;
 use crate::projection::{AnyProjector, DirectProjector, ProjectorInput};
 use crate::sql::Nesting;
+use crate::value::cell::{Cell, Dictionary};
 use crate::value::codec::Purpose;
 use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Rows, Value};
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::command::RejectionReason;
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::log::message::derived;
 
 /// A reason for which rules reject a command. Its sender gets it back from `try_dispatch`, and all others read

@@ -15,12 +15,12 @@ use super::field_buffer::FieldBuffer;
 use super::layout::RowLayout;
 use super::routes::EventRoutes;
 use super::{AsKey, EventContext, RowKey as _, ViewRow};
-use crate::cell::Cell;
 use crate::command::Message;
 use crate::log::message::derived::unsupported_types;
 use crate::projection::{AnyProjector, ProjectorInput};
 use crate::sql::Nesting;
 use crate::table::Slot;
+use crate::value::cell::Cell;
 use crate::value::codec::Purpose;
 use crate::{DefineError, DefineProblem, Domain, Engine, ProjectError, Rows, Value};
 

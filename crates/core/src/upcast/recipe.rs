@@ -7,9 +7,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{Lookup, UpcastProblem, UpcastScope, Wrong, compile, part, wrong};
-use crate::cell::Dictionary;
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 use crate::sql::{EvaluateError, Expr, Function};
+use crate::value::cell::Dictionary;
 use crate::{Event, Split, Upcaster, UpcasterProblem};
 
 /// A compiled declared upcaster. All its expressions see the event as it was before.

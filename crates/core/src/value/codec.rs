@@ -24,7 +24,7 @@ use alloc::string::{String, ToString as _};
 use serde::Serialize;
 
 use crate::Decimal;
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 pub use de::DatumReader;
 pub use error::SerdeError;
 pub(crate) use error::{ErrorKind, Requested};

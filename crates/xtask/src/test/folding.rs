@@ -23,7 +23,7 @@ const SOURCES: [&str; 8] = [
 
 /// The parts of the core that fold no table view, by a part of their paths.
 const LEFT_OUT: [&str; 6] =
-    ["/tests", "src/command", "src/engine/reading", "src/orders", "src/query", "src/reading"];
+    ["/tests", "src/command", "src/dataflow", "src/engine/query", "src/orders", "src/query"];
 
 #[test]
 fn the_code_that_snapshots_depend_on_has_not_changed_unnoticed() {

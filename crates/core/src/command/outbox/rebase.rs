@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use super::grounds::{RecordingStore, RowLookup, StreamSummary};
+use super::read_set::{RecordingStore, RowLookup, StreamSummary};
 use super::{Outbox, Pending, PendingEntry};
 use crate::command::store::UserStore;
 use crate::{CommandBus, Digest, Engine, Outcome};

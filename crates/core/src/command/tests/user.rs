@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use crate::command::{
     AnyDecider, Command, CommandBus, Context, Decision, DispatchError, Draft, Outbox, Outcome,
 };
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::orders::{OrderStream, Orders};
 use crate::{
     Clause, Definitions, Engine, Event, Position, TableDefinition, Timestamp, Value, ViewDefinition,

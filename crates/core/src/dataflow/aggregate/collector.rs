@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 use super::list::ListEntries;
 use super::multiset::{Bag, CountedValue};
 use super::{part, percentile, variance};
-use crate::cell::{Cell, Dictionary};
+use crate::collections::paged::Pages;
 use crate::dataflow::{Operand, RowScope};
-use crate::pages::Pages;
 use crate::sql::{Aggregation, Choice, EvaluateError, Expr, Function, JsonFunction, ListForm};
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 
 #[derive(Debug, Clone)]
 pub(super) struct Collector {

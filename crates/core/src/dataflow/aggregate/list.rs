@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::multiset::Bag;
-use crate::cell::{Cell, Dictionary};
-use crate::json::quote;
+use crate::encoding::json::quote;
 use crate::sql::{EvaluateError, ListAggregate, ListForm, fits};
 use crate::table::{Slot, Table};
+use crate::value::cell::{Cell, Dictionary};
 
 /// A number for each entry that a list ever had. Its bag has these numbers.
 #[derive(Debug, Clone, Default)]

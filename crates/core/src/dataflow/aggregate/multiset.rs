@@ -2,9 +2,9 @@
 
 use core::cmp::Ordering;
 
-use crate::cell::{Cell, Dictionary};
-use crate::sorted::{Sorted, SortedPlace};
+use crate::collections::sorted_list::{Sorted, SortedPlace};
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 
 pub(super) type Bag = Sorted<CountedValue>;
 

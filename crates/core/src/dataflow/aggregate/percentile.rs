@@ -3,9 +3,9 @@
 
 use super::collector::Collected;
 use super::multiset::compare;
-use crate::cell::{Cell, Dictionary};
 use crate::sql::{Choice, Percentile};
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 use crate::{Decimal, Value};
 
 /// The totals of a group: the number of its values, and of those below the mark.

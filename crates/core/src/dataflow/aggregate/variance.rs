@@ -6,9 +6,9 @@ use alloc::string::String;
 
 use super::collector::Collected;
 use crate::Value;
-use crate::cell::{Cell, Dictionary};
 use crate::sql::Spread;
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 
 /// An integer modulo 2^384, the least part first.
 ///

@@ -4,10 +4,10 @@ use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::cell::Cell;
 use crate::dataflow::Operand;
 use crate::dataflow::join::Bounds;
 use crate::sql::{Expr, Function, Operator};
+use crate::value::cell::Cell;
 
 /// The most operands of one `AND` that are compared with others.
 const MAX_COMPARED: usize = 64;

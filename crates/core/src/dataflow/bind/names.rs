@@ -6,13 +6,13 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::Value;
-use crate::cell::Dictionary;
 use crate::dataflow::aggregate::Aggregates;
 use crate::dataflow::{Operand, Term};
 use crate::sql::{
     Aggregation, Expr, Function, HIDDEN, Leaf, MAX_COLUMNS, Name, Nesting, OF_EACH, PathStep,
     Select, SelectItem, SqlError, SqlProblem, too_many_columns,
 };
+use crate::value::cell::Dictionary;
 
 /// A source of the SELECT.
 #[derive(Debug)]

@@ -7,11 +7,11 @@ use hashbrown::HashMap;
 
 use super::NO_PARTNER;
 use super::side::{Side, SideParts};
-use crate::cell::Cell;
 use crate::dataflow::delta_batch::Stream;
 use crate::dataflow::{Operand, QueryContext, RowScope};
 use crate::sql::Expr;
 use crate::table::Slot;
+use crate::value::cell::Cell;
 
 /// The parts that a join is made from.
 pub(in crate::dataflow) struct JoinParts {

@@ -6,11 +6,11 @@
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use crate::cell::{Cell, Dictionary};
+use crate::collections::paged::Pages;
 use crate::dataflow::{Operand, RowScope};
-use crate::pages::Pages;
 use crate::sql::Expr;
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 
 /// The expressions for the start and the end of a row's range. Two rows can be a pair only if
 /// neither starts after the other's end. A side has a start if the other one has an end.

@@ -10,12 +10,12 @@ use hashbrown::HashTable;
 
 use super::pairing::Half;
 use super::ranges::{Bounds, Range, Ranges};
-use crate::cell::{Cell, Dictionary};
+use crate::collections::paged::Pages;
 use crate::dataflow::delta_batch::StreamChange;
 use crate::dataflow::{Operand, QueryContext, RowScope};
-use crate::pages::Pages;
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
+use crate::value::cell::{Cell, Dictionary};
 
 /// The parts that a side is made from. All expressions are over one of its rows.
 #[derive(Debug, Clone, Default)]

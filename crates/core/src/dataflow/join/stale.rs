@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 
 use super::Join;
 use super::side::Side;
-use crate::cell::Cell;
 use crate::dataflow::stale::{FailedRows, pick};
 use crate::stale::{Pattern, ROW_WORK, StaleSearch, WantedRows, may_be_same, unknown};
+use crate::value::cell::Cell;
 use crate::{StaleRow, Value};
 
 impl Join {

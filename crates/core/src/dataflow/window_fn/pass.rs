@@ -3,11 +3,11 @@
 use alloc::collections::BTreeSet;
 
 use super::values::OverValues;
-use crate::cell::{Cell, Dictionary};
 use crate::dataflow::aggregate::Sum;
 use crate::dataflow::top_k::{Ground, ResultCells, Top};
 use crate::sql::{Aggregation, EvaluateError, Frame, OverFunction};
 use crate::table::{Slot, Table};
+use crate::value::cell::{Cell, Dictionary};
 
 /// A window function.
 #[derive(Debug, Clone, Copy)]

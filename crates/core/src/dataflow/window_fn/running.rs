@@ -7,11 +7,11 @@ use core::cmp::Ordering;
 
 use super::pass::Pass;
 use super::values::Running;
-use crate::cell::Cell;
 use crate::dataflow::aggregate::part;
 use crate::dataflow::top_k::RowAt;
 use crate::sql::{Aggregation, EvaluateError, Frame, OverFunction};
 use crate::table::Slot;
+use crate::value::cell::Cell;
 
 impl Pass<'_> {
     /// Goes on from each mark until a row has the state that it had. `marks` are the places of the

@@ -6,10 +6,10 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::pass::Pass;
-use crate::cell::{Cell, Dictionary};
 use crate::dataflow::aggregate::{Sum, part};
 use crate::dataflow::top_k::RowAt;
 use crate::sql::{Aggregation, EvaluateError, OverFunction};
+use crate::value::cell::{Cell, Dictionary};
 
 impl Pass<'_> {
     /// Computes the rows that have a mark within their reach. The marks are in order.

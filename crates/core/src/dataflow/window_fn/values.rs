@@ -5,11 +5,11 @@ use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::cell::Cell;
+use crate::collections::paged::Pages;
 use crate::dataflow::aggregate::Sum;
-use crate::pages::Pages;
 use crate::sql::EvaluateError;
 use crate::table::Slot;
+use crate::value::cell::Cell;
 
 #[derive(Debug, Clone)]
 pub(super) struct OverValues {

@@ -9,8 +9,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::corrections::Correction;
 use crate::Position;
-use crate::engine::corrections::Correction;
 use crate::engine::{Engine, RestoreError};
 
 /// The names of the marks.

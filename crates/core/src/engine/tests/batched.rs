@@ -1,14 +1,13 @@
 //! Views that take their events in batches.
 
 use alloc::collections::BTreeMap;
-use alloc::format;
 use alloc::string::{String, ToString as _};
-use alloc::vec;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::{EVENTS, definitions, feed, orders, query, rows};
 use crate::command::{Message, MessageError};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::{
     BatchProjector, Engine, Event, IndexDefinition, Position, ProjectError, Projector, Read,
     RestoreError, Row, RowChange, Rows, Value,

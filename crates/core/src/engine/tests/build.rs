@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::ToString as _;
 
 use super::{EVENTS, definitions, engine, feed, orders, query, rows, shop, table};
-use crate::engine::build::Progress;
+use crate::engine::define::build::Progress;
 use crate::{Definitions, Engine, Limits, Position, Read};
 
 #[test]

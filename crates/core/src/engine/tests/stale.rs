@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 
 use super::{definitions, table};
 use crate::command::{Fields, Message, MessageError, RowRange};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::{
     Engine, Epoch, Event, EventStore as _, NewEvent, Position, ProjectError, Projector, Rng, Rows,
     Selection, Value, ViewDefinition,

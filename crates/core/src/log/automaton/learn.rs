@@ -13,11 +13,11 @@ use super::{
     is_after_string,
 };
 use crate::TimeFormat;
-use crate::json::{MAX_DEPTH, string_len, value_len};
+use crate::collections::paged::narrow;
+use crate::encoding::json::{MAX_DEPTH, string_len, value_len};
+use crate::encoding::simd::LANES;
 use crate::log::block::{json, read_time, text};
 use crate::log::{EnvelopePaths, Role};
-use crate::pages::narrow;
-use crate::simd::LANES;
 
 /// The most edges, fields, and bytes of their texts. From three quarters on, every object that needs more
 /// becomes opaque.

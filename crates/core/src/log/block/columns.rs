@@ -8,7 +8,7 @@ use super::{
     Block, EnvelopeOffsets, FieldValue, LAYOUT_BITS, Layout, MAX_FIRST_VALUE, PackedValue, Uuid,
     WHOLE_RECORD, narrow,
 };
-use crate::json::{is_value, plain_bytes};
+use crate::encoding::json::{is_value, plain_bytes};
 use crate::log::Role;
 use crate::log::automaton::{Automaton, EdgeId, MemberSet};
 

@@ -10,10 +10,10 @@ use super::uuid::UUID_BYTES;
 use super::value::{SMALL_INTEGER, TEXT};
 use super::{Block, BlockWriter, FieldValue, PackedValue, Uuid, parse_integer};
 use crate::Timestamp;
-use crate::json::{plain_ascii, string_len, value_len};
+use crate::encoding::json::{plain_ascii, string_len, value_len};
+use crate::encoding::simd::{self, LANES};
 use crate::log::automaton::{Automaton, EdgeId, FormatId, HEAD_BYTES, Hole, MAX_VALUE_DEPTH};
 use crate::log::{Role, Unnamed};
-use crate::simd::{self, LANES};
 
 /// The bytes at the start of a value. A UUID and its quote fit.
 type ValueWindow = [u8; VALUE_BYTES];

@@ -3,10 +3,10 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::hashed::mix;
-use crate::pages::narrow;
-use crate::simd::{LANES, Lanes};
-use crate::text::{hash, is_same};
+use crate::collections::hash_index::mix;
+use crate::collections::paged::narrow;
+use crate::encoding::simd::{LANES, Lanes};
+use crate::value::interner::{hash, is_same};
 
 /// Longer texts seldom recur, so they are not looked for. Each then belongs to one value.
 pub(super) const MAX_SHARED_BYTES: usize = 256;

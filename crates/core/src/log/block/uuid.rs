@@ -1,6 +1,6 @@
 //! UUIDs in 16 bytes.
 
-use crate::simd::{self, LANES};
+use crate::encoding::simd::{self, LANES};
 
 /// The length of a UUID as a text.
 pub(in crate::log) const UUID_BYTES: usize = 36;

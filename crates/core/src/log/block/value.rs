@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use super::uuid::Uuid;
-use crate::json::Json;
-use crate::pages::narrow;
-use crate::time::TEXT_BYTES;
+use crate::collections::paged::narrow;
+use crate::encoding::json::Json;
+use crate::value::time::TEXT_BYTES;
 use crate::{TimeFormat, Timestamp};
 
 /// A value as a block stores it. The lowest three bits are a tag. The other bits are a small number, or

@@ -11,11 +11,11 @@ use super::{
     Block, BlockEvent, EnvelopeOffsets, FieldValue, LAYOUT_BITS, Layout, PackedValue, TextMemo,
     Uuid, narrow, parse_integer,
 };
-use crate::hashed::mix;
-use crate::json::{plain_bytes, quote};
+use crate::collections::hash_index::mix;
+use crate::encoding::json::{plain_bytes, quote};
+use crate::encoding::simd::Lanes;
 use crate::log::automaton::{EdgeId, MemberSet};
 use crate::log::{Record, Role};
-use crate::simd::Lanes;
 
 /// The caches for adding events to one block. Empty caches are right for any block.
 #[derive(Debug, Default)]

@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{Message, MessageError, WHOLE_NUMBER};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::value::codec::row_reader::with_members;
 use crate::value::codec::{self, Attempt, Datum, NamedDatum, probe, row_reader};
 pub use crate::value::codec::{DatumReader, SerdeError};

@@ -4,8 +4,8 @@ use alloc::string::ToString;
 
 use super::{CHECKSUM_BYTES, FIRST_VERSION, HEAD_BYTES, MAGIC, StoredError, VERSION};
 use crate::Digest;
+use crate::encoding::varint::Unpacker;
 use crate::log::EnvelopePaths;
-use crate::pack::Unpacker;
 
 /// A reader of stored events.
 #[derive(Debug, Clone, Copy)]
@@ -54,7 +54,7 @@ impl<'a> StoredReader<'a> {
     }
 
     pub(super) fn signed(&mut self) -> Result<i64, StoredError> {
-        self.number().map(crate::pack::unfold_sign)
+        self.number().map(crate::encoding::varint::unfold_sign)
     }
 
     pub(super) fn index(&mut self) -> Result<usize, StoredError> {

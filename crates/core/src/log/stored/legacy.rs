@@ -12,13 +12,13 @@ use super::StoredError;
 use super::blob::StoredReader;
 use super::read::Counters;
 use crate::Timestamp;
-use crate::json::{Json, is_value};
+use crate::encoding::json::{Json, is_value};
+use crate::encoding::varint::unfold_sign;
 use crate::log::block::{parse_integer, read_time};
-use crate::log::duplicates::id_hash;
+use crate::log::deduplication::id_hash;
+use crate::log::eviction::range_at;
 use crate::log::kinds::split_input;
-use crate::log::window::range_at;
 use crate::log::{EnvelopePaths, FieldValue, KindCode, Log, Record, Role};
-use crate::pack::unfold_sign;
 
 const BLOCK_EVENTS: usize = 1 << 12;
 const MAX_EXAMPLE_BYTES: usize = 1 << 14;

@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 use super::{StoredError, Taken};
 use crate::Position;
 use crate::log::automaton::{EdgeId, FormatId};
-use crate::log::parts::SegmentLocation;
 use crate::log::read::EventText;
+use crate::log::segment_list::SegmentLocation;
 use crate::log::{AppendError, Gap, Log, Record, Segment, sequence_after};
 
 impl Log {

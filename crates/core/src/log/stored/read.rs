@@ -8,9 +8,9 @@ use super::blob::StoredReader;
 use super::{MAX_KINDS, StoredError, VERSION};
 use crate::Epoch;
 use crate::log::automaton::EdgeId;
-use crate::log::duplicates::id_hash;
+use crate::log::deduplication::id_hash;
 use crate::log::kinds::split_input;
-use crate::log::parts::SegmentLocation;
+use crate::log::segment_list::SegmentLocation;
 use crate::log::{Block, KindCode, Log, Role, Segment, sequence_after};
 
 /// The epochs and sequence numbers of stored events, by the indexes of the events.

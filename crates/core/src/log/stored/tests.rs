@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use proptest::prelude::*;
 
 use super::StoredError;
-use crate::json::MAX_DEPTH;
+use crate::encoding::json::MAX_DEPTH;
 use crate::log::Log;
 use crate::log::block::BLOCK_EVENTS;
 use crate::{
@@ -204,8 +204,16 @@ fn changed_bytes_with_a_correct_checksum_break_nothing() {
             let mut other = Log::new();
             if other.read_stored(&changed, u64::MAX).is_ok() {
                 for event in other.after(Position::START) {
-                    assert!(crate::json::Json::parse(&event.raw).is_ok(), "{}", event.raw);
-                    assert!(crate::json::Json::parse(&event.data).is_ok(), "{}", event.data);
+                    assert!(
+                        crate::encoding::json::Json::parse(&event.raw).is_ok(),
+                        "{}",
+                        event.raw
+                    );
+                    assert!(
+                        crate::encoding::json::Json::parse(&event.data).is_ok(),
+                        "{}",
+                        event.data
+                    );
                 }
                 let _ = other.append(Epoch::new(9), &event(7, "b", "{\"x\":[1],\"y\":2.5}"));
                 other.truncate(Position::new(2));

@@ -4,9 +4,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{MAGIC, MAX_KINDS, VERSION};
+use crate::encoding::varint::put;
 use crate::log::block::BlockWriter;
 use crate::log::{Automaton, Block, EdgeId, EnvelopePaths, Log, input_with};
-use crate::pack::put;
 use crate::{Digest, Position};
 
 /// The bytes that stored events take beside their blocks, names and edges, generously.

@@ -2,8 +2,8 @@
 //! columns.
 
 use super::plan::{Action, ClauseOperand};
-use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr, Function, Operator};
+use crate::value::cell::{Cell, Dictionary};
 use crate::{ColumnType, Decimal, Value};
 
 /// Returns the cell as a column of this type stores it, or an error if it does not fit.

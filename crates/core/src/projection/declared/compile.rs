@@ -10,9 +10,9 @@ use alloc::vec::Vec;
 use super::column::InferredType;
 use super::plan::{Action, ClauseOperand, ColumnStep, CompiledClause, Compute, Condition};
 use super::{Declared, Each, KeyPart};
-use crate::cell::Dictionary;
 use crate::projection::Paths;
 use crate::sql::{Expr, Leaf, Name, Nesting, parse_expr};
+use crate::value::cell::Dictionary;
 use crate::{Append, Clause, ColumnType, DefineError, DefineProblem, TableDefinition};
 use columns::TableColumns;
 

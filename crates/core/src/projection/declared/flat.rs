@@ -7,11 +7,11 @@ use alloc::vec::Vec;
 
 use super::Declared;
 use super::plan::{Action, ClauseOperand, ColumnStep, Compute};
-use crate::cell::{Cell, Dictionary};
 use crate::log::event::EventField;
 use crate::projection::{BatchEvent, BatchValues};
 use crate::sql::Operator;
 use crate::table::{CellChange, Recorder};
+use crate::value::cell::{Cell, Dictionary};
 
 /// The steps for the events of one type, in the order of their columns.
 #[derive(Debug, Clone)]

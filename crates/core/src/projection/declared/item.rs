@@ -1,9 +1,9 @@
 //! The elements of the array in `each`, for which an event is folded one by one.
 
-use crate::cell::{Cell, Dictionary};
-use crate::json::{Elements, Json};
+use crate::encoding::json::{Elements, Json};
 use crate::projection::field;
 use crate::sql::{EvaluateError, Name, PathStep};
+use crate::value::cell::{Cell, Dictionary};
 
 /// The element that is being folded.
 #[derive(Debug, Clone, Copy)]

@@ -3,9 +3,9 @@
 use alloc::string::String;
 
 use crate::Value;
-use crate::cell::{Cell, Dictionary};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::sql::EvaluateError;
+use crate::value::cell::{Cell, Dictionary};
 
 /// Appends an element to a list, and removes as many from its start as exceed the limit. NULL is
 /// the empty list. Appending NULL changes nothing.

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use crate::cell::Cell;
 use crate::table::Slot;
+use crate::value::cell::Cell;
 
 /// Rows that are not in the table yet.
 #[derive(Debug, Clone, Default)]

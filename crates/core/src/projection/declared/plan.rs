@@ -8,10 +8,10 @@ use super::column::admit;
 use super::item::ArrayItem;
 use super::list;
 use crate::ColumnType;
-use crate::cell::{Cell, Dictionary};
 use crate::log::event::{EventField, whole};
 use crate::projection::{EventScope, ProjectError};
 use crate::sql::{EvaluateError, Expr, Operator, Scope, binary};
+use crate::value::cell::{Cell, Dictionary};
 
 /// The source of a value in an expression of a table view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use super::item::{self, ArrayItem};
 use super::plan::{ClauseScope, Effect};
 use super::{Declared, EventScope};
-use crate::cell::Cell;
 use crate::table::{Slot, Table};
+use crate::value::cell::Cell;
 
 /// The cell to explain, and its row before the event.
 #[derive(Debug, Clone, Copy)]

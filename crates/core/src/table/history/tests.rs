@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::{CellChange, History, MOST, RowUpdate};
 use crate::Rng;
-use crate::cell::{Cell, Dictionary};
+use crate::value::cell::{Cell, Dictionary};
 
 /// Rows are wider than one change can be.
 const WIDTH: usize = 40;

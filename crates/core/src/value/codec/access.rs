@@ -9,7 +9,7 @@ use serde::de::{
 
 use super::de::Visited;
 use super::{Datum, DatumReader, Fallback, NamedDatum, Requested, SerdeError};
-use crate::json::{Elements, Json, Members};
+use crate::encoding::json::{Elements, Json, Members};
 
 type Seeded<'a, S> = Result<<S as DeserializeSeed<'a>>::Value, SerdeError>;
 type MaybeSeeded<'a, S> = Result<Option<<S as DeserializeSeed<'a>>::Value>, SerdeError>;

@@ -12,7 +12,7 @@ use super::{
     CellEncoding, Datum, ErrorKind, Fallback, RAW_JSON, Requested, SerdeError, float_json,
 };
 use crate::Decimal;
-use crate::json::Json;
+use crate::encoding::json::Json;
 
 /// Every number with at most so many digits is the shortest text of its nearest float.
 const MAX_FLOAT_DIGITS: usize = 15;

@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{Attempt, Datum, ErrorKind, PLACEHOLDER, Requested, SerdeError};
-use crate::json::{Json, quote};
+use crate::encoding::json::{Json, quote};
 
 /// The most places of a type that are looked at, since a type may contain itself.
 const MAX_PLACES: usize = 500;

@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use super::{Attempt, Datum, NamedDatum, Requested, SerdeError};
-use crate::json::Json;
+use crate::encoding::json::Json;
 use crate::value::codec;
 
 /// The last column of a struct whose fields vary: an object with the fields that have no column, or NULL.

@@ -10,8 +10,8 @@ use core::mem;
 use serde::ser::{self, Serialize, SerializeMap as _, Serializer};
 
 use super::{Datum, RAW_JSON, SerdeError, float_json};
-use crate::json::{Json, MAX_DEPTH, quote};
-use crate::order;
+use crate::collections::sort;
+use crate::encoding::json::{Json, MAX_DEPTH, quote};
 
 /// The name under which `serde_json` writes its numbers if it has the feature `arbitrary_precision`.
 const RAW_NUMBER: &str = "$serde_json::private::Number";
@@ -219,7 +219,7 @@ impl CompoundWriter<'_> {
     fn close_json(self) -> Serialized {
         let DatumWriter { json, target, .. } = self.outer;
         if let Some(mut entries) = self.unsorted {
-            order::sort(&mut entries, Ord::cmp);
+            sort::sort(&mut entries, Ord::cmp);
             json.push_str(&entries.join(","));
         }
         json.push_str(self.closing);

@@ -5,10 +5,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::Compiler;
-use crate::cell::{Cell, Dictionary};
 use crate::log::event::EventField;
 use crate::projection::declared::plan::ClauseOperand;
 use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, Scope, SqlError};
+use crate::value::cell::{Cell, Dictionary};
 use crate::{ColumnType, DefineError, USER_ATTRIBUTE};
 
 /// Returns true if a name is a path into an event's data.

@@ -5,10 +5,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::{Compiler, assignments, bind};
-use crate::cell::Cell;
-use crate::order;
+use crate::collections::sort;
 use crate::projection::declared::column::{InferredType, admit};
 use crate::sql::{Expr, Leaf, MAX_COLUMNS, Name, Nesting, PathStep};
+use crate::value::cell::Cell;
 use crate::{ColumnDefinition, ColumnType, DefineError, DefineProblem, TableDefinition};
 
 pub(super) struct TableColumns {
@@ -40,7 +40,7 @@ impl TableColumns {
             .flat_map(|(_, clause)| assignments(clause).map(|(_, _, column, _)| column))
             .collect();
         // The searches by name below take too long for far more columns.
-        let sorted = order::order(changed.len(), &mut |a, b| changed[a].cmp(changed[b]));
+        let sorted = sort::order(changed.len(), &mut |a, b| changed[a].cmp(changed[b]));
         let distinct = sorted.chunk_by(|a, b| changed[*a] == changed[*b]).count();
         let found = distinct.max(key.len()).max(definition.columns.len());
         if found > MAX_COLUMNS {

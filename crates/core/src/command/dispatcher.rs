@@ -1,0 +1,394 @@
+//! Deciding one command.
+//!
+//! An idempotency key belongs to one command. Its receipt says to which. If there is no receipt,
+//! because only the events were copied to this log, the events tell: deciding is pure, so the right
+//! command causes the same events again on the stream as it was before them.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use everview_thread::{CurrentThread, LocalRef};
+
+use super::fingerprint::fingerprint;
+use super::row_reads::Questions;
+use super::store::{EventStore, StoreError};
+use super::{
+    AnyDecider, Command, Context, Deciders, DecisionAcross, DispatchError, LONGEST_KEY, Outcome,
+    Receipt, RejectionReason, StreamDraft, is_event_of,
+};
+use crate::encoding::json::Json;
+use crate::log::receipt::{Receipts, identity};
+use crate::unwind::catch_panic;
+use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
+
+/// Everything that is needed to decide one command.
+pub(super) struct Desk<'a> {
+    pub(super) log: &'a mut dyn EventStore,
+    pub(crate) epoch: Epoch,
+    pub(super) now: Timestamp,
+    pub(super) metadata: &'a [(String, String)],
+    /// The receipts that the log does not keep. None if the command is decided ahead of the server,
+    /// which leaves no receipt.
+    pub(crate) receipts: Option<&'a mut Receipts>,
+}
+
+/// The known use of an idempotency key.
+enum KeyUse {
+    Nothing,
+    /// The same command had the key.
+    Receipt(Receipt),
+    /// Events are named after the key, in this stream or another.
+    Events,
+}
+
+impl Desk<'_> {
+    pub(super) fn dispatch(
+        &mut self,
+        deciders: &Deciders,
+        command: &Command,
+    ) -> Result<Outcome, DispatchError> {
+        let key = command.idempotency_key.as_deref();
+        let known = key.map_or(Ok(KeyUse::Nothing), |key| self.known(deciders, key, command));
+        let (decider, known) = match (decider_of(deciders, command), known) {
+            // Later rules may lack a command that was done.
+            (Err(_), Ok(KeyUse::Receipt(receipt))) => return Ok(receipt.outcome),
+            (decider, known) => (decider?, known?),
+        };
+        let version = self.log.version(&command.stream);
+        // In a log that can leave out the beginning of a stream, no event moves. So its receipts hold.
+        if let KeyUse::Receipt(receipt) = &known
+            && self.log.stream_after(&command.stream, version, None).is_some()
+        {
+            return Ok(receipt.outcome.clone());
+        }
+        let (skipped, stream) = self.events(decider, command, &known);
+        let questions = Questions::default();
+        let thread = CurrentThread::default();
+        let context = Context {
+            stream: &command.stream,
+            time: self.now,
+            events: &stream,
+            skipped,
+            metadata: self.metadata,
+            log: Some(LocalRef::new(&*self.log, thread)),
+            questions: Some(LocalRef::new(&questions, thread)),
+            is_off_thread: Some(&questions.is_off_thread),
+        };
+        if let Some(key) = key
+            && let Some(outcome) = first_outcome((decider, key, command), &context, version, known)?
+        {
+            return Ok(outcome);
+        }
+        check_whole(&command.stream, &stream, version - skipped.min(version))?;
+        check_version(command, version)?;
+        let decision = decide(decider, &context, command);
+        if let Some(problem) = questions.failure() {
+            let command_type = command.command_type.clone();
+            return Err(DispatchError::Undecided { command_type, problem });
+        }
+        let mut last = stream.last().map(identity);
+        let outcome = match decision? {
+            Err(reason) => Outcome::Rejected(RejectionReason::unseal(&reason)),
+            Ok(drafts) => {
+                let own = drafts.iter().filter(|it| !it.is_outside(&command.stream)).count();
+                let positions = self.append(decider.source(), command, version, drafts)?;
+                last = positions.last().map(|last| (*last, self.epoch)).or(last);
+                Outcome::Accepted { positions, version: version + own as u64 }
+            }
+        };
+        if let (Some(key), Some(receipts)) = (key, &mut self.receipts) {
+            let receipt = Receipt::new(key, fingerprint(command), outcome.clone(), last);
+            if let Some(receipt) = self.log.keep_receipt(receipt) {
+                receipts.insert(receipt);
+            }
+        }
+        Ok(outcome)
+    }
+
+    /// Returns the events of the stream that a decision needs, after the number of those before.
+    fn events(
+        &self,
+        decider: &dyn AnyDecider,
+        Command { stream, idempotency_key, .. }: &Command,
+        known: &KeyUse,
+    ) -> (u64, Vec<Event<'_>>) {
+        // The receipt names the last event of the stream, so that one is always read.
+        let skipped = decider.folded(stream).saturating_sub(1);
+        if 0 < skipped && matches!(known, KeyUse::Nothing) {
+            let id = idempotency_key.as_deref().map(|key| keyed_id(key, 1));
+            let first = id.as_deref().map(|id| (decider.source(), id));
+            if let Some(events) = self.log.stream_after(stream, skipped, first) {
+                return (skipped, events);
+            }
+        }
+        (0, self.log.stream(stream))
+    }
+
+    /// Decides a command that was already sent. Events that are named after its key belong to it,
+    /// whatever the server decided.
+    pub(super) fn follow(
+        &mut self,
+        deciders: &Deciders,
+        command: &Command,
+    ) -> Result<Outcome, DispatchError> {
+        let decider = decider_of(deciders, command)?;
+        let stream = self.log.stream(&command.stream);
+        let key = command.idempotency_key.as_deref();
+        match key.and_then(|key| outcome_of(decider, key, &stream)) {
+            Some((_, outcome)) => Ok(outcome),
+            None => self.dispatch(deciders, command),
+        }
+    }
+
+    /// Looks up the receipt of a key or, without one, any event that is named after the key.
+    fn known(
+        &mut self,
+        deciders: &Deciders,
+        key: &str,
+        command: &Command,
+    ) -> Result<KeyUse, DispatchError> {
+        check_length(key)?;
+        let in_log = self.log.receipt(key);
+        let is_in_log = in_log.is_some();
+        let in_bus = || self.receipts.as_ref()?.get(key).cloned();
+        let Some(receipt) = in_log.or_else(in_bus) else {
+            let id = keyed_id(key, 1);
+            let has_event =
+                deciders.values().any(|decider| self.log.has_event(decider.source(), &id));
+            return Ok(if has_event { KeyUse::Events } else { KeyUse::Nothing });
+        };
+        if !receipt.is_of(command) {
+            return Err(DispatchError::KeyReused { key: key.into() });
+        }
+        // A log drops receipts that no longer hold. The bus does not know that events are gone.
+        let is_true = is_in_log || receipt.is_true_of(&self.log.stream(&command.stream));
+        Ok(if is_true { KeyUse::Receipt(receipt) } else { KeyUse::Nothing })
+    }
+
+    fn append(
+        &mut self,
+        source: &str,
+        command: &Command,
+        version: u64,
+        drafts: Vec<StreamDraft>,
+    ) -> Result<Vec<Position>, DispatchError> {
+        let undecided = |problem: &str| DispatchError::Undecided {
+            command_type: command.command_type.clone(),
+            problem: problem.into(),
+        };
+        let mut events = Vec::with_capacity(drafts.len());
+        let mut own_version = version;
+        let mut other_versions = BTreeMap::new();
+        let mut expected = None;
+        for (number, StreamDraft { stream, draft }) in (1..).zip(drafts) {
+            let subject = stream.unwrap_or_else(|| command.stream.clone());
+            let version = if subject == command.stream {
+                &mut own_version
+            } else if subject.is_empty() {
+                return Err(undecided("expected the name of a stream for an event, found none"));
+            } else if self.log.takes_several_streams() {
+                other_versions.entry(subject.clone()).or_insert_with(|| self.log.version(&subject))
+            } else {
+                return Err(undecided("this log takes the events of only one stream at a time"));
+            };
+            expected.get_or_insert(*version);
+            *version += 1;
+            // Two commands never share an id, and a command has the same ids on every node.
+            let id = match &command.idempotency_key {
+                Some(key) => keyed_id(key, number),
+                None => format!("stream/{subject}/{version}"),
+            };
+            events.push(NewEvent {
+                id,
+                source: source.into(),
+                event_type: draft.event_type.into_owned(),
+                subject,
+                time: Some(self.now),
+                data: draft.data,
+            });
+        }
+        self.log.append_all(self.epoch, expected.unwrap_or(version), &events).map_err(|error| {
+            match error {
+                StoreError::Append(error) => {
+                    append_error(error, command.idempotency_key.as_deref())
+                }
+                StoreError::Breaks(_) => undecided(&error.to_string()),
+                StoreError::Version { expected, found } => {
+                    DispatchError::Conflict { stream: command.stream.clone(), expected, found }
+                }
+            }
+        })
+    }
+}
+
+/// Returns the first answer to a command with this key, if there was one.
+fn first_outcome(
+    (decider, key, command): (&dyn AnyDecider, &str, &Command),
+    context: &Context<'_>,
+    version: u64,
+    known: KeyUse,
+) -> Result<Option<Outcome>, DispatchError> {
+    let stream = context.events;
+    let is_its = match (outcome_of(decider, key, stream), known) {
+        // Only the receipt has the events of other streams.
+        (Some((_, outcome)), KeyUse::Receipt(receipt)) => {
+            return Ok(Some(core::cmp::max_by_key(receipt.outcome, outcome, event_count)));
+        }
+        (None, KeyUse::Receipt(receipt)) => return Ok(Some(receipt.outcome)),
+        (None, KeyUse::Nothing) => return Ok(None),
+        (Some((first, outcome)), KeyUse::Events | KeyUse::Nothing) => {
+            is_cause((decider, key, command), context, first)?.then_some(outcome)
+        }
+        (None, KeyUse::Events) => {
+            // The key's events may be among those of the stream that the log lacks.
+            check_whole(&command.stream, stream, version)?;
+            None
+        }
+    };
+    is_its.map(Some).ok_or_else(|| DispatchError::KeyReused { key: key.into() })
+}
+
+const fn event_count(outcome: &Outcome) -> usize {
+    if let Outcome::Accepted { positions, .. } = outcome { positions.len() } else { 0 }
+}
+
+/// Returns why a command's events were not appended. If an id that is derived from the command's
+/// key is taken, the key was used before.
+fn append_error(error: AppendError, key: Option<&str>) -> DispatchError {
+    match (error, key) {
+        (AppendError::Duplicate { id, .. }, Some(key)) if is_event_of(key, &id) => {
+            DispatchError::KeyReused { key: key.into() }
+        }
+        (error, _) => error.into(),
+    }
+}
+
+fn decider_of<'a>(
+    deciders: &'a Deciders,
+    command: &Command,
+) -> Result<&'a dyn AnyDecider, DispatchError> {
+    let decider = deciders.get(command.command_type.as_str()).map(|decider| &**decider);
+    decider.ok_or_else(|| DispatchError::NoDecider { command_type: command.command_type.clone() })
+}
+
+const fn check_length(key: &str) -> Result<(), DispatchError> {
+    match key.len() {
+        1..=LONGEST_KEY => Ok(()),
+        found => Err(DispatchError::KeyLength { found }),
+    }
+}
+
+/// Calls a decider. Its panic leaves the command undecided.
+fn decide(
+    decider: &dyn AnyDecider,
+    context: &Context<'_>,
+    Command { command_type, data, .. }: &Command,
+) -> Result<DecisionAcross, DispatchError> {
+    let data = Json::parse(data).map_err(|error| DispatchError::InvalidJson {
+        command_type: command_type.clone(),
+        error,
+    })?;
+    catch_panic(|| decider.decide_across(context, command_type, data)).map_err(|panic| {
+        let problem = format!("its decider {panic}");
+        DispatchError::Undecided { command_type: command_type.clone(), problem }
+    })?
+}
+
+/// Returns true if an event of the decider is named after a key.
+fn is_named(event: &Event<'_>, decider: &dyn AnyDecider, key: &str) -> bool {
+    event.source == decider.source() && is_event_of(key, &event.id)
+}
+
+/// Returns the outcome that the events named after a key stand for, with the index of the first of
+/// them in the stream.
+fn outcome_of(
+    decider: &dyn AnyDecider,
+    key: &str,
+    stream: &[Event<'_>],
+) -> Option<(usize, Outcome)> {
+    let first = stream.iter().position(|event| is_named(event, decider, key))?;
+    let events = || stream[first..].iter().filter(|event| is_named(event, decider, key));
+    let positions = events().map(|event| event.position).collect();
+    let version = events().last().map_or(0, |event| event.version);
+    Some((first, Outcome::Accepted { positions, version }))
+}
+
+/// Returns true if the command would cause the key's events, the first of which has the index
+/// `first`. Fields that only one side has are ignored, because rules gain fields over time.
+fn is_cause(
+    (decider, key, command): (&dyn AnyDecider, &str, &Command),
+    context: &Context<'_>,
+    first: usize,
+) -> Result<bool, DispatchError> {
+    let (before, after) = context.events.split_at(first);
+    let version = after.first().map_or(0, |event| event.version.saturating_sub(1));
+    check_whole(&command.stream, before, version)?;
+    let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
+    let then = Context { time, events: before, ..*context };
+    let decision = decide(decider, &then, command);
+    // The rows of that time are gone, so only the key can tell.
+    if context.questions().is_some_and(|questions| questions.has_read.get()) {
+        return Ok(true);
+    }
+    let Ok(drafts) = decision? else { return Ok(false) };
+    let mut events = after.iter().filter(|event| is_named(event, decider, key));
+    let mut own = drafts.iter().filter(|it| !it.is_outside(&command.stream));
+    let are_they = own.all(|StreamDraft { draft, .. }| {
+        events.next().is_some_and(|event| {
+            let data = Json::parse(&draft.data).ok().zip(Json::parse(&event.data).ok());
+            draft.event_type == event.event_type
+                && data.is_some_and(|(one, other)| agree(one, other))
+        })
+    });
+    Ok(are_they && events.next().is_none())
+}
+
+/// Returns true if two values are equal wherever both have a value.
+fn agree(one: Json<'_>, other: Json<'_>) -> bool {
+    let kind = |json: Json<'_>| {
+        json.text().as_bytes().first().filter(|first| b"{[".contains(first)).copied()
+    };
+    match (kind(one), kind(other)) {
+        (Some(b'{'), Some(b'{')) => {
+            // `collect` would bring a sort of its own into the download.
+            let mut others = BTreeMap::new();
+            others.extend(other.members());
+            one.members()
+                .all(|(name, value)| others.get(&name).is_none_or(|other| agree(value, *other)))
+        }
+        (Some(b'['), Some(b'[')) => {
+            let mut others = other.elements();
+            one.elements().all(|value| others.next().is_some_and(|other| agree(value, other)))
+                && others.next().is_none()
+        }
+        (None, None) => {
+            let value = Value::from_json(one);
+            one == other || value.is_some() && value == Value::from_json(other)
+        }
+        _ => false,
+    }
+}
+
+/// Checks that the log holds all events of a stream.
+fn check_whole(name: &str, stream: &[Event<'_>], expected: u64) -> Result<(), DispatchError> {
+    let found = stream.len() as u64;
+    if found == expected {
+        return Ok(());
+    }
+    Err(DispatchError::IncompleteStream { stream: name.into(), expected, found })
+}
+
+fn check_version(command: &Command, found: u64) -> Result<(), DispatchError> {
+    match command.expected_version {
+        Some(expected) if expected != found => {
+            Err(DispatchError::Conflict { stream: command.stream.clone(), expected, found })
+        }
+        _ => Ok(()),
+    }
+}
+
+fn keyed_id(key: &str, number: u64) -> String {
+    format!("command/{key}/{number}")
+}

@@ -1,0 +1,91 @@
+//! Views that a follower cannot build, because their code is in the server's program.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::engine::{Engine, Program};
+use crate::sql::{Reads, parse_select};
+use crate::{Definitions, ViewDefinition, dataflow};
+
+impl Engine {
+    /// Takes note of definitions that a server has accepted. A view that they use and do not declare is
+    /// written in Rust there. Until it is registered here too, later calls of [`Engine::define`] leave out
+    /// the views that depend on it. Any other unknown name stays an error.
+    pub fn expect_server_views(&mut self, definitions: &Definitions) {
+        let read = definitions.views.iter().flat_map(|(_, view)| sources(view));
+        for name in read.chain(definitions.indexes.iter().map(|index| index.view.clone())) {
+            if definitions.view(&name).is_none() && !self.program.server_views.contains(&name) {
+                self.program.server_views.push(name);
+            }
+        }
+    }
+
+    /// Returns the names of the [server's views](Engine::expect_server_views) that are missing here, and
+    /// of the views that depend on them.
+    pub fn absent_views(&self) -> &[String] {
+        &self.views.absent
+    }
+}
+
+impl Program {
+    /// Returns the views that would be absent with these definitions.
+    pub(super) fn absent_views(&self, definitions: &Definitions) -> Vec<String> {
+        let mut absent = self.server_views.clone();
+        absent.retain(|name| {
+            definitions.view(name).is_none() && self.projectors.iter().all(|(own, _)| own != name)
+        });
+        let mut before = 0;
+        while before < absent.len() {
+            before = absent.len();
+            for (name, view) in &definitions.views {
+                if !absent.contains(name) && sources(view).iter().any(|it| absent.contains(it)) {
+                    absent.push(name.clone());
+                }
+            }
+        }
+        absent
+    }
+}
+
+/// Returns the names of the views that a view reads. Invalid SQL is reported when it is compiled.
+fn sources(view: &ViewDefinition) -> Vec<String> {
+    let ViewDefinition::Query(sql) = view else { return Vec::new() };
+    let mut names = Vec::new();
+    for select in parse_select(sql).iter().flatten() {
+        for (reads, _) in dataflow::sources(&select.statement) {
+            if let Reads::View(name) = reads {
+                names.push(name.clone());
+            }
+        }
+    }
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Definitions, Engine, ReadError, ViewDefinition};
+
+    fn queries(views: &[(&str, &str)]) -> Definitions {
+        let view = |&(name, sql): &(&str, &str)| (name.into(), ViewDefinition::Query(sql.into()));
+        Definitions { views: views.iter().map(view).collect(), ..Definitions::default() }
+    }
+
+    #[test]
+    fn only_the_views_that_depend_on_one_of_the_server_are_left_out() {
+        let definitions = queries(&[
+            ("top", "SELECT * FROM (SELECT n FROM counted) AS c"),
+            ("counted", "SELECT count(*) AS n FROM in_rust"),
+            ("answer", "SELECT 42 AS n"),
+        ]);
+        let mut engine = Engine::default();
+        engine.expect_server_views(&definitions);
+        engine.define(&definitions).unwrap();
+        let snapshot = engine.snapshot();
+        engine.resume(&snapshot).unwrap();
+
+        assert_eq!(engine.absent_views(), ["in_rust", "counted", "top"]);
+        assert_eq!(engine.readable_view("answer").unwrap().len(), 1);
+        assert!(matches!(engine.readable_view("top"), Err(ReadError::Absent { .. })));
+        assert!(engine.define(&queries(&[("typo", "SELECT * FROM in_rost")])).is_err());
+    }
+}

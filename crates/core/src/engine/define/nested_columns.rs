@@ -1,0 +1,86 @@
+//! Tells which columns hold objects and lists.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use crate::Columns;
+use crate::dataflow::SourceShape;
+use crate::engine::{Engine, Fold, View, ViewState};
+use crate::query::bind_aggregates;
+use crate::sql::Nesting;
+use crate::value::cell::Dictionary;
+
+impl ViewState {
+    pub(crate) fn nesting(&self) -> &[Nesting] {
+        match &self.fold {
+            Fold::Declared(declared) => &declared.nesting,
+            Fold::Query { query, .. } => &query.nesting,
+            Fold::Copied(shape) => &shape.nesting,
+            Fold::Projector(projector) => projector.nesting(),
+            Fold::Batched(_) => &[],
+        }
+    }
+
+    pub(crate) fn columns(&self) -> Columns {
+        Columns {
+            names: Arc::clone(&self.table.columns),
+            nested: nested(self.nesting()),
+            structured: columns_with(self.nesting(), Nesting::ForSerde),
+        }
+    }
+
+    /// Returns what a query over the view needs to know of it.
+    pub(crate) fn shape(&self) -> SourceShape<'_> {
+        let order = match &self.fold {
+            Fold::Query { query, .. } => query.order(),
+            Fold::Copied(shape) => shape.order.as_deref(),
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => Some(&[][..]),
+        };
+        let (columns, key_width) = (&self.table.columns, self.table.key_width());
+        let key_columns = if self.key_columns == key_width { key_width } else { 0 };
+        let identity = match &self.fold {
+            Fold::Query { query, .. } => query.identity,
+            Fold::Copied(shape) => shape.identity,
+            _ if key_columns < u64::BITS as usize => (1 << key_columns) - 1,
+            _ => 0,
+        };
+        SourceShape { columns, key_width, key_columns, identity, nesting: self.nesting(), order }
+    }
+}
+
+impl View<'_> {
+    /// Returns the indexes of the columns that are made by `json_object`, `json_group_array` and their
+    /// like. Their cells are texts with JSON, see [`Value::as_json`](crate::Value::as_json).
+    pub fn nested_columns(self) -> Vec<usize> {
+        nested(self.state.nesting())
+    }
+}
+
+impl From<View<'_>> for Columns {
+    fn from(view: View<'_>) -> Self {
+        view.state.columns()
+    }
+}
+
+impl Engine {
+    /// Returns the [`View::nested_columns`] of a view, or none if there is no such view.
+    pub fn nested_columns(&self, view: &str) -> Vec<usize> {
+        self.view(view).map(View::nested_columns).unwrap_or_default()
+    }
+
+    /// Does the same for the answer of [`Engine::aggregate`]. Invalid aggregates have none.
+    pub fn nested_aggregates(&self, view: &str, aggregates: &str) -> Vec<usize> {
+        let bind = |view: View<'_>| {
+            bind_aggregates(aggregates, view.state.shape(), &mut Dictionary::default()).ok()
+        };
+        self.view(view).and_then(bind).map(|(query, _)| nested(&query.nesting)).unwrap_or_default()
+    }
+}
+
+pub(crate) fn nested(nesting: &[Nesting]) -> Vec<usize> {
+    columns_with(nesting, Nesting::Nested)
+}
+
+fn columns_with(nesting: &[Nesting], wanted: Nesting) -> Vec<usize> {
+    (0..nesting.len()).filter(|column| nesting[*column] == wanted).collect()
+}

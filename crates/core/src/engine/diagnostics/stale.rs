@@ -1,0 +1,222 @@
+//! Finds the stale rows of a view. Decisions, reactions and rights all ask here.
+//!
+//! Only table views keep something for this. A question goes down to them with the values and
+//! columns that it is about, and their stale rows come up through the derived views.
+
+mod candidates;
+mod quarantine_effects;
+
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use crate::dataflow::QueryView;
+use crate::engine::query::row_range::RowRange;
+use crate::engine::{Engine, Fold, ViewState};
+use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
+use crate::table::{FROZEN, HeldEffect, HeldKey, LOOSE, Slot};
+use crate::value::cell::{Cell, Dictionary};
+use crate::{Position, Stale, StaleRow, Value};
+pub use candidates::StreamReader;
+
+impl Engine {
+    /// Returns the reason if the row with a key is stale at the playhead, or may be missing: if it
+    /// could differ once all quarantined events are folded and all rows can be computed.
+    pub fn stale_row(&self, view: &str, key: &[Value]) -> Option<Stale> {
+        let mut is_missing = true;
+        let rows = self.search_stale(view, &mut |wanted| {
+            wanted.key = exactly(key);
+            if let Some(row) = self.view(view).and_then(|view| view.get(key)) {
+                wanted.cells = exactly(&row);
+                is_missing = false;
+            }
+        });
+        rows.iter().find(|row| row.is_missing == is_missing).map(|row| Stale::clone(&row.cause))
+    }
+
+    /// Returns the reason if a row of a range is stale or may be missing. Only the values of
+    /// [`RowRange::eq`] narrow the search.
+    pub fn stale_range(&self, range: &RowRange) -> Option<Stale> {
+        let columns = self.view(range.view())?.columns();
+        let rows = self.search_stale(range.view(), &mut |wanted| {
+            for bound in range.bounds.iter().filter(|bound| bound.operator == "=") {
+                if let Some(column) = columns.iter().position(|name| *name == bound.column) {
+                    wanted.cells[column] = Some(bound.value.clone());
+                }
+            }
+        });
+        rows.first().map(|row| Stale::clone(&row.cause))
+    }
+
+    /// Returns all rows that a view may have wrongly or may lack. A row may be listed several times.
+    pub fn stale_rows(&self, view: &str) -> Vec<StaleRow> {
+        self.search_stale(view, &mut |_| {})
+    }
+
+    fn search_stale(&self, name: &str, narrow: &mut dyn FnMut(&mut WantedRows)) -> Vec<StaleRow> {
+        let has_trouble = self.views.all.iter().any(ViewState::has_trouble);
+        let Some(index) = has_trouble.then(|| self.views.index(name)).flatten() else {
+            return Vec::new();
+        };
+        let table = &self.views.all[index].table;
+        let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), true);
+        narrow(&mut wanted);
+        let dictionary = &self.views.dictionary;
+        let mut search =
+            StaleSearch { dictionary, scratch: Dictionary::default(), work: 0, table_rows: None };
+        self.stale_in(index, &wanted, &mut search)
+    }
+
+    pub(crate) fn stale_in(
+        &self,
+        index: usize,
+        wanted: &WantedRows,
+        search: &mut StaleSearch<'_>,
+    ) -> Vec<StaleRow> {
+        let all = &self.views.all;
+        let view = &all[index];
+        let mut basis = all.iter().zip(self.views.basis(index));
+        let Some((troubled, _)) = basis.find(|(view, is_read)| *is_read && view.has_trouble())
+        else {
+            return Vec::new();
+        };
+        search.work += ROW_WORK + all.len();
+        if search.is_exhausted() {
+            return view
+                .everything(troubled.cause(troubled.table.held.keys.first().map(HeldKey::first)));
+        }
+        let mut rows = Vec::new();
+        if let (Fold::Query { sources, query, .. }, Some(interpreter)) =
+            (&view.fold, self.views.interpreter)
+        {
+            let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();
+            let questions = query.questions(wanted, &tables);
+            let answers = questions
+                .iter()
+                .zip(sources)
+                .map(|(it, source)| self.stale_in(*source, it, search));
+            let answers = answers.collect();
+            let own = QueryView { name: view.definition(), table: &view.table };
+            rows = (interpreter.stale)(query, own, wanted, answers, search);
+        } else {
+            for held in view.held_for(wanted, search.dictionary) {
+                let Some(effect) = held.effect_at(self.position()) else { continue };
+                let mut found = HeldRows { view, held, effect, wanted, search, rows: &mut rows };
+                if !held.key().contains(&Cell::UNREADABLE) {
+                    found.add(view.table.find(held.key()), held.key());
+                } else if found.search.may_have(held.key(), &wanted.key) {
+                    self.add_candidates(&mut found);
+                }
+            }
+        }
+        rows.retain(|row| search.is_wanted(row, wanted));
+        if let Some(table_rows) = search.table_rows.as_mut().filter(|_| !view.is_derived()) {
+            table_rows.push((index, rows.clone()));
+        }
+        rows
+    }
+}
+
+impl ViewState {
+    fn has_trouble(&self) -> bool {
+        match &self.fold {
+            Fold::Query { query, .. } => query.errors().next().is_some(),
+            _ => !self.table.held.keys.is_empty(),
+        }
+    }
+
+    fn cause(&self, event: Option<Position>) -> Arc<Stale> {
+        Arc::new(Stale { view: self.definition().into(), event, error: None })
+    }
+
+    fn everything(&self, cause: Arc<Stale>) -> Vec<StaleRow> {
+        StaleRow::everything(cause, self.table.key_width(), self.table.columns.len())
+    }
+
+    /// Returns the held keys that may be wanted.
+    fn held_for(&self, wanted: &WantedRows, dictionary: &Dictionary) -> Vec<&HeldKey> {
+        let held = &self.table.held;
+        let Some(key) = known(&wanted.key) else { return held.keys.iter().collect() };
+        let cell = |value: &Value| dictionary.find(&value.canonical()).unwrap_or(Cell::UNREADABLE);
+        let key: Vec<Cell> = key.iter().map(cell).collect();
+        let named = |tag| held.get(&[&key[..], &[tag]].concat());
+        [FROZEN, LOOSE].into_iter().filter_map(named).chain(held.vague()).collect()
+    }
+
+    /// Returns the row that a key has before its first event.
+    fn new_row(&self, key: &[Cell]) -> Vec<Cell> {
+        let mut row = match &self.fold {
+            Fold::Declared(declared) => declared.new_row(key),
+            _ => key.to_vec(),
+        };
+        // The events might have kept a row that has expired since.
+        if self.table.retention.is_some() {
+            row.truncate(self.key_columns);
+        }
+        row.resize(self.table.columns.len(), Cell::UNREADABLE);
+        row
+    }
+}
+
+/// Collects the rows that the events of one held key make stale.
+struct HeldRows<'a, 's> {
+    view: &'a ViewState,
+    held: &'a HeldKey,
+    effect: &'a HeldEffect,
+    wanted: &'a WantedRows,
+    search: &'a mut StaleSearch<'s>,
+    rows: &'a mut Vec<StaleRow>,
+}
+
+impl HeldRows<'_, '_> {
+    fn add(&mut self, slot: Option<Slot>, key: &[Cell]) {
+        let before = slot.and_then(|slot| self.view.table.row(slot));
+        let mut after = before.map_or_else(|| self.view.new_row(key), <[Cell]>::to_vec);
+        self.effect.apply(&mut after);
+        let mut differs = before.is_none() && self.effect.may_write;
+        for (column, old) in before.unwrap_or_default().iter().enumerate() {
+            if after[column] != *old {
+                differs |= self.wanted.is_read[column];
+                // A later event may have written it again.
+                if self.held.tag() != FROZEN {
+                    after[column] = Cell::UNREADABLE;
+                }
+            }
+        }
+        if let Some(before) = before.filter(|_| differs || self.effect.may_delete) {
+            self.push(key, before, false);
+        }
+        if differs {
+            self.push(key, &after, true);
+        }
+    }
+
+    /// Adds the row of a key whose values the dictionary may lack.
+    fn add_values(&mut self, key: &[Value]) {
+        let table = &self.view.table;
+        if let Some(slot) = table.find_values(key, self.search.dictionary) {
+            return self.add(Some(slot), table.key(slot));
+        }
+        let count = self.rows.len();
+        self.add(None, &vec![Cell::UNREADABLE; key.len()]);
+        if let Some(row) = self.rows.get_mut(count) {
+            row.key = exactly(key);
+            if self.view.key_columns == key.len() {
+                row.cells[..key.len()].clone_from_slice(&row.key);
+            }
+        }
+    }
+
+    fn push(&mut self, key: &[Cell], cells: &[Cell], is_missing: bool) {
+        let Self { search, wanted, .. } = self;
+        if search.may_have(key, &wanted.key) && search.may_have(cells, &wanted.cells) {
+            search.work += ROW_WORK;
+            self.rows.push(StaleRow {
+                key: search.pattern(key),
+                cells: search.pattern(cells),
+                is_missing,
+                cause: self.view.cause(Some(self.held.first())),
+            });
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! The rows that an event may mean if its key cannot be computed.
+//!
+//! They are those with the known parts of the key. If no part is known, as in any view in Rust, they
+//! are the rows of its stream's other events, and those that the stream or a value of the event names.
+
+use alloc::rc::Rc;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::fmt;
+
+use super::HeldRows;
+use crate::collections::sort;
+use crate::encoding::json::Json;
+use crate::engine::{Engine, ViewState};
+use crate::stale::StaleSearch;
+use crate::table::Candidates;
+use crate::value::cell::Cell;
+use crate::{Format, Limits, Mapping, Position, Reader, Value};
+
+/// Reads events that an engine has forgotten.
+pub trait StreamReader: fmt::Debug {
+    /// Returns the events of a stream after a position, as CloudEvents JSON in one line each. Returns
+    /// none if they cannot be read.
+    fn read(&self, stream: &str, after: Position) -> Option<Vec<(Position, String)>>;
+}
+
+impl Engine {
+    /// Lets a [window](crate::Log::is_window) find the rows that a quarantined event without a key
+    /// may mean. Without the events of its stream, all rows of the view are stale.
+    pub fn set_stream_reader(&mut self, reader: impl StreamReader + 'static) {
+        self.program.streams = Some(Rc::new(reader));
+    }
+
+    pub(super) fn add_candidates(&self, found: &mut HeldRows<'_, '_>) {
+        let HeldRows { view, held, .. } = *found;
+        let table = &view.table;
+        let candidates = &mut *held.candidates.borrow_mut();
+        let is_stray = held.tag().is_text();
+        if let Value::Text(stream) = found.search.dictionary.value(held.tag()) {
+            if self.read_stream(view, &stream, candidates, found.search).is_none() {
+                return found.rows.extend(view.everything(view.cause(Some(held.first()))));
+            }
+            for (key, _) in candidates.keys.iter().filter(|(_, at)| *at <= self.position()) {
+                found.add_values(key);
+            }
+            if table.key_width() == 1 {
+                return;
+            }
+        } else {
+            found.add(None, held.key());
+        }
+        for slot in core::mem::replace(&mut candidates.scanned, table.slots())..table.slots() {
+            let mut parts = table.key(slot).iter().zip(held.key());
+            let value = |cell: &Cell| found.search.dictionary.value(*cell);
+            let fits = if is_stray {
+                parts.any(|(cell, _)| candidates.values.binary_search(&value(cell)).is_ok())
+            } else {
+                parts.all(|(cell, known)| cell == known || *known == Cell::UNREADABLE)
+            };
+            candidates.slots.extend(fits.then_some(slot));
+        }
+        // A restored table has no slots for keys without rows, and must give the same answer.
+        for &slot in candidates.slots.iter().filter(|slot| table.row(**slot).is_some()) {
+            found.add(Some(slot), table.key(slot));
+        }
+    }
+
+    /// Brings the candidates of a stream up to the head. Returns none if its events are not at hand.
+    fn read_stream(
+        &self,
+        view: &ViewState,
+        stream: &str,
+        candidates: &mut Candidates,
+        search: &mut StaleSearch<'_>,
+    ) -> Option<()> {
+        let version = Some(self.log.version(stream));
+        let folded = self.timeline.folded;
+        if candidates.version != version || candidates.until < self.log.base() {
+            let mut kept = self.log.stream(stream).peekable();
+            let has_all = kept.peek().is_some_and(|event| event.version == 1);
+            let mut events = Vec::new();
+            if !has_all && candidates.until < self.log.base() {
+                events = self.program.streams.as_ref()?.read(stream, candidates.until)?;
+                events.retain(|(position, _)| *position <= self.log.base());
+            }
+            for event in kept.filter(|it| candidates.until < it.position && it.position <= folded) {
+                events.push((event.position, event.to_json().replace('\n', " ")));
+            }
+            if !events.is_empty() {
+                self.fold_alone(view, &events, candidates, search)?;
+            }
+        }
+        candidates.until = folded;
+        candidates.version = version.filter(|_| folded == self.head());
+        Some(())
+    }
+
+    /// Adds the keys that some events of a stream name. Only folding them tells.
+    fn fold_alone(
+        &self,
+        view: &ViewState,
+        events: &[(Position, String)],
+        candidates: &mut Candidates,
+        search: &mut StaleSearch<'_>,
+    ) -> Option<()> {
+        let mut engine = self.emptied().ok()?;
+        let index = engine.views.index(&view.name)?;
+        for other in &mut engine.views.all {
+            other.is_elsewhere = other.name != view.name;
+        }
+        let mapping = Mapping { sequence: None, ..Mapping::cloud_events() };
+        let limits = Limits { input_bytes: u64::MAX, ..self.limits };
+        let mut reader = Reader::new(Format::Ndjson, &mapping, "log", limits).ok()?;
+        for (position, json) in events {
+            let slots = engine.views.all[index].table.slots();
+            let next = engine.head().next();
+            engine.receive(&mut reader, [json, "\n"].concat().as_bytes());
+            engine.seek_tables(next);
+            let event = engine.log.get(next)?;
+            let lifted = engine.lift(&event).ok().flatten();
+            let data = lifted.as_ref().map_or(&*event.data, |lifted| &lifted.data);
+            let table = &mut engine.views.all[index].table;
+            table.aside.truncate(Position::START);
+            for slot in slots..table.slots() {
+                candidates.keys.push((engine.views.dictionary.values(table.key(slot)), *position));
+            }
+            if view.quarantine.has(*position) {
+                let mut values = vec![Value::text(event.subject)];
+                // An event that makes a row of a new key has told what it means.
+                if slots == table.slots() {
+                    view.add_names("", Json::from_checked(data), &mut values, search);
+                }
+                let keys = if table.key_width() == 1 { &values[..] } else { &values[..1] };
+                let key = |value: &Value| (vec![value.clone(); table.key_width()], *position);
+                candidates.keys.extend(keys.iter().map(key));
+                candidates.values.append(&mut values);
+                candidates.slots.clear();
+                candidates.scanned = 0;
+            }
+            candidates.last = *position;
+        }
+        sort::sort(&mut candidates.keys, Ord::cmp);
+        candidates.keys.dedup_by(|later, first| later.0 == first.0);
+        sort::sort(&mut candidates.values, Ord::cmp);
+        Some(())
+    }
+}
+
+impl ViewState {
+    /// Adds the values in a field that may be meant as a key: any if the field is named like a column
+    /// of the key, none if like another column, and otherwise texts.
+    fn add_names(
+        &self,
+        field: &str,
+        data: Json<'_>,
+        names: &mut Vec<Value>,
+        search: &mut StaleSearch<'_>,
+    ) {
+        if data.text().starts_with(['[', '{']) {
+            data.elements().for_each(|element| self.add_names(field, element, names, search));
+            return data
+                .members()
+                .for_each(|(field, it)| self.add_names(&field, it, names, search));
+        }
+        let Some(name) = Value::from_json(data).filter(|name| !name.is_null()) else { return };
+        match self.table.columns.iter().position(|column| column == field) {
+            Some(column) if column < self.key_columns => names.extend([search.common(&name), name]),
+            None if matches!(name, Value::Text(_)) => names.push(name),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! Warnings about views whose rows are missing, or may not be what their author meant.
+
+mod operands;
+mod operators;
+mod spellings;
+mod text_numbers;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use crate::engine::snapshot::corrections::{is_local, may_be_local};
+use crate::engine::{Engine, Fold, ViewState};
+use crate::{OverBudget, Position, Timestamp, Value};
+
+/// The number of rows that are looked at.
+const SAMPLE: usize = 1_000;
+
+/// A warning about a view.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Warning {
+    /// The name of the view.
+    pub view: String,
+    /// The fault, or the suspicion of one.
+    pub concern: Concern,
+}
+
+/// The content of a [`Warning`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Concern {
+    /// The view has outgrown its budget.
+    Failed(OverBudget),
+    /// An event that is dated far ahead has moved the clock of `retain`.
+    FarAhead {
+        /// The position of the event.
+        position: Position,
+        /// Its id, if the event is kept.
+        id: Option<String>,
+        /// Its time.
+        time: Timestamp,
+    },
+    /// A column has numbers as texts, and the view compares or sorts them as texts.
+    NumberAsText {
+        /// The column.
+        column: String,
+        /// One of its values.
+        example: String,
+    },
+    /// The view compares a column with a number, and the column has texts that are none.
+    TextBesideNumber {
+        /// The column.
+        column: String,
+        /// One of these texts.
+        example: String,
+    },
+    /// The rows come from a snapshot without events, and results were corrected since.
+    Outdated,
+    /// A column has local times and moments, so that one day or hour may be two groups.
+    MixedTimes {
+        /// The column.
+        column: String,
+    },
+    /// The view has a spelling that means something else in `PostgreSQL`.
+    OtherMeaning {
+        /// The meaning of the spelling here, and the form to write instead.
+        advice: &'static str,
+    },
+    /// An upcaster has such a spelling. That concerns all table views, and the warning names the first.
+    OtherMeaningInUpcaster {
+        /// The type of event that it converts.
+        from: String,
+        /// The meaning of the spelling here, and the form to write instead.
+        advice: &'static str,
+    },
+    /// The struct of a view in Rust has values that its rows cannot hold.
+    RustType {
+        /// The field, the reason, and what to write instead.
+        problem: String,
+    },
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let view = &self.view;
+        match &self.concern {
+            Concern::Failed(reason) => write!(f, "the view `{view}` has failed: {reason}"),
+            Concern::FarAhead { position, id, time } => {
+                write!(f, "view `{view}`, retain: the event at {position}")?;
+                if let Some(id) = id {
+                    write!(f, " (id `{id}`)")?;
+                }
+                write!(
+                    f,
+                    " is dated {time}, far ahead of the others. It removed all earlier rows, and no row \
+                     leaves by time until events are later than that"
+                )
+            }
+            Concern::NumberAsText { column, example } => write!(
+                f,
+                "view `{view}`: `{column}` has numbers as texts, such as '{example}', and they are compared as \
+                 texts; write CAST(… AS DECIMAL) around the value"
+            ),
+            Concern::TextBesideNumber { column, example } => write!(
+                f,
+                "view `{view}`: `{column}` is compared with a number, but has texts such as '{example}', which \
+                 count as greater than every number; CAST(… AS DECIMAL) refuses them"
+            ),
+            Concern::Outdated => write!(
+                f,
+                "view `{view}`: its rows come from a snapshot of a release that had wrong results for some \
+                 comparisons, for ILIKE, for local times or for upcasters; read the events again to be sure"
+            ),
+            Concern::MixedTimes { column } => write!(
+                f,
+                "view `{view}`: `{column}` has times with and without an offset, which are never one group; \
+                 write ::TIMESTAMPTZ after the value if all are in UTC"
+            ),
+            Concern::RustType { problem } => write!(f, "view `{view}`: {problem}"),
+            Concern::OtherMeaning { advice } => {
+                write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
+            }
+            Concern::OtherMeaningInUpcaster { from, advice } => {
+                write!(f, "upcaster `{from}`: unlike in PostgreSQL, {advice}")
+            }
+        }
+    }
+}
+
+impl Engine {
+    /// Returns the warnings about all views. [`Engine::unmatched`] has misspelt names.
+    ///
+    /// ```
+    /// for warning in everview_core::Engine::default().warnings() {
+    ///     eprintln!("{warning}");
+    /// }
+    /// ```
+    pub fn warnings(&self) -> Vec<Warning> {
+        let mut warnings = Vec::new();
+        for view in self.views.all.iter().filter(|view| view.outer_view.is_none()) {
+            let concerns = (view.failure.map(Concern::Failed).into_iter())
+                .chain(self.far_ahead(view))
+                .chain(view.is_outdated.then_some(Concern::Outdated))
+                .chain(self.text_numbers(view))
+                .chain(self.mixed_times(view))
+                .chain(self.other_meanings(view))
+                .chain(rust_types(view));
+            warnings.extend(concerns.map(|concern| Warning { view: view.name.clone(), concern }));
+        }
+        if let Some(view) = self.views().find(|view| !view.is_derived()) {
+            let concerns = self.other_meanings_in_upcasters().into_iter();
+            warnings.extend(concerns.map(|concern| Warning { view: view.name().into(), concern }));
+        }
+        warnings
+    }
+
+    /// Returns the sources of a view and of its nested SELECTs, and then the view itself.
+    fn read_by<'a>(&'a self, view: &'a ViewState) -> Vec<&'a ViewState> {
+        let own = self.views.all.iter().filter(|part| part.definition() == view.name);
+        let sources = own.flat_map(|part| match &part.fold {
+            Fold::Query { sources, .. } => sources.as_slice(),
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => &[],
+        });
+        sources.map(|source| &self.views.all[*source]).chain([view]).collect()
+    }
+
+    /// Returns the first values of each column with this name that a view reads or has.
+    fn samples<'a>(
+        &'a self,
+        views: &'a [&ViewState],
+        column: &'a str,
+    ) -> impl Iterator<Item = Vec<Value>> {
+        views.iter().filter_map(move |source| {
+            let mut names = source.table.columns.iter();
+            let column = names.position(|name| name.eq_ignore_ascii_case(column))?;
+            Some(self.first_values(source, column).collect())
+        })
+    }
+
+    pub(crate) fn first_values<'a>(
+        &'a self,
+        view: &'a ViewState,
+        column: usize,
+    ) -> impl Iterator<Item = Value> {
+        let rows = view.table.rows().take(SAMPLE).filter_map(|(.., row)| row);
+        rows.map(move |row| self.views.dictionary.value(row[column]))
+    }
+
+    fn mixed_times(&self, view: &ViewState) -> Option<Concern> {
+        let is_moment = |value: Value| match &value {
+            Value::Text(text) => text.strip_suffix('Z').is_some_and(|it| is_local(&it.into())),
+            _ => false,
+        };
+        let is_mixed = |column: &usize| {
+            self.first_values(view, *column).any(|value| is_local(&value))
+                && self.first_values(view, *column).any(is_moment)
+        };
+        let columns = &view.table.columns;
+        let column =
+            self.has_node(view, may_be_local).then(|| (0..columns.len()).find(is_mixed))??;
+        Some(Concern::MixedTimes { column: columns[column].clone() })
+    }
+
+    fn far_ahead(&self, view: &ViewState) -> Option<Concern> {
+        let micros = view.table.retention.as_ref()?.limits().0?;
+        let (position, time) = self.views.retaining.far_ahead(micros, &self.log)?;
+        let id = self.log.get(position).map(|event| event.id.into_owned());
+        Some(Concern::FarAhead { position, id, time })
+    }
+}
+
+fn rust_types(view: &ViewState) -> Vec<Concern> {
+    let Fold::Projector(projector) = &view.fold else { return Vec::new() };
+    projector.notices().into_iter().map(|problem| Concern::RustType { problem }).collect()
+}

@@ -1,0 +1,42 @@
+//! Event types as the views see them.
+
+use alloc::vec::Vec;
+
+use crate::log::NameTable;
+
+/// The event types that have occurred, or that upcasters convert to. Each has a number.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Kinds {
+    names: NameTable,
+    all: Vec<EventKind>,
+}
+
+/// How the views treat one event type.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct EventKind {
+    /// For each view, the number of its clauses for such events, if it reads them.
+    pub(crate) clauses: Vec<Option<usize>>,
+    /// True if an upcaster may start from this type.
+    pub(super) is_lifted: bool,
+}
+
+impl Kinds {
+    /// Returns the number of an event type. `look` is called for a new one.
+    pub(crate) fn named(&mut self, name: &str, look: impl FnOnce() -> EventKind) -> u32 {
+        let number = self.names.add(name, 0);
+        if self.all.len() <= number as usize {
+            self.all.push(look());
+        }
+        number
+    }
+
+    /// Returns the number of a view's clauses for events of a kind, if it reads them.
+    #[inline]
+    pub(crate) fn clauses(&self, kind: u32, view: usize) -> Option<usize> {
+        self.all.get(kind as usize)?.clauses[view]
+    }
+
+    pub(crate) fn get(&self, kind: u32) -> &EventKind {
+        &self.all[kind as usize]
+    }
+}

@@ -1,0 +1,222 @@
+//! Reads inputs into the log and the views.
+
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::string::ToString as _;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use twox_hash::XxHash64;
+
+use crate::encoding::json::Json;
+use crate::engine::{Engine, Intake};
+use crate::input::{InputPlace, Reader, Refused, Sink, excerpt, note};
+use crate::log::{Gap, Ingested, KindCode, Record, RecordOrigin, Role, Unnamed};
+use crate::{AppendError, Epoch, Event, Log, Notice, Position, RefuseReason, Remark};
+
+impl Engine {
+    /// Reads a chunk of an input. If the playhead is at the head, it follows.
+    pub fn read(&mut self, reader: &mut Reader, chunk: &[u8]) {
+        let follows = self.follows();
+        self.receive(reader, chunk);
+        self.follow(follows);
+    }
+
+    /// Reads a chunk of an input into the log only. The playhead stays. To read many small chunks
+    /// faster, fold them together with one [`Engine::seek`] at the end.
+    ///
+    /// ```
+    /// use everview_core::{Engine, Format, Limits, Mapping, Position, Reader};
+    ///
+    /// let mapping = Mapping::cloud_events();
+    /// let mut reader = Reader::new(Format::Ndjson, &mapping, "/in", Limits::default())?;
+    /// let mut engine = Engine::default();
+    /// let line = r#"{"specversion":"1.0","id":"1","source":"/s","type":"T"}"#;
+    /// engine.receive(&mut reader, line.as_bytes());
+    /// engine.receive(&mut reader, b"\n");
+    /// assert_eq!((engine.position(), engine.head()), (Position::START, Position::new(1)));
+    /// engine.seek(engine.head());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn receive(&mut self, reader: &mut Reader, chunk: &[u8]) {
+        self.receive_in(self.log.epoch(), reader, chunk);
+    }
+
+    /// Reads a chunk like [`Engine::receive`], for events that another log accepted in this epoch.
+    pub fn receive_in(&mut self, epoch: Epoch, reader: &mut Reader, chunk: &[u8]) {
+        reader.prepare(chunk, false);
+        let intake = RecordSink { epoch, ..self.intake_of(reader) };
+        reader.feed(chunk, &mut { intake });
+    }
+
+    /// Ends an input. The rest of its bytes is its last record, or is refused.
+    pub fn finish(&mut self, reader: &mut Reader) {
+        let follows = self.follows();
+        reader.prepare(&[], true);
+        reader.finish(&mut self.intake_of(reader));
+        self.note_streams(reader);
+        self.follow(follows);
+    }
+
+    /// Adds a notice if events belong to the stream of their source because they lack the field
+    /// that was chosen for the stream.
+    fn note_streams(&mut self, reader: &Reader) {
+        let Some(field) = reader.chosen_subject() else { return };
+        let streams = self.log.sequences().map(|(source, _)| (source, self.log.version(source)));
+        let Some((stream, count)) = { streams }.find(|(_, count)| *count > 0) else { return };
+        let (input, stream) = (reader.name().to_string(), stream.to_string());
+        let remark = Remark::NoSubject { field, stream };
+        note(&mut self.notices, Notice { input, line: 1, count, remark }, self.limits.kept);
+    }
+
+    #[inline(never)]
+    pub(super) fn intake_of(&mut self, reader: &Reader) -> RecordSink<'_> {
+        let (paths, input) = reader.kind();
+        let kind = self.log.kind(paths, &input);
+        RecordSink {
+            epoch: self.log.epoch(),
+            prefix: self.log.prefix(kind),
+            log: &mut self.log,
+            intake: &mut self.intake,
+            notices: &mut self.notices,
+            kind,
+            kept: self.limits.kept,
+        }
+    }
+
+    /// Moves the playhead to the head after a load, if it was at the head before.
+    pub(crate) fn follow(&mut self, follows: bool) {
+        if follows {
+            self.fold_ahead();
+            self.seek(Position::new(u64::MAX));
+        }
+    }
+}
+
+/// Appends the records of an input to a log.
+pub(super) struct RecordSink<'a> {
+    log: &'a mut Log,
+    intake: &'a mut Intake,
+    notices: &'a mut Vec<Notice>,
+    kind: KindCode,
+    epoch: Epoch,
+    /// The prefix of ids that are numbers of records.
+    prefix: Arc<str>,
+    /// The most refusals, gaps and notices to keep.
+    kept: usize,
+}
+
+impl RecordSink<'_> {
+    fn note(&mut self, place: InputPlace, result: Result<Option<Gap>, AppendError>, bytes: &[u8]) {
+        match result {
+            Ok(gap) => self.intake.accept(gap, self.kept),
+            Err(AppendError::Duplicate { .. }) => self.intake.duplicates += 1,
+            Err(error) => self.refuse(place, RefuseReason::Append(error), bytes),
+        }
+    }
+
+    /// Handles a record whose id is already in the log: either the event is repeated, or another
+    /// one has the same id.
+    #[cold]
+    fn repeated(&mut self, place: InputPlace, record: &Record<'_>) {
+        let id = record.id.to_string();
+        let known = self.log.find_event(&record.source, &record.id);
+        let known = known.and_then(|position| self.log.get(position));
+        if known.is_none_or(|known| is_same(&known, record)) {
+            self.intake.duplicates += 1;
+            return self.remark(place, Remark::Repeated { id });
+        }
+        let (paths, _) = self.log.read_by(self.kind);
+        let standard = [(Role::Id, "id"), (Role::Source, "source"), (Role::Type, "type")];
+        let is_standard = |(role, name): (Role, &str)| matches!(&paths[role as usize], Some(path) if *path == [name]);
+        if standard.into_iter().all(is_standard) {
+            self.intake.duplicates += 1;
+            return self.remark(place, Remark::OtherContent { id });
+        }
+        // The new id depends on the content, so that events of the same file are recognised when it
+        // is read again.
+        let given = format!("{id}~{:016x}", XxHash64::oneshot(0, record.raw.as_bytes()));
+        let is_named = paths[Role::Id as usize].is_some();
+        let kind = self.log.unnamed(self.kind);
+        let renamed = Record { id: given.as_str().into(), ..record.clone() };
+        match self.log.append_record(self.log.epoch(), kind, &renamed) {
+            Err(AppendError::Duplicate { .. }) => {
+                self.intake.duplicates += 1;
+                self.remark(place, Remark::Repeated { id });
+            }
+            result => {
+                if result.is_ok() && is_named {
+                    self.remark(place, Remark::SameId { id, given });
+                }
+                self.note(place, result, record.raw.as_bytes());
+            }
+        }
+    }
+
+    /// Appends known records without the parser. The first one has this number in its input.
+    fn ingest(&mut self, bytes: &[u8], number: u64, max_line: Option<usize>) -> Ingested {
+        let id = Unnamed { prefix: &self.prefix, number: Some(number) };
+        let mut ingested = self
+            .log
+            .ingest(&RecordOrigin { kind: self.kind, epoch: self.epoch, id, max_line }, bytes);
+        self.intake.accepted += ingested.records - ingested.gaps.len() as u64;
+        for gap in ingested.gaps.drain(..) {
+            self.intake.accept(Some(gap), self.kept);
+        }
+        ingested
+    }
+}
+
+/// Returns true if an event has the same content as a record, even if it is written differently.
+fn is_same(event: &Event<'_>, record: &Record<'_>) -> bool {
+    let data = &record.raw[record.data.clone()];
+    let data = if data.is_empty() { Json::NULL } else { Json::from_checked(data) };
+    event.event_type == record.event_type
+        && event.subject == record.subject
+        && event.time == record.time
+        && Json::from_checked(&event.data).is_same(data)
+}
+
+impl Sink for RecordSink<'_> {
+    fn known_lines(&mut self, bytes: &[u8], number: u64, max_line: usize) -> (u64, usize) {
+        let ingested = self.ingest(bytes, number, Some(max_line));
+        (ingested.records, ingested.bytes)
+    }
+
+    fn known_record(&mut self, place: InputPlace, record: &[u8], number: u64) -> bool {
+        let Ingested { records, repeated, .. } = self.ingest(record, number, None);
+        let Some([source, id]) = repeated else { return records == 1 };
+        // A record that differs in any byte is compared by its content.
+        let known = self.log.find_event(&source, &id).and_then(|position| self.log.get(position));
+        let is_same = known.is_some_and(|known| known.raw.as_bytes() == record);
+        if is_same {
+            self.intake.duplicates += 1;
+            self.remark(place, Remark::Repeated { id });
+        }
+        is_same
+    }
+
+    fn record(&mut self, place: InputPlace, record: &Record<'_>) {
+        let mut record = Cow::Borrowed(record);
+        let (paths, _) = self.log.read_by(self.kind);
+        if paths[Role::Id as usize].is_none() && !self.prefix.is_empty() {
+            record.to_mut().id = [&self.prefix, &*record.id].concat().into();
+        }
+        match self.log.append_record(self.epoch, self.kind, &record) {
+            Err(AppendError::Duplicate { .. }) => self.repeated(place, &record),
+            result => self.note(place, result, record.raw.as_bytes()),
+        }
+    }
+
+    fn refuse(&mut self, place: InputPlace, reason: RefuseReason, bytes: &[u8]) {
+        let InputPlace { line, offset } = place;
+        let refused = Refused { line, offset, reason, excerpt: excerpt(bytes) };
+        self.intake.refuse(refused, self.kept);
+    }
+
+    #[cold]
+    fn remark(&mut self, place: InputPlace, remark: Remark) {
+        let input = self.log.read_by(self.kind).1.to_string();
+        note(self.notices, Notice { input, line: place.line, count: 1, remark }, self.kept);
+    }
+}

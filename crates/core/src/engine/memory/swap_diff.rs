@@ -1,0 +1,177 @@
+//! Prepares a [hand-over](Engine::hand_over) in short steps, so that it takes time only for the rows
+//! in which the two engines differ.
+
+use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::engine::{Engine, Views};
+use crate::table::{FrozenRows, Slot, Table};
+use crate::value::cell::Dictionary;
+use crate::{Delta, Key, Row, Value};
+
+/// The changes that the subscribers of an engine will see when another one takes its place. Both
+/// engines may go on folding between the steps.
+#[derive(Debug, Default)]
+pub struct Changeover {
+    views: BTreeMap<String, ComparedView>,
+    /// True if views without subscribers are compared too.
+    compares_all: bool,
+}
+
+#[derive(Debug)]
+struct ComparedView {
+    /// The present engine's table, and the next one's.
+    tables: [ComparedTable; 2],
+    deltas: BTreeMap<Key, Delta>,
+}
+
+#[derive(Debug)]
+struct ComparedTable {
+    identity: Rc<()>,
+    /// The rows at the last step.
+    seen: FrozenRows,
+    /// The slots before this one are still to be compared.
+    left: Slot,
+}
+
+/// The rows of a view in one engine.
+#[derive(Clone, Copy)]
+struct ViewRows<'a> {
+    identity: &'a Rc<()>,
+    table: &'a Table,
+    dictionary: &'a Dictionary,
+}
+
+impl<'a> ViewRows<'a> {
+    fn of(views: &'a Views, name: &str) -> Option<Self> {
+        let table = &views.all[views.number(name).ok()?].table;
+        Some(Self { identity: &views.identity, table, dictionary: &views.dictionary })
+    }
+
+    fn get(self, key: &[Value]) -> Option<Row> {
+        let slot = self.table.find_values(key, self.dictionary)?;
+        Some(self.dictionary.values(self.table.row(slot)?))
+    }
+}
+
+impl Changeover {
+    /// Creates a changeover that also compares the views without subscribers.
+    pub fn of_all_views() -> Self {
+        Self { compares_all: true, ..Self::default() }
+    }
+
+    /// Compares the rows that have changed since the last step, and at most `most` others. Returns
+    /// true if all views with subscribers are compared.
+    pub fn step(&mut self, present: &Engine, next: &Engine, mut most: u32) -> bool {
+        let mut known = core::mem::take(&mut self.views);
+        for (number, view) in present.views.all.iter().enumerate() {
+            // A view that has lost its subscribers may soon have others.
+            let is_wanted = self.compares_all && view.outer_view.is_none()
+                || known.contains_key(&view.name)
+                || present.subscriptions.has_view(number);
+            if !is_wanted {
+                continue;
+            }
+            let [Some(old), Some(new)] =
+                [present, next].map(|it| ViewRows::of(&it.views, &view.name))
+            else {
+                continue;
+            };
+            let compared = known.remove(&view.name).filter(|it| it.is_of([old, new]));
+            let mut compared = compared.unwrap_or_else(|| ComparedView::new([old, new]));
+            compared.step([old, new], &mut most);
+            self.views.insert(view.name.clone(), compared);
+        }
+        self.views.values().all(ComparedView::is_complete)
+    }
+
+    /// Returns the changes of a view as of the last step, or none unless all its rows are compared.
+    pub fn deltas(&self, view: &str) -> Option<impl Iterator<Item = &Delta> + use<'_>> {
+        Some(self.views.get(view).filter(|view| view.is_complete())?.deltas.values())
+    }
+}
+
+impl ComparedView {
+    fn new(sides: [ViewRows<'_>; 2]) -> Self {
+        let tables = sides.map(|ViewRows { identity, table, .. }| ComparedTable {
+            identity: Rc::clone(identity),
+            seen: table.frozen(),
+            left: table.slots(),
+        });
+        Self { tables, deltas: BTreeMap::new() }
+    }
+
+    /// Returns false if an engine was replaced, so that its slots are others.
+    fn is_of(&self, sides: [ViewRows<'_>; 2]) -> bool {
+        self.tables.iter().zip(sides).all(|(it, side)| Rc::ptr_eq(&it.identity, side.identity))
+    }
+
+    fn is_complete(&self) -> bool {
+        self.tables.iter().all(|table| table.left == 0)
+    }
+
+    fn step(&mut self, sides: [ViewRows<'_>; 2], most: &mut u32) {
+        for (compared, ViewRows { table, dictionary, .. }) in self.tables.iter_mut().zip(sides) {
+            let mut slots: Vec<Slot> = table.changes_since(&compared.seen).map(|it| it.0).collect();
+            if !slots.is_empty() {
+                compared.seen = table.frozen();
+            }
+            let count = compared.left.min(*most);
+            slots.extend(compared.left - count..compared.left);
+            compared.left -= count;
+            *most -= count;
+            for slot in slots {
+                let key: Key = dictionary.values(table.key(slot));
+                let [before, after] = sides.map(|side| side.get(&key));
+                let delta = Delta { key, before, after };
+                if delta.columns().next().is_some() {
+                    self.deltas.insert(Key::clone(&delta.key), delta);
+                } else {
+                    self.deltas.remove(&delta.key);
+                }
+            }
+        }
+    }
+}
+
+impl Engine {
+    /// Returns true if an engine that began as this one's [blank](Engine::blank) still has the same
+    /// views and upcasters.
+    pub fn folds_like(&self, blank: &Self) -> bool {
+        self.definitions == blank.definitions
+            && self.program.projectors.len() == blank.program.projectors.len()
+            && self.program.upcasters.len() == blank.program.upcasters.len()
+    }
+
+    /// Computes the digests, and the orders and indexes that another engine's readers have needed.
+    /// The first reader would wait for them otherwise. A further call takes time for the changes.
+    pub fn warm_up_like(&mut self, other: &Self) {
+        if self.indexes != other.indexes {
+            self.indexes.clone_from(&other.indexes);
+            self.add_indexes();
+        }
+        let Views { all, dictionary, .. } = &mut self.views;
+        for view in all.iter_mut().filter(|view| view.failure.is_none()) {
+            let Some(used) = other.views.find(&view.name) else { continue };
+            view.table.digest(dictionary);
+            if used.table.is_ordered() {
+                drop(view.table.ordered(dictionary));
+            }
+            for index in &mut view.indexes {
+                if used.indexes.iter().any(|it| it.is_made() && it.is_same(index)) {
+                    index.make(&view.table, dictionary);
+                }
+            }
+        }
+    }
+
+    /// Goes on as another engine like [`Engine::hand_over`], without reading the views that a
+    /// changeover has compared.
+    pub fn change_over(&mut self, next: Self, mut changeover: Changeover) -> Self {
+        changeover.step(self, &next, 0);
+        self.subscriptions.carry_over(&mut self.views, &changeover);
+        self.hand_over(next)
+    }
+}

@@ -1,0 +1,538 @@
+//! Answers queries over the views, and updates subscriptions to them.
+
+mod cursors;
+mod lists;
+pub(super) mod lookup;
+pub(crate) mod lookup_result;
+pub(crate) mod row_range;
+mod scan;
+mod select;
+mod source;
+mod stale;
+pub(super) mod view;
+
+use alloc::collections::BTreeMap;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use super::define::nested_columns::nested;
+use super::{Changeover, Engine, ViewState, Views};
+use crate::dataflow::SourceShape;
+use crate::query::{ReadSource, Subscription, aggregate, bind_aggregates, find};
+use crate::table::Slot;
+use crate::value::cell::Dictionary;
+use crate::{
+    Answer, AsOf, Batch, Columns, DefineError, Delta, Digest, Explain, Found, IndexDefinition, Key,
+    LeftOut, Position, Read, ReadError, Selection, SqlError, Timestamp, Violation,
+};
+use lists::OpenLists;
+pub use lists::{ListEdit, ListUpdate, LiveList};
+pub use scan::{Scan, ScanStep};
+pub(super) use select::CopiedShape;
+use source::RowSource;
+pub(super) use stale::StaleCache;
+
+impl Engine {
+    /// Answers a query at the playhead. If `now` is given, the answer includes its age. [`Engine::find`] also
+    /// tells of stale rows.
+    ///
+    /// ```
+    /// use everview_core::{Engine, Read, ReadError};
+    ///
+    /// let read = Read { view: "orders".into(), ..Read::default() };
+    /// let refused = Engine::default().query(&read, None);
+    /// assert!(matches!(refused, Err(ReadError::UnknownView { .. })));
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the query is invalid or its cursor does not fit.
+    pub fn query(&mut self, read: &Read, now: Option<Timestamp>) -> Result<Answer, ReadError> {
+        let selection = read.clone().into();
+        Ok(self.find_with(&selection, now, |_, _, _| Vec::new())?.into())
+    }
+
+    /// Returns the rows of a selection at the playhead. If `now` is given, they come with their age.
+    ///
+    /// ```
+    /// use everview_core::{Engine, Selection};
+    ///
+    /// let found = Engine::default().find(&Selection::select("SELECT 6 * 7 AS n").counted(), None)?;
+    /// let mut json = String::new();
+    /// found.columns.write_object(&found.rows[0], &mut json);
+    /// assert_eq!((&*json, found.matching), (r#"{"n":42}"#, Some(1)));
+    /// # Ok::<(), everview_core::ReadError>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the selection is invalid, if its cursor does not fit, or if its `SELECT`
+    /// outgrows its budget.
+    pub fn find(
+        &mut self,
+        selection: &Selection,
+        now: Option<Timestamp>,
+    ) -> Result<Found, ReadError> {
+        self.find_with(selection, now, Views::keys)
+    }
+
+    /// An [`Answer`] has no keys, and making them would double the time of a short query.
+    fn find_with(
+        &mut self,
+        selection: &Selection,
+        now: Option<Timestamp>,
+        keys: fn(&Views, usize, &[Slot]) -> Vec<Key>,
+    ) -> Result<Found, ReadError> {
+        let selection = &*self.resolve_cursor(selection)?;
+        let mut as_of = self.as_of(now);
+        let mut source = RowSource::filled(selection, &mut self.views, &self.log)?;
+        let (views, view) = source.views(&mut self.views);
+        as_of.digest = views.digest_of(view);
+        let (rows, next, since) = views.with_source(view, |source, dictionary| {
+            let (compiled, after, rows) = find(selection, source, dictionary)?;
+            let table = source.table;
+            let cells = |slot: &Slot| [table.key(*slot), table.row(*slot).unwrap_or_default()];
+            selection.check_size(rows.slots.iter().map(cells), dictionary)?;
+            let next = compiled.cursor(&rows, (as_of.position, as_of.digest), source, dictionary);
+            Ok::<_, ReadError>((rows, next, after.map(|cursor| cursor.since(as_of.digest))))
+        })?;
+        let keys = keys(views, view, &rows.slots);
+        let found = views.found(view, selection, rows, as_of);
+        Ok(Found { keys, next, since, stale: self.count_stale(selection), ..found })
+    }
+
+    /// Answers a query at another position. The playhead stays where it is, and subscriptions see
+    /// no change. This shows the confirmed state while the views show pending events. A position
+    /// outside the log means the nearest one in it.
+    ///
+    /// ```
+    /// # use everview_core::{Engine, Position, Read};
+    /// let read = Read { view: "orders".into(), ..Read::default() };
+    /// let refused = Engine::default().query_at(Position::START, &read, None).unwrap_err();
+    /// assert_eq!(refused.to_string(), "no view `orders`; there are none");
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`].
+    pub fn query_at(
+        &mut self,
+        position: Position,
+        read: &Read,
+        now: Option<Timestamp>,
+    ) -> Result<Answer, ReadError> {
+        Ok(self.find_at(position, &read.clone().into(), now)?.into())
+    }
+
+    /// Returns the rows of a selection at another position, as [`Engine::query_at`] does.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::find`].
+    pub fn find_at(
+        &mut self,
+        position: Position,
+        selection: &Selection,
+        now: Option<Timestamp>,
+    ) -> Result<Found, ReadError> {
+        let playhead = self.timeline.position;
+        self.seek(position);
+        self.views.settle();
+        let found = self.find(selection, now);
+        self.seek(playhead);
+        self.views.settle();
+        found
+    }
+
+    /// Returns the way in which a query finds its rows. The query is run for that.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`].
+    pub fn explain(&mut self, read: &Read) -> Result<Explain, ReadError> {
+        Ok(self.query(read, None)?.explain)
+    }
+
+    /// Computes aggregates over the rows that a query finds, such as `COUNT(*) AS orders,
+    /// SUM(total) AS revenue`. The answer has one row, which is the one of a derived view with
+    /// these aggregates.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`], and an error if the aggregates are invalid or
+    /// cannot be computed.
+    pub fn aggregate(
+        &mut self,
+        read: &Read,
+        aggregates: &str,
+        now: Option<Timestamp>,
+    ) -> Result<Answer, ReadError> {
+        Ok(self.find_aggregates(&read.clone().into(), aggregates, now)?.into())
+    }
+
+    /// Does the same over the rows of a selection.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::aggregate`].
+    pub fn find_aggregates(
+        &mut self,
+        selection: &Selection,
+        aggregates: &str,
+        now: Option<Timestamp>,
+    ) -> Result<Found, ReadError> {
+        let selection = &*self.resolve_cursor(selection)?;
+        let stale_rows = self.count_stale(selection);
+        let mut as_of = self.as_of(now);
+        let mut source = RowSource::filled(selection, &mut self.views, &self.log)?;
+        let (views, view) = source.views(&mut self.views);
+        as_of.digest = views.digest_of(view);
+        let state = &views.all[view];
+        let of_view = views.left_out(view, selection);
+        let (nesting, order) = (state.nesting().to_vec(), state.shape().order.map(<[_]>::to_vec));
+        views.with_source(view, |source, dictionary| {
+            let (_, _, found) = find(selection, source, dictionary)?;
+            let (columns, key_width) = (&*source.table.columns, source.table.key_width());
+            let shape = SourceShape {
+                columns,
+                key_width,
+                key_columns: 0,
+                identity: 0,
+                nesting: &nesting,
+                order: order.as_deref(),
+            };
+            let bound = bind_aggregates(aggregates, shape, dictionary)?;
+            let nested = nested(&bound.0.nesting);
+            let made = aggregate(bound, (source.table, &found.slots), dictionary)?;
+            let mut errors = found.errors;
+            errors.extend(made.errors);
+            Ok(Found {
+                as_of,
+                columns: Columns { names: made.columns, nested, structured: Vec::new() },
+                keys: alloc::vec![Key::default()],
+                rows: alloc::vec![made.row],
+                matching: found.matching,
+                next: None,
+                since: None,
+                left_out: LeftOut::of(errors.iter().map(|(_, error)| error), of_view),
+                stale: stale_rows,
+                errors,
+                explain: found.explain,
+            })
+        })
+    }
+
+    /// Adds an index. It is built when it is first used. It stays when the views are defined again,
+    /// as long as its view and columns exist.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is no such view or column. Nothing is changed then.
+    pub fn add_index(&mut self, index: &IndexDefinition) -> Result<(), DefineError> {
+        self.views.add_index(index)?;
+        if !self.indexes.contains(index) {
+            self.indexes.push(index.clone());
+        }
+        Ok(())
+    }
+
+    /// Returns the rows of a view at the playhead that violate a unique index, because they are
+    /// equal in its columns.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is no such view.
+    pub fn violations(&mut self, view: &str) -> Result<Vec<Violation>, ReadError> {
+        self.views.with_source(self.views.number(view)?, |source, dictionary| {
+            let indexes = source.indexes.iter_mut();
+            Ok(indexes.flat_map(|index| index.violations(source.table, dictionary)).collect())
+        })
+    }
+
+    /// Subscribes to a query. Returns the number to pass to [`Engine::poll`]. The first poll
+    /// returns all rows as new.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`].
+    pub fn subscribe(&mut self, read: &Read) -> Result<u64, ReadError> {
+        self.subscribe_to(&read.clone().into())
+    }
+
+    /// Does the same for a selection of a view. [`Engine::open_list`] also follows the order of its rows.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`], and an error for a `SELECT`.
+    pub fn subscribe_to(&mut self, selection: &Selection) -> Result<u64, ReadError> {
+        if selection.read.after.is_some() {
+            return Err(ReadError::SubscribeAfter);
+        }
+        if selection.select.is_some() {
+            let problem = SqlError::unsupported("a SELECT in a subscription; open a list", 0);
+            return Err(ReadError::Sql { place: "sql", problem });
+        }
+        let view = self.views.number(selection.view())?;
+        let compiled = self.views.compile_selection(view, selection)?;
+        let Subscriptions { next, all, .. } = self.subscriptions.opening();
+        let number = *next;
+        *next += 1;
+        all.insert(number, Subscription::new(selection.clone(), view, compiled));
+        Ok(number)
+    }
+
+    /// Returns the net changes to the rows of a subscription since the last poll. [`Engine::poll_list`] also
+    /// tells of stale rows.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is no subscription with this number, or if its query no longer
+    /// fits the current views.
+    pub fn poll(&mut self, subscription: u64, now: Option<Timestamp>) -> Result<Batch, ReadError> {
+        let (view, followed) = self.subscriptions.polled(subscription, &mut self.views)?;
+        let deltas =
+            self.views.with_source(view, |source, dictionary| followed.poll(source, dictionary));
+        Ok(Batch { as_of: AsOf { digest: self.views.digest_of(view), ..self.as_of(now) }, deltas })
+    }
+
+    /// Polls a subscription, and returns only whether its rows changed or moved. That is quicker than
+    /// [`Engine::poll`] for a subscriber that then asks the query again.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::poll`].
+    pub fn poll_changed(&mut self, subscription: u64) -> Result<bool, ReadError> {
+        let (view, followed) = self.subscriptions.polled(subscription, &mut self.views)?;
+        let poll = |source: &mut ReadSource<'_>, dictionary: &mut _| {
+            followed.poll_changed(source, dictionary)
+        };
+        Ok(self.views.with_source(view, poll))
+    }
+
+    /// Returns the net changes to the rows of a view since the last call. The first call returns
+    /// all rows as new. Returns nothing if there is no such view.
+    pub fn drain_deltas(&mut self, view: &str) -> Vec<Delta> {
+        let Ok(number) = self.views.number(view) else { return Vec::new() };
+        if !self.subscriptions.whole.contains_key(view) {
+            let all = Selection::new(view);
+            let Ok(compiled) = self.views.compile_selection(number, &all) else {
+                return Vec::new();
+            };
+            let followed = Subscription::new(all, number, compiled);
+            self.subscriptions.opening().whole.insert(view.to_string(), followed);
+        }
+        let Some(followed) = self.subscriptions.whole.get_mut(view) else { return Vec::new() };
+        self.views.with_source(number, |source, dictionary| followed.poll(source, dictionary))
+    }
+
+    /// Returns true if the rows of a subscription may have changed since it was last polled.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if there is no subscription with this number.
+    pub fn has_news(&self, subscription: u64) -> Result<bool, ReadError> {
+        let unknown = ReadError::UnknownSubscription { number: subscription };
+        Ok(self.subscriptions.all.get(&subscription).ok_or(unknown)?.has_news())
+    }
+
+    /// Returns the name of the view that a subscription reads, if there is one with this number.
+    pub fn subscribed_view(&self, subscription: u64) -> Option<&str> {
+        Some(self.subscriptions.all.get(&subscription)?.selection.view())
+    }
+
+    /// Ends a subscription. Returns false if there is none with this number.
+    pub fn unsubscribe(&mut self, subscription: u64) -> bool {
+        self.subscriptions.all.remove(&subscription).is_some()
+    }
+
+    /// Returns the playhead with its age. The digest is left to the caller.
+    fn as_of(&self, now: Option<Timestamp>) -> AsOf {
+        let position = self.position();
+        let time = self.log.time(position);
+        let age = now.zip(time).map(|(now, time)| now.millis_since(time).max(0).unsigned_abs());
+        AsOf {
+            position,
+            epoch: self.log.epoch_at(position),
+            digest: Digest::default(),
+            head: self.head(),
+            time,
+            age_millis: age,
+        }
+    }
+}
+
+/// The subscriptions, by number, and the live lists.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Subscriptions {
+    next: u64,
+    all: BTreeMap<u64, Subscription>,
+    /// The subscriptions of [`Engine::drain_deltas`], by view.
+    whole: BTreeMap<String, Subscription>,
+    lists: OpenLists,
+    /// None until the first subscription or list.
+    interpreter: Option<&'static super::Interpreter>,
+}
+
+impl Subscriptions {
+    /// Returns itself, ready for a new subscription or list.
+    fn opening(&mut self) -> &mut Self {
+        self.interpreter = Some(&super::INTERPRETER);
+        self
+    }
+
+    fn each(&mut self) -> impl Iterator<Item = &mut Subscription> {
+        self.all.values_mut().chain(self.whole.values_mut())
+    }
+
+    /// Returns a subscription with the number of its view, or the reason why it cannot be polled.
+    fn polled(
+        &mut self,
+        number: u64,
+        views: &mut Views,
+    ) -> Result<(usize, &mut Subscription), ReadError> {
+        let followed =
+            self.all.get_mut(&number).ok_or(ReadError::UnknownSubscription { number })?;
+        if let Some((view, _)) = followed.at {
+            views.check(view)?;
+            return Ok((view, followed));
+        }
+        let view = views.number(followed.selection.view())?;
+        views.compile_selection(view, &followed.selection)?;
+        Ok((view, followed))
+    }
+
+    /// Returns true if there is a subscription to this view.
+    pub(super) fn has_view(&self, view: usize) -> bool {
+        let mut each = self.all.values().chain(self.whole.values());
+        each.any(|followed| followed.at.as_ref().is_some_and(|(at, _)| *at == view))
+    }
+
+    /// Returns true if a subscription or a list follows the changes of this view.
+    pub(super) fn needs_changes(&self, view: usize) -> bool {
+        self.has_view(view) || self.lists.reads(view)
+    }
+
+    /// Returns the memory of the lists in bytes, roughly.
+    pub(super) fn memory(&self) -> usize {
+        self.lists.memory()
+    }
+
+    /// Updates the subscriptions from the changes in the views.
+    pub(super) fn follow(&mut self, views: &mut Views) {
+        self.interpreter.inspect(|it| (it.follow)(self, views));
+    }
+
+    pub(super) fn follow_all(&mut self, views: &mut Views) {
+        self.lists.follow(views);
+        let mark = views.dictionary.mark();
+        for followed in self.each() {
+            match followed.at {
+                Some((view, _)) if views.all[view].failure.is_some() => followed.forget(),
+                Some((view, _)) => {
+                    let ViewState { table, fold, .. } = &views.all[view];
+                    followed.follow(table, fold.query(), &mut views.dictionary);
+                }
+                None => {}
+            }
+        }
+        views.dictionary.forget_since(mark);
+    }
+
+    /// Detaches the subscriptions from views that are about to be replaced, unless their tables
+    /// stay.
+    pub(super) fn detach(&mut self, views: &mut Views, stays: impl Fn(&str) -> bool) {
+        self.interpreter.inspect(|it| (it.detach)(self, views, &stays));
+    }
+
+    pub(super) fn detach_all(&mut self, views: &mut Views, stays: &dyn Fn(&str) -> bool) {
+        self.lists.detach(views);
+        for followed in self.each().filter(|followed| !stays(followed.selection.view())) {
+            if let Some((view, _)) = followed.at {
+                followed.detach(&views.all[view].table, &mut views.dictionary);
+            }
+        }
+    }
+
+    /// Takes note that the views have lost the events after their position.
+    pub(super) fn rewind(&mut self, views: &mut Views) {
+        self.lists.rewind(views);
+    }
+
+    /// Detaches the subscriptions to the views whose changes are known.
+    pub(super) fn carry_over(&mut self, views: &mut Views, changeover: &Changeover) {
+        for followed in self.each() {
+            if let Some((view, _)) = followed.at
+                && let Some(deltas) = changeover.deltas(followed.selection.view())
+            {
+                followed.carry_over(deltas, &views.all[view].table, &mut views.dictionary);
+            }
+        }
+    }
+
+    /// Attaches the subscriptions to the new views.
+    pub(super) fn attach(&mut self, views: &mut Views) {
+        self.interpreter.inspect(|it| (it.attach)(self, views));
+    }
+
+    pub(super) fn attach_all(&mut self, views: &mut Views) {
+        for followed in self.each() {
+            let view = views.number(followed.selection.view()).ok();
+            let at = view.and_then(|view| {
+                Some((view, views.compile_selection(view, &followed.selection).ok()?))
+            });
+            followed.attach(at);
+        }
+    }
+}
+
+impl Views {
+    /// Returns the index of a view that can be read.
+    pub(super) fn number(&self, name: &str) -> Result<usize, ReadError> {
+        let view = self.index(name).ok_or_else(|| {
+            if self.absent.iter().any(|absent| absent == name) {
+                return ReadError::Absent { view: name.into() };
+            }
+            let known = self.all.iter().filter(|view| view.outer_view.is_none());
+            let known: Vec<&str> = known.map(|view| view.name.as_str()).collect();
+            let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };
+            ReadError::UnknownView { name: name.to_string(), known }
+        })?;
+        self.check(view).map(|()| view)
+    }
+
+    fn digest_of(&self, view: usize) -> Digest {
+        self.all[view].table.digest(&self.dictionary)
+    }
+
+    fn keys(&self, view: usize, slots: &[Slot]) -> Vec<Key> {
+        slots.iter().map(|slot| self.dictionary.values(self.all[view].table.key(*slot))).collect()
+    }
+
+    /// Runs a query on a view, and then removes its constants from the dictionary.
+    pub(super) fn with_source<T>(
+        &mut self,
+        view: usize,
+        run: impl FnOnce(&mut ReadSource<'_>, &mut Dictionary) -> T,
+    ) -> T {
+        let mark = self.dictionary.mark();
+        let result = run(&mut self.all[view].source(), &mut self.dictionary);
+        self.dictionary.forget_since(mark);
+        result
+    }
+}
+
+impl ViewState {
+    fn source(&mut self) -> ReadSource<'_> {
+        ReadSource {
+            name: &self.name,
+            table: &self.table,
+            key_columns: self.key_columns,
+            query: self.fold.query(),
+            indexes: &mut self.indexes,
+            references: &mut self.references,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,140 @@
+//! Answers long queries in steps, so that other work need not wait for them.
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::mem::take;
+
+use crate::query::{Compiled, ScanState};
+use crate::{Access, Answer, AsOf, Engine, Explain, Found, LeftOut, Read, ReadError, Selection};
+
+/// A query that is answered in steps by [`Engine::scan`], as of the position at which it began.
+#[derive(Debug)]
+pub struct Scan {
+    selection: Selection,
+    as_of: AsOf,
+    /// The rows that the view left out when the scan began.
+    left_out: Option<LeftOut>,
+    stale: usize,
+    /// The views that it reads. Cells and slots of others mean something else.
+    identity: Rc<()>,
+    state: ScanState,
+}
+
+/// The result of one step of a [`Scan`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum ScanStep {
+    /// More steps are needed.
+    Partly,
+    /// The answer, which is that of [`Engine::query`] when the scan began.
+    Done(Box<Answer>),
+    /// The same as a step of [`Engine::find_step`] returns it.
+    Found(Box<Found>),
+    /// The views were replaced, so the query must begin again.
+    Outdated,
+}
+
+impl Engine {
+    /// Begins a query that would look at more than `most` rows. Returns none for any other one, which
+    /// [`Engine::query`] answers quickly, and for one that keeps an order that no columns show.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`].
+    pub fn begin_scan(&mut self, read: &Read, most: usize) -> Result<Option<Scan>, ReadError> {
+        self.begin_find(&read.clone().into(), most)
+    }
+
+    /// Does the same for a selection. Returns none for a `SELECT`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::find`].
+    pub fn begin_find(
+        &mut self,
+        selection: &Selection,
+        most: usize,
+    ) -> Result<Option<Scan>, ReadError> {
+        if selection.select.is_some() {
+            return Ok(None);
+        }
+        let view = self.views.number(selection.view())?;
+        if self.views.all[view].table.len() <= most {
+            return Ok(None);
+        }
+        let selection = &*self.resolve_cursor(selection)?;
+        let state = self.views.with_source(view, |source, dictionary| {
+            let compiled = Compiled::new(selection, source, dictionary)?;
+            let has_cursor = selection.read.after.is_some();
+            let is_long = compiled.is_long(source, (has_cursor, most), dictionary);
+            Ok::<_, ReadError>(is_long.then(|| ScanState::new(source.table)))
+        })?;
+        Ok(state.map(|state| Scan {
+            selection: selection.clone(),
+            as_of: AsOf { digest: self.views.digest_of(view), ..self.as_of(None) },
+            left_out: self.views.left_out(view, selection),
+            stale: self.count_stale(selection),
+            identity: Rc::clone(&self.views.identity),
+            state,
+        }))
+    }
+
+    /// Looks at up to this many more rows. Events may be appended between the steps.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::query`].
+    pub fn scan(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
+        Ok(match self.find_step(scan, rows)? {
+            ScanStep::Found(found) => ScanStep::Done(Box::new((*found).into())),
+            step => step,
+        })
+    }
+
+    /// Does the same, but ends with [`ScanStep::Found`].
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::find`].
+    pub fn find_step(&mut self, scan: &mut Scan, rows: usize) -> Result<ScanStep, ReadError> {
+        let Scan { selection, as_of, left_out, stale, identity, state } = scan;
+        if !Rc::ptr_eq(identity, &self.views.identity) {
+            return Ok(ScanStep::Outdated);
+        }
+        let view = self.views.number(selection.view())?;
+        let columns = self.views.all[view].columns();
+        self.views.with_source(view, |source, dictionary| {
+            // The constants of a query leave the dictionary after each step.
+            let compiled = Compiled::new(selection, source, dictionary)?;
+            let after = compiled.open(selection, source)?;
+            if let Some(cells) = compiled.uncopied(state, source.table) {
+                selection.check_size(cells, dictionary)?;
+            }
+            if !compiled.scan(state, (source.table, after.as_ref()), rows.max(1), dictionary) {
+                return Ok(ScanStep::Partly);
+            }
+            let place = (as_of.position, as_of.digest);
+            Ok(ScanStep::Found(Box::new(Found {
+                as_of: *as_of,
+                columns,
+                next: compiled.cursor_after(state, place, source, dictionary),
+                keys: take(&mut state.keys),
+                rows: take(&mut state.rows),
+                matching: compiled.matching(state),
+                since: after.map(|cursor| cursor.since(as_of.digest)),
+                left_out: LeftOut::of(state.errors.values(), left_out.take()),
+                stale: *stale,
+                errors: take(&mut state.errors).into_iter().collect(),
+                explain: Explain {
+                    access: Access::Scan,
+                    equal: Vec::new(),
+                    range: None,
+                    is_filtered: compiled.is_filtered(),
+                    is_sorted: false,
+                    examined: state.examined,
+                },
+            })))
+        })
+    }
+}

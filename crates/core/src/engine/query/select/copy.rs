@@ -1,0 +1,208 @@
+//! Copies the rows of a view, or its changes by events, among the views of a private `SELECT`.
+
+use alloc::collections::BTreeSet;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
+use super::{invalid, undefined};
+use crate::dataflow::Term;
+use crate::engine::{Fold, Views};
+use crate::sql::{Nesting, changed_view};
+use crate::table::{EventCursor, RowCursor, Slot, Table};
+use crate::value::cell::{Cell, Dictionary};
+use crate::{Log, Position, ReadError, SqlError};
+
+/// The columns of `changes(view)` after those of the view.
+const CHANGE_COLUMNS: [&str; 3] = ["change_position", "change_time", "change_sign"];
+
+/// The most rows of a step, if the copy only passes them on.
+const PASSED_ROWS: usize = 2_048;
+
+/// The properties of a copied view that a query needs beside its table.
+#[derive(Debug, Clone)]
+pub(in crate::engine) struct CopiedShape {
+    pub(in crate::engine) nesting: Vec<Nesting>,
+    pub(in crate::engine) order: Option<Vec<Term>>,
+    pub(in crate::engine) identity: u64,
+}
+
+/// A view of the engine, and how far it is copied.
+#[derive(Debug, Clone)]
+pub(super) struct CopiedSource {
+    /// Its index among the engine's views, and that of its copy.
+    pub(super) view: usize,
+    copy: usize,
+    /// The columns that are copied. The others stay NULL.
+    pub(super) columns: BTreeSet<usize>,
+    /// False if the rows are only added up in groups. The copy then passes them on, and takes no memory.
+    pub(super) keeps_rows: bool,
+    cursor: SourceCursor,
+}
+
+#[derive(Debug, Clone)]
+enum SourceCursor {
+    Rows(RowCursor),
+    Changes(EventCursor),
+}
+
+impl CopiedSource {
+    /// Adds a view without rows for a name in `FROM`.
+    pub(super) fn add(
+        name: &str,
+        offset: usize,
+        engine: &Views,
+        private: &mut Views,
+    ) -> Result<Self, ReadError> {
+        let changed = changed_view(name).filter(|_| engine.index(name).is_none());
+        let view = engine.number(changed.unwrap_or(name))?;
+        let original = &engine.all[view];
+        let shape = original.shape();
+        let mut columns = shape.columns.to_vec();
+        let mut copied = CopiedShape { nesting: shape.nesting.to_vec(), order: None, identity: 0 };
+        let mut key_width = shape.key_width;
+        let mut key_columns = 0;
+        let cursor = if changed.is_some() {
+            if original.is_derived() {
+                let construct = "changes() of a derived view; name the table view that it reads";
+                return Err(invalid(SqlError::unsupported(construct, offset)));
+            }
+            if let Some(taken) = columns.iter().find(|it| CHANGE_COLUMNS.contains(&it.as_str())) {
+                let construct = format!("changes() of a view with a column `{taken}`; rename that");
+                return Err(invalid(SqlError::unsupported(construct, offset)));
+            }
+            columns.extend(CHANGE_COLUMNS.map(Into::into));
+            copied.nesting.resize(columns.len(), Nesting::Plain);
+            // The position and the sign come before the key of the row.
+            key_width += 2;
+            SourceCursor::Changes(EventCursor::new(&original.table))
+        } else {
+            copied.order = shape.order.map(<[Term]>::to_vec);
+            copied.identity = shape.identity;
+            key_columns = original.key_columns;
+            SourceCursor::Rows(RowCursor::new(&original.table))
+        };
+        let copy = private.all.len();
+        let table = Table::new(columns, key_width);
+        private.add(name, key_columns, table, Fold::Copied(Rc::new(copied))).map_err(undefined)?;
+        Ok(Self { view, copy, columns: BTreeSet::new(), keeps_rows: false, cursor })
+    }
+
+    /// Returns true if another value in a column changes the copy. Any change adds rows to `changes(view)`.
+    pub(super) fn depends_on(&self, column: usize) -> bool {
+        self.columns.contains(&column) || self.reads_history()
+    }
+
+    /// Returns true if it is a copy of `changes(view)`.
+    pub(super) const fn reads_history(&self) -> bool {
+        matches!(self.cursor, SourceCursor::Changes(_))
+    }
+
+    pub(super) fn is_ahead_of(&self, engine: &Views) -> bool {
+        let table = &engine.all[self.view].table;
+        matches!(&self.cursor, SourceCursor::Changes(cursor) if cursor.is_ahead_of(table))
+    }
+
+    /// Copies up to `max_rows` changed rows. Returns true if no others are left.
+    pub(super) fn copy(
+        &mut self,
+        engine: &Views,
+        log: &Log,
+        max_rows: usize,
+        private: &mut Views,
+    ) -> Result<bool, ReadError> {
+        engine.check(self.view)?;
+        let original = &engine.all[self.view].table;
+        let max_rows = if self.keeps_rows { max_rows } else { max_rows.min(PASSED_ROWS) };
+        let table = &mut private.all[self.copy].table;
+        let mut writer = CopyWriter {
+            key: Vec::new(),
+            row: vec![Cell::NULL; table.columns.len()],
+            table,
+            dictionary: &mut private.dictionary,
+            original: &engine.dictionary,
+            columns: &self.columns,
+            keeps_rows: self.keeps_rows,
+        };
+        let cursor = match &mut self.cursor {
+            SourceCursor::Changes(cursor) => cursor,
+            SourceCursor::Rows(cursor) => {
+                return Ok(cursor.advance(original, max_rows, &mut |(slot, before, after)| {
+                    writer.set_key(&[], original, slot);
+                    writer.change(before, after);
+                }));
+            }
+        };
+        let forgotten = || ReadError::ChangesForgotten { view: engine.all[self.view].name.clone() };
+        if Position::START < log.base() || original.history.is_off {
+            return Err(forgotten());
+        }
+        let goes_back = cursor.is_ahead_of(original);
+        let has_arrived =
+            cursor.advance(original, max_rows, &mut |event, (slot, before, after)| {
+                let position = writer.dictionary.integer(event.into());
+                let time =
+                    log.time(Position::new(event.into())).map_or(Cell::NULL, Dictionary::moment);
+                for (row, sign) in
+                    [(before, -1), (after, 1)].into_iter().filter(|it| it.0.is_some())
+                {
+                    let sign = writer.dictionary.integer(sign);
+                    writer.set_key(&[position, sign], original, slot);
+                    writer.row[original.columns.len()..].copy_from_slice(&[position, time, sign]);
+                    writer.change(row.filter(|_| goes_back), row.filter(|_| !goes_back));
+                }
+            });
+        log.check()?;
+        has_arrived.ok_or_else(forgotten)
+    }
+
+    /// Drops the rows that the copy has passed on.
+    pub(super) fn release(&self, private: &mut Views) {
+        let table = &mut private.all[self.copy].table;
+        if !self.keeps_rows && table.slots() > 0 {
+            *table = Table::new(table.columns.to_vec(), table.key_width());
+        }
+    }
+}
+
+/// Writes rows of the engine into a copy.
+struct CopyWriter<'a> {
+    table: &'a mut Table,
+    dictionary: &'a mut Dictionary,
+    original: &'a Dictionary,
+    columns: &'a BTreeSet<usize>,
+    keeps_rows: bool,
+    key: Vec<Cell>,
+    row: Vec<Cell>,
+}
+
+impl CopyWriter<'_> {
+    fn set_key(&mut self, prefix: &[Cell], table: &Table, slot: Slot) {
+        self.key.clear();
+        self.key.extend(prefix);
+        for cell in table.key(slot) {
+            // Nobody reads the key of a row that is passed on, so its texts need no memory.
+            self.key.push(if self.keeps_rows {
+                self.dictionary.cell_from(*cell, self.original)
+            } else {
+                Cell::of_count(slot as usize)
+            });
+        }
+    }
+
+    fn set_row(&mut self, cells: &[Cell]) {
+        for column in self.columns.range(..cells.len()) {
+            self.row[*column] = self.dictionary.cell_from(cells[*column], self.original);
+        }
+    }
+
+    fn change(&mut self, before: Option<&[Cell]>, after: Option<&[Cell]>) {
+        if let Some(before) = before.filter(|_| !self.keeps_rows) {
+            self.set_row(before);
+            self.table.load(&self.key, &self.row);
+        }
+        self.set_row(after.unwrap_or_default());
+        let slot = self.table.slot(&self.key);
+        self.table.put(slot, after.map(|_| &*self.row), &mut |_| {});
+    }
+}

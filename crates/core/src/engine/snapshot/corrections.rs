@@ -1,0 +1,113 @@
+//! Finds the views for which an earlier release may compute other rows.
+
+use alloc::vec::Vec;
+
+use crate::engine::{Engine, ViewState};
+use crate::sql::{Expr, Function, Leaf, ZoneStep};
+use crate::value::time::moment;
+use crate::{Value, upcast};
+
+/// A correction of results.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Correction {
+    /// Dates are compared with moments, and texts are ordered beside numbers.
+    Comparisons,
+    /// `ILIKE` knows all scripts, and a local time stays one.
+    LettersAndLocalTimes,
+    /// Upcasters compute objects and lists, and rename all fields at once.
+    Upcasters,
+}
+
+impl Correction {
+    /// Returns true if a node of an expression may have had another value before.
+    fn concerns(self, node: &Expr<Leaf>) -> bool {
+        match self {
+            Self::Comparisons => compares(node),
+            Self::LettersAndLocalTimes => {
+                matches!(node, Expr::Call(Function::LikeInAnyCase, _)) || may_be_local(node)
+            }
+            Self::Upcasters => false,
+        }
+    }
+}
+
+impl Engine {
+    /// Returns true if a correction may have changed an expression of a view.
+    pub(super) fn is_corrected(&self, view: &ViewState, correction: Correction) -> bool {
+        self.has_node(view, |node| correction.concerns(node))
+            || correction == Correction::Upcasters && self.reads_corrected_upcaster(view)
+    }
+
+    fn reads_corrected_upcaster(&self, view: &ViewState) -> bool {
+        self.definitions.upcasters.iter().any(|(from, upcaster)| {
+            self.views.upcasters.ends(from).iter().any(|end| view.clauses(end).is_some())
+                && upcast::is_corrected(upcaster)
+        })
+    }
+
+    pub(crate) fn has_node(&self, view: &ViewState, is_it: impl Fn(&Expr<Leaf>) -> bool) -> bool {
+        let mut is_found = false;
+        self.for_each_node(&view.name, &mut |node, _| is_found |= is_it(node));
+        is_found
+    }
+
+    /// Returns the views that use `ILIKE` or local times, each with what it uses. Releases before
+    /// these were [corrected](crate::Concern::Outdated) may compute other rows for them.
+    pub fn corrected_views(&self) -> Vec<(&str, &'static str)> {
+        let used = |view: &ViewState| {
+            if self.has_node(view, |node| matches!(node, Expr::Call(Function::LikeInAnyCase, _))) {
+                return Some("ILIKE");
+            }
+            let converts = |node: &Expr<Leaf>| {
+                matches!(node, Expr::Call(Function::Zoned(ZoneStep::Convert, _), _))
+            };
+            let has_local = || {
+                let mut columns = 0..view.table.columns.len();
+                columns.any(|column| self.first_values(view, column).any(|it| is_local(&it)))
+            };
+            (self.has_node(view, converts) || self.has_node(view, may_be_local) && has_local())
+                .then_some("local times")
+        };
+        self.views.all.iter().filter_map(|view| Some((&*view.name, used(view)?))).collect()
+    }
+}
+
+/// Returns true if a value is a local time, as functions write it.
+pub(crate) fn is_local(value: &Value) -> bool {
+    matches!(value, Value::Text(text) if moment::is_local_form(text.as_bytes()))
+}
+
+/// Returns true if a node may give a local time where it gave a moment.
+pub(crate) fn may_be_local(node: &Expr<Leaf>) -> bool {
+    match node {
+        Expr::Literal(value) => is_local(value),
+        Expr::Call(function, arguments) if function.keeps_kind() => {
+            // The time of an event is a moment, and an inner step is looked at by itself.
+            match &arguments[0] {
+                Expr::Leaf(Leaf::Name(name)) => {
+                    !matches!(&*name.steps, [it] if it.is_field("time"))
+                }
+                Expr::Call(inner, _) => !inner.is_step(),
+                _ => true,
+            }
+        }
+        _ => false,
+    }
+}
+
+/// Returns true if a node may compare a date with a moment, or order a text and a number.
+fn compares(node: &Expr<Leaf>) -> bool {
+    let is_no_time = |expr: &Expr<Leaf>| match expr {
+        Expr::Literal(Value::Text(text)) => moment::edges(text).is_none(),
+        other => matches!(other, Expr::Literal(_)),
+    };
+    match node {
+        Expr::Binary(operator, a, b) if operator.comparison().is_some() => {
+            operator.is_ordering() || !is_no_time(a) && !is_no_time(b)
+        }
+        Expr::In(_, rest) => !rest.iter().all(is_no_time),
+        Expr::Call(Function::Is | Function::NullIf, arguments) => !arguments.iter().any(is_no_time),
+        Expr::Call(Function::Least | Function::Greatest, _) => true,
+        _ => false,
+    }
+}

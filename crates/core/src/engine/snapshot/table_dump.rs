@@ -1,0 +1,382 @@
+//! Images: the table views of an engine, in pieces that are quick to write and to read.
+//!
+//! An image is a cache. Unlike a snapshot it has no streams and no checksum, and only a program with
+//! the same [`ImageWriter::FOLDING_VERSION`] may read it.
+//! The first piece describes the log and the views. Each later one has
+//! some rows of one view, after the texts that they are the first to use.
+
+use alloc::collections::VecDeque;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::blob::{Blob, Writer};
+use crate::collections::hash_index::TOUCHED_TOGETHER;
+use crate::collections::paged::Pages;
+use crate::encoding::json::Json;
+use crate::encoding::varint::{fold_sign, unfold_sign};
+use crate::engine::{Engine, Fold, Quarantine, RestoreError, Timeline, ViewState};
+use crate::log::{EnvelopePaths, Log, LogImage, Seen};
+use crate::table::{Clock, FrozenRows, Held, Moment, Slot};
+use crate::value::cell::{Cell, Dictionary};
+use crate::{Digest, Epoch, Position, Timestamp, Value};
+
+/// The bytes after which a piece takes no more rows.
+const PIECE_BYTES: usize = if cfg!(test) { 1 << 6 } else { 1 << 18 };
+
+/// The most texts for which a reader makes room before they come.
+const MOST_RESERVED: u64 = 1 << 22;
+
+/// The ways in which a cell is written. Higher numbers stand for the texts of the image.
+const SAME: u64 = 0;
+const DIFFERENCE: u64 = 1;
+const VALUE: u64 = 2;
+const FIRST_TEXT: u64 = 3;
+
+type Piece<'a> = Blob<'a, RestoreError>;
+
+/// Writes the table views as they were at [`Engine::image`], while the engine goes on.
+#[derive(Debug)]
+pub struct ImageWriter {
+    first: Option<Vec<u8>>,
+    tables: VecDeque<FrozenTable>,
+    /// For each text of the dictionary, its number in the image plus 1, or 0.
+    numbers: Vec<u32>,
+    texts: u32,
+}
+
+#[derive(Debug)]
+struct FrozenTable {
+    name: String,
+    keys: Pages<Cell>,
+    rows: FrozenRows,
+    /// With retention, the rows in the order in which they will expire.
+    line: Option<Vec<(Slot, Moment)>>,
+    /// The next slot, or the next place in the line.
+    next: usize,
+}
+
+/// Makes an engine from the pieces of an image.
+#[derive(Debug)]
+pub struct ImageReader {
+    engine: Engine,
+    /// The number of rows that are still to come, and the digest of each view that has one.
+    expected: Option<(u64, Vec<(usize, Digest)>)>,
+    texts: Vec<Cell>,
+}
+
+impl Engine {
+    /// Begins an image of the table views. Returns none unless the playhead is at the head.
+    pub fn image(&self) -> Option<ImageWriter> {
+        if self.position() != self.head() || self.failure().is_some() {
+            return None;
+        }
+        let tables = || self.views.all.iter().filter(|view| !view.is_derived());
+        let mut out = Writer::default();
+        write_log(&mut out, &self.log.image());
+        out.text(&self.coded_upcasters());
+        self.views.retaining.write(&mut out);
+        out.list(self.program.kept_streams(&self.log), |out, (_, (name, version))| {
+            out.text(name);
+            out.number(version);
+        });
+        out.list(tables(), |out, view| self.describe(out, view));
+        let rows = tables().map(|view| view.table.len()).sum::<usize>();
+        out.number(self.views.dictionary.texts().min(rows) as u64);
+        let freeze = |ViewState { name, table, .. }: &ViewState| FrozenTable {
+            name: name.clone(),
+            keys: table.frozen_keys(),
+            rows: table.frozen(),
+            line: table.retention.as_ref().map(|retention| retention.waiting().collect()),
+            next: 0,
+        };
+        Some(ImageWriter {
+            first: Some(out.finish()),
+            tables: tables().filter(|view| view.table.len() > 0).map(freeze).collect(),
+            numbers: vec![0; self.views.dictionary.texts()],
+            texts: 0,
+        })
+    }
+
+    fn coded_upcasters(&self) -> String {
+        self.program.upcasters.iter().flat_map(|it| [&it.from, "\n", &it.to, "\n"]).collect()
+    }
+
+    /// Writes all of a view but its rows.
+    fn describe(&self, out: &mut Writer, view: &ViewState) {
+        let (table, dictionary) = (&view.table, &self.views.dictionary);
+        out.text(&view.name);
+        out.list(table.columns.iter(), |out, column| out.text(column));
+        out.number(table.len() as u64);
+        out.list(table.known_digest(dictionary).into_iter(), |out, digest| {
+            out.bytes(&digest.to_u128().to_le_bytes());
+        });
+        out.list(table.aside.iter(), |out, (position, key)| {
+            out.number(position.get());
+            if view.has_declared_keys() {
+                out.list(table.key(key).iter(), |out, cell| out.value(&dictionary.value(*cell)));
+            } else {
+                let stream = self.log.subject_name(key);
+                let version = Value::Int(self.log.version(stream).cast_signed());
+                out.list([stream.into(), version].iter(), Writer::value);
+            }
+        });
+        view.quarantine.write(out);
+        table.held.write(out, dictionary);
+    }
+}
+
+impl ImageWriter {
+    /// A number that grows whenever the same events and declared table views may give another image:
+    /// by other rows, or by another layout.
+    pub const FOLDING_VERSION: u32 = 3;
+
+    /// Returns the next piece, or none after the last. `engine` is the one that began the image,
+    /// and has not been replaced or cleared since.
+    pub fn next_piece(&mut self, engine: &Engine) -> Option<Vec<u8>> {
+        if let Some(first) = self.first.take() {
+            return Some(first);
+        }
+        let (dictionary, table) = (&engine.views.dictionary, self.tables.front_mut()?);
+        let (mut texts, mut rows) = (Writer::default(), Writer::default());
+        let (end, known) =
+            (table.line.as_ref().map_or(table.rows.slots() as usize, Vec::len), self.texts);
+        let (mut before, mut count) = (Vec::new(), 0);
+        while table.next < end && texts.len() + rows.len() < PIECE_BYTES {
+            let waiting = table.line.as_ref().map(|line| line[table.next]);
+            let slot = waiting.map_or(table.next, |(slot, _)| slot as usize);
+            table.next += 1;
+            let Some(row) = table.rows.row(Slot::try_from(slot).ok()?) else { continue };
+            let key = table.keys.get(slot).unwrap_or_default();
+            before.resize(key.len() + row.len(), Cell::NULL);
+            for (&cell, before) in key.iter().chain(row).zip(&mut before) {
+                if cell == *before {
+                    rows.short(SAME);
+                } else if let Some(code) = cell.text_code() {
+                    if self.numbers[code] == 0 {
+                        self.texts += 1;
+                        self.numbers[code] = self.texts;
+                        texts.short_text(dictionary.text_at(code));
+                    }
+                    rows.short(FIRST_TEXT + u64::from(self.numbers[code] - 1));
+                } else if cell.is_plain() {
+                    rows.short(DIFFERENCE);
+                    rows.short(fold_sign(cell.minus(plain_or_null(*before))));
+                } else {
+                    rows.short(VALUE);
+                    rows.value(&dictionary.value(cell));
+                }
+                *before = cell;
+            }
+            if let Some((_, moment)) = waiting {
+                rows.short(moment.position.get());
+                rows.signed(moment.clock.micros());
+            }
+            count += 1;
+        }
+        let mut out = Writer::default();
+        out.text(&table.name);
+        out.number(u64::from(self.texts - known));
+        out.bytes(&texts.finish());
+        out.number(count);
+        out.bytes(&rows.finish());
+        if table.next == end {
+            self.tables.pop_front();
+        }
+        Some(out.finish())
+    }
+}
+
+/// Returns the cell that a difference counts from. Codes mean something else to the reader.
+fn plain_or_null(cell: Cell) -> Cell {
+    if cell.is_plain() { cell } else { Cell::NULL }
+}
+
+impl ImageReader {
+    /// Creates a reader that fills an engine from [`Engine::blank_tables`]. Views of the image
+    /// that the engine lacks are left out.
+    pub const fn new(engine: Engine) -> Self {
+        Self { engine, expected: None, texts: Vec::new() }
+    }
+
+    /// Sets the [`Engine::memory_budget`] of the engine.
+    pub fn set_memory_budget(&mut self, bytes: u64) {
+        self.engine.set_memory_budget(bytes);
+    }
+
+    /// Returns true if the rows so far take more than the [`Engine::memory_budget`].
+    pub fn is_over_budget(&self) -> bool {
+        self.engine.memory_budget().is_some_and(|most| most < self.engine.views_bytes())
+    }
+
+    /// Takes the next piece.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the bytes are no piece, or the image lacks a view of the engine.
+    pub fn take(&mut self, piece: &[u8]) -> Result<(), RestoreError> {
+        let mut piece = Blob::new(piece);
+        let Some((left, _)) = &mut self.expected else {
+            self.expected = Some(self.engine.take_description(&mut piece)?);
+            return piece.end();
+        };
+        let (name, views) = (piece.text()?, &mut self.engine.views);
+        let texts = piece.list(Blob::short_text)?;
+        for texts in texts.chunks(TOUCHED_TOGETHER) {
+            views.dictionary.expect(texts.iter().copied());
+            self.texts.extend(texts.iter().map(|text| views.dictionary.text(text)));
+        }
+        let Some(view) = views.index(name) else { return Ok(()) };
+        let shares_lists = matches!(views.all[view].fold, Fold::Projector(_));
+        let table = &mut views.all[view].table;
+        let mut cells = vec![Cell::NULL; table.key_width() + table.columns.len()];
+        for _ in 0..piece.number()? {
+            for cell in &mut cells {
+                *cell =
+                    read_cell(&mut piece, *cell, &self.texts, &mut views.dictionary, shares_lists)?;
+            }
+            let (key, row) = cells.split_at(table.key_width());
+            let slot = table.load(key, row).ok_or_else(|| piece.damaged("a row that is there"))?;
+            if let Some(retention) = &mut table.retention {
+                let position = Position::new(piece.short()?);
+                retention.begin(Moment { position, clock: Clock::from_micros(piece.signed()?) });
+                retention.touch(slot, true);
+            }
+            *left = left.checked_sub(1).ok_or_else(|| piece.damaged("a row too many"))?;
+        }
+        piece.end()
+    }
+
+    /// Returns the engine, a [window](Log::is_window) without events. Returns none if pieces are
+    /// missing, or if it was returned before.
+    pub fn finish(&mut self) -> Option<Engine> {
+        for (view, digest) in self.expected.take().filter(|(left, _)| *left == 0)?.1 {
+            self.engine.views.all[view].table.set_digest(digest);
+        }
+        Some(core::mem::take(&mut self.engine))
+    }
+}
+
+#[inline]
+fn read_cell(
+    piece: &mut Piece<'_>,
+    before: Cell,
+    texts: &[Cell],
+    dictionary: &mut Dictionary,
+    shares_lists: bool,
+) -> Result<Cell, RestoreError> {
+    let cell = match piece.short()? {
+        SAME => Some(before),
+        DIFFERENCE => {
+            let difference = unfold_sign(piece.short()?);
+            Some(plain_or_null(before).plus(difference)).filter(|cell| cell.is_plain())
+        }
+        VALUE => Some(match piece.value()? {
+            // As plain texts, the lists of a view in Rust could take far more memory than they did before.
+            Value::Text(text) if shares_lists => dictionary.version(&text),
+            other => dictionary.cell(&other),
+        }),
+        text => usize::try_from(text - FIRST_TEXT).ok().and_then(|text| texts.get(text).copied()),
+    };
+    cell.ok_or_else(|| piece.damaged("an unknown cell"))
+}
+
+impl Engine {
+    /// Reads the first piece of an image. Returns the number of rows to come, and the digests.
+    fn take_description(
+        &mut self,
+        piece: &mut Piece<'_>,
+    ) -> Result<(u64, Vec<(usize, Digest)>), RestoreError> {
+        let image = read_log(piece)?;
+        if piece.text()? != self.coded_upcasters() {
+            return Err(piece.damaged("other upcasters"));
+        }
+        self.log = Log::of_image(&image, Seen::new(self.limits.duplicate_window));
+        (self.timeline, self.views.budget.events) = (Timeline::new(image.head), image.head.get());
+        self.views.retaining.read(piece, image.head)?;
+        piece.list(|piece| Ok(self.log.add_stream(piece.text()?, piece.number()?)))?;
+        let (mut rows, mut digests, mut found) = (0_u64, Vec::new(), Vec::new());
+        piece.list(|piece| {
+            let (name, columns) = (piece.text()?, piece.list(Blob::text)?);
+            let (count, digest) = (piece.number()?, piece.list(Blob::array)?.pop());
+            let aside = piece.list(|piece| Ok((piece.number()?, piece.list(Blob::value)?)))?;
+            let quarantine = Quarantine::read(piece, name, image.head)?;
+            let held = Held::read(piece, &mut self.views.dictionary)?;
+            let Some(index) = self.views.index(name) else { return Ok(()) };
+            let view = &mut self.views.all[index];
+            if *view.table.columns != *columns || !held.fits(view.table.key_width(), columns.len())
+            {
+                return Err(piece.damaged("other columns"));
+            }
+            view.table.held = held;
+            for (position, key) in aside {
+                let key = match (view.has_declared_keys(), &key[..]) {
+                    (true, _) if key.len() == view.table.key_width() => {
+                        let cells: Vec<_> =
+                            key.iter().map(|it| self.views.dictionary.cell(it)).collect();
+                        view.table.slot(&cells)
+                    }
+                    (false, [Value::Text(stream), Value::Int(version)]) => {
+                        self.log.add_stream(stream, version.cast_unsigned())
+                    }
+                    _ => return Err(piece.damaged("a key of another width")),
+                };
+                view.table.aside.add(key, Position::new(position));
+            }
+            (view.quarantine, rows) = (quarantine, rows.saturating_add(count));
+            digests
+                .extend(digest.map(|bytes| (index, Digest::from_u128(u128::from_le_bytes(bytes)))));
+            found.push(index);
+            Ok(())
+        })?;
+        self.check_restored(&found)?;
+        let texts = piece.number()?.min(rows).min(MOST_RESERVED);
+        self.views.dictionary.reserve(usize::try_from(texts).unwrap_or_default());
+        Ok((rows, digests))
+    }
+}
+
+fn write_log(out: &mut Writer, image: &LogImage) {
+    out.number(image.head.get());
+    out.number(image.epoch.get());
+    out.option(image.time.map(|time| time.micros().cast_unsigned()));
+    out.list(image.types.iter(), |out, (name, count)| {
+        out.text(name);
+        out.number(*count);
+    });
+    out.list(image.kinds.iter(), |out, (paths, input)| {
+        for path in paths {
+            out.list(path.iter(), |out, path| out.list(path.iter(), |out, name| out.text(name)));
+        }
+        out.text(input);
+    });
+    out.list(image.examples.iter(), |out, (kind, texts)| {
+        out.number(*kind as u64);
+        for text in texts {
+            out.text(text);
+        }
+    });
+}
+
+fn read_log(piece: &mut Piece<'_>) -> Result<LogImage, RestoreError> {
+    let text = |piece: &mut Piece<'_>| piece.text().map(String::from);
+    Ok(LogImage {
+        head: Position::new(piece.number()?),
+        epoch: Epoch::new(piece.number()?),
+        time: piece.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed())),
+        types: piece.list(|piece| Ok((text(piece)?, piece.number()?)))?,
+        kinds: piece.list(|piece| {
+            let mut paths = EnvelopePaths::default();
+            for path in &mut paths {
+                *path = piece.list(|piece| piece.list(text))?.pop();
+            }
+            Ok((paths, text(piece)?))
+        })?,
+        examples: piece.list(|piece| {
+            let kind = usize::try_from(piece.number()?).unwrap_or(usize::MAX);
+            let texts = [text(piece)?, text(piece)?, text(piece)?];
+            Json::parse(&texts[2]).map_err(|_| piece.damaged("an example that is not JSON"))?;
+            Ok((kind, texts))
+        })?,
+    })
+}

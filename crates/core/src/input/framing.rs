@@ -1,0 +1,395 @@
+//! Cuts a stream of bytes into records.
+
+use alloc::vec::Vec;
+
+use super::embedded_json::RECORD_SEPARATOR;
+use super::{BYTE_ORDER_MARK, Format, InputPlace, RefuseReason};
+use crate::encoding::json::{JsonError, JsonProblem};
+
+/// A piece of the input.
+pub(super) enum InputPiece<'a> {
+    /// The bytes of one record.
+    Record(&'a [u8]),
+    /// Bytes that are not a record, with the reason. If there are too many, these are only the
+    /// first of them.
+    Refused(&'a [u8], RefuseReason),
+}
+
+/// Receives the pieces of an input.
+pub(super) trait PieceSink {
+    /// Takes lines at the start of `rest` that are records of known layouts, without a search for their
+    /// ends. Returns their number and their bytes, or none if the first one was not taken.
+    fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)>;
+
+    /// Takes a piece that begins at `place`.
+    fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>);
+}
+
+/// Cuts an input into records. The bytes may come in chunks of any size.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Framer {
+    state: State,
+    record_bytes: usize,
+    /// The beginning of a record whose end has not come yet.
+    carry: Vec<u8>,
+    /// Where the record begins.
+    start: InputPlace,
+    /// Where the next byte is.
+    next: InputPlace,
+    /// The current record was refused because it is too long. Its end is still to come.
+    skipping: bool,
+    /// A line ends its record even within quotes. This is set while lines are read again that an
+    /// unclosed quote had swallowed. Each of them could swallow the others once more.
+    lines_only: bool,
+}
+
+impl Default for InputPlace {
+    fn default() -> Self {
+        Self { line: 1, offset: 0 }
+    }
+}
+
+/// The position in the format's grammar, which decides what the next byte means.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Line,
+    Csv(Csv),
+    Array(Array),
+    /// JSON values one after the other, each of any number of lines.
+    Values(Array),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Csv {
+    FieldStart,
+    Unquoted,
+    Quoted,
+    /// After a quote within quotes: the end of the field, or the first half of a doubled quote.
+    Quote,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Array {
+    Before,
+    /// In a comment before the array: after its first `/`, up to the end of the line, up to `*/`, and
+    /// after a `*` there.
+    Slash,
+    LineComment,
+    Comment,
+    Star,
+    Between,
+    /// Inside an element, with the number of open brackets.
+    Element(u64),
+    String(u64),
+    Escape(u64),
+    After,
+    /// In text that does not belong after an array.
+    Rest,
+}
+
+/// The step that a byte causes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum FrameStep {
+    /// The byte is part of the record.
+    Take,
+    /// The byte is between records.
+    Skip,
+    /// The byte is the last of the record.
+    TakeAndEnd,
+    /// The record ended before the byte.
+    End,
+}
+
+impl Framer {
+    pub(super) fn new(format: Format, record_bytes: usize) -> Self {
+        let state = match format {
+            Format::Ndjson => State::Line,
+            Format::Csv => State::Csv(Csv::FieldStart),
+            Format::JsonArray => State::Array(Array::Before),
+        };
+        Self { state, record_bytes, ..Self::default() }
+    }
+
+    /// Returns a framer that continues in the middle of an input.
+    #[cfg(test)]
+    pub(super) fn at(self, place: InputPlace) -> Self {
+        Self { start: place, next: place, ..self }
+    }
+
+    /// Expects JSON values one after the other from here on, each of any number of lines.
+    pub(super) const fn expect_values(&mut self) {
+        self.state = State::Values(Array::Between);
+    }
+
+    pub(super) const fn bytes(&self) -> u64 {
+        self.next.offset
+    }
+
+    pub(super) const fn place(&self) -> InputPlace {
+        self.next
+    }
+
+    /// Returns true if a record ends within the next bytes.
+    pub(super) fn ends_record_in(&self, next: &[u8]) -> bool {
+        if self.state == State::Line {
+            return next.contains(&b'\n');
+        }
+        let mut ahead = Self { state: self.state, ..Self::default() };
+        next.iter().any(|byte| matches!(ahead.step(*byte), FrameStep::End | FrameStep::TakeAndEnd))
+    }
+
+    pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl PieceSink) {
+        // The start of the current record's part in this chunk.
+        let mut from = 0;
+        let mut at = 0;
+        while at < chunk.len() {
+            if self.state == State::Line {
+                while from == at
+                    && self.carry.is_empty()
+                    && !self.skipping
+                    && let Some((lines, taken)) = sink.known_lines(&chunk[at..])
+                {
+                    at += taken;
+                    from = at;
+                    self.next.offset += taken as u64;
+                    self.next.line += lines;
+                    self.start = self.next;
+                }
+                if at == chunk.len() {
+                    break;
+                }
+                let end = memchr::memchr(b'\n', &chunk[at..]);
+                let taken = end.unwrap_or(chunk.len() - at);
+                at += taken;
+                self.next.offset += taken as u64;
+                if end.is_none() {
+                    break;
+                }
+            }
+            let byte = chunk[at];
+            let mut step = self.step(byte);
+            if self.lines_only && byte == b'\n' {
+                self.state = State::Csv(Csv::FieldStart);
+                step = FrameStep::End;
+            }
+            let is_empty = self.carry.is_empty() && from == at && !self.skipping;
+            self.next.offset += 1;
+            self.next.line += u64::from(byte == b'\n');
+            at += 1;
+            match step {
+                FrameStep::Take => {}
+                // Space in text that does not belong after an array is part of that text.
+                FrameStep::Skip if !is_empty => {}
+                FrameStep::TakeAndEnd => {
+                    self.emit(&chunk[from..at], sink);
+                    from = at;
+                    self.start = self.next;
+                }
+                FrameStep::End | FrameStep::Skip => {
+                    if step == FrameStep::End && !is_empty {
+                        self.emit(&chunk[from..at - 1], sink);
+                    }
+                    from = at;
+                    self.start = self.next;
+                }
+            }
+        }
+        self.carry_over(&chunk[from..], sink);
+    }
+
+    /// Keeps the beginning of a record for the next chunk, unless it is too long already.
+    #[inline(never)]
+    fn carry_over(&mut self, part: &[u8], sink: &mut impl PieceSink) {
+        if self.skipping {
+            return;
+        }
+        self.carry.extend_from_slice(part);
+        if self.carry.len() > self.record_bytes {
+            if self.state == State::Csv(Csv::Quoted) {
+                if memchr::memchr(b'\n', &self.carry).is_some() {
+                    let carry = core::mem::take(&mut self.carry);
+                    return self.reread_after_quote(&carry, sink);
+                }
+                // The rest of this line belongs to the record, which ends with the line.
+                self.state = State::Csv(Csv::Unquoted);
+            }
+            let reason = RefuseReason::TooLong { limit: self.record_bytes };
+            sink.piece(self.start, InputPiece::Refused(&self.carry, reason));
+            self.carry = Vec::new();
+            self.skipping = true;
+        }
+    }
+
+    fn emit(&mut self, part: &[u8], sink: &mut impl PieceSink) {
+        if core::mem::take(&mut self.skipping) {
+            return;
+        }
+        if self.carry.is_empty() {
+            return self.send(part, sink);
+        }
+        let mut whole = core::mem::take(&mut self.carry);
+        whole.extend_from_slice(part);
+        self.send(&whole, sink);
+        whole.clear();
+        self.carry = whole;
+    }
+
+    fn send(&self, bytes: &[u8], sink: &mut impl PieceSink) {
+        let bytes = if self.start.offset == 0 {
+            bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)
+        } else {
+            bytes
+        };
+        if bytes.len() > self.record_bytes {
+            let reason = RefuseReason::TooLong { limit: self.record_bytes };
+            return sink.piece(self.start, InputPiece::Refused(bytes, reason));
+        }
+        if !bytes.trim_ascii().is_empty() {
+            sink.piece(self.start, InputPiece::Record(bytes));
+        }
+    }
+
+    /// Ends the input.
+    pub(super) fn finish(&mut self, sink: &mut impl PieceSink) {
+        let carry = core::mem::take(&mut self.carry);
+        if core::mem::take(&mut self.skipping) {
+            return;
+        }
+        match (self.state, carry.first()) {
+            (State::Csv(Csv::Quoted), _) => {
+                self.reread_after_quote(&carry, sink);
+                self.finish(sink);
+            }
+            (State::Array(Array::Before), _) if self.next.offset == 0 => {}
+            (State::Array(Array::After | Array::Rest), None) => {}
+            (State::Array(Array::Rest), Some(found)) => {
+                let problem = JsonProblem::Unexpected { expected: "the end", found: *found };
+                let reason = RefuseReason::Json(JsonError { offset: 0, problem });
+                sink.piece(self.start, InputPiece::Refused(&carry, reason));
+            }
+            (State::Array(_), _) => {
+                sink.piece(self.start, InputPiece::Refused(&carry, RefuseReason::Unfinished));
+            }
+            (State::Line | State::Csv(_) | State::Values(_), _) => self.send(&carry, sink),
+        }
+    }
+
+    /// Refuses the line of a quote that is never closed, and reads the lines again that it
+    /// swallowed. `carry` has all of them.
+    fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl PieceSink) {
+        let line = memchr::memchr(b'\n', carry).unwrap_or(carry.len());
+        let offset = memchr::memchr(b'"', carry).unwrap_or(0);
+        let reason = RefuseReason::Quote { problem: "a quote that is never closed", offset };
+        sink.piece(self.start, InputPiece::Refused(&carry[..line], reason));
+        let rest = carry.get(line + 1..).unwrap_or(&[]);
+        self.state = State::Csv(Csv::FieldStart);
+        self.next =
+            InputPlace { line: self.start.line + 1, offset: self.start.offset + line as u64 + 1 };
+        self.start = self.next;
+        self.lines_only = true;
+        self.feed(rest, sink);
+        self.lines_only = false;
+    }
+
+    fn step(&mut self, byte: u8) -> FrameStep {
+        match &mut self.state {
+            State::Line => FrameStep::End,
+            State::Csv(csv) => csv.step(byte),
+            // After an array, there may be another one or single events.
+            State::Array(Array::After) if matches!(byte, b'[' | b'{') => {
+                self.expect_values();
+                self.step(byte)
+            }
+            State::Array(array) => array.step(byte),
+            State::Values(value) => value.step_between_lines(byte),
+        }
+    }
+}
+
+/// Follows the brackets of a JSON value that comes line by line.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct BracketDepth(Option<Array>);
+
+impl BracketDepth {
+    /// Reads a line. Returns false if the value can go on in the next one.
+    pub(super) fn is_closed_by(&mut self, line: &str) -> bool {
+        let state = self.0.get_or_insert(Array::Between);
+        for byte in line.bytes() {
+            state.step_between_lines(byte);
+        }
+        !matches!(state, Array::Element(_))
+    }
+}
+
+impl Csv {
+    fn step(&mut self, byte: u8) -> FrameStep {
+        let quoted = *self == Self::Quoted;
+        *self = match (*self, byte) {
+            (Self::Quoted, b'"') => Self::Quote,
+            (Self::FieldStart | Self::Quote, b'"') | (Self::Quoted, _) => Self::Quoted,
+            (Self::FieldStart, b' ') | (_, b',' | b';' | b'\t' | b'|' | b'\n') => Self::FieldStart,
+            _ => Self::Unquoted,
+        };
+        if byte == b'\n' && !quoted { FrameStep::End } else { FrameStep::Take }
+    }
+}
+
+impl Array {
+    fn step(&mut self, byte: u8) -> FrameStep {
+        let space = byte.is_ascii_whitespace();
+        let (next, step) = match (*self, byte) {
+            (Self::Before, b'[') | (Self::Between, b',') => (Self::Between, FrameStep::Skip),
+            (Self::Between, b']') => (Self::After, FrameStep::Skip),
+            (Self::Before, b'/') => (Self::Slash, FrameStep::Skip),
+            (Self::Before, b'#') | (Self::Slash, b'/') => (Self::LineComment, FrameStep::Skip),
+            (Self::Comment | Self::Star, b'*') => (Self::Star, FrameStep::Skip),
+            (Self::LineComment, b'\n' | b'\r') | (Self::Star, b'/') => {
+                (Self::Before, FrameStep::Skip)
+            }
+            (Self::Slash, b'*') | (Self::Star, _) => (Self::Comment, FrameStep::Skip),
+            (Self::Slash, _) => (Self::Before, FrameStep::Skip),
+            (Self::Before | Self::LineComment | Self::Comment, _) => (*self, FrameStep::Skip),
+            (Self::Between | Self::After, _) if space => (*self, FrameStep::Skip),
+            (Self::After, _) => (Self::Rest, FrameStep::Take),
+            (Self::Between, b'"') => (Self::String(0), FrameStep::Take),
+            (Self::Between, b'{' | b'[') => (Self::Element(1), FrameStep::Take),
+            (Self::Between, _) => (Self::Element(0), FrameStep::Take),
+            (Self::Element(depth), b'{' | b'[') => (Self::Element(depth + 1), FrameStep::Take),
+            (Self::Element(0), b']') => (Self::After, FrameStep::End),
+            (Self::Element(0), b',') => (Self::Between, FrameStep::End),
+            (Self::Element(1), b'}' | b']') => (Self::Between, FrameStep::TakeAndEnd),
+            (Self::Element(depth), b'}' | b']') => {
+                (Self::Element(depth.saturating_sub(1)), FrameStep::Take)
+            }
+            (Self::String(depth), b'\\') => (Self::Escape(depth), FrameStep::Take),
+            (Self::String(depth), b'"') => (Self::Element(depth), FrameStep::Take),
+            (Self::Element(depth), b'"') | (Self::Escape(depth), _) => {
+                (Self::String(depth), FrameStep::Take)
+            }
+            (state, _) => (state, FrameStep::Take),
+        };
+        *self = next;
+        step
+    }
+
+    /// Does the same for values without an array around them. Text other than an object or array
+    /// goes up to the end of its line.
+    fn step_between_lines(&mut self, byte: u8) -> FrameStep {
+        let is_between = byte.is_ascii_whitespace() || byte == RECORD_SEPARATOR || byte == b',';
+        match (*self, byte) {
+            (Self::Between, _) if is_between || BYTE_ORDER_MARK.contains(&byte) => FrameStep::Skip,
+            (Self::Between, b'{' | b'[') => self.step(byte),
+            // RFC 7464 goes on after a truncated record.
+            (Self::Rest, b'\n') | (_, RECORD_SEPARATOR) => {
+                *self = Self::Between;
+                FrameStep::End
+            }
+            (Self::Between | Self::Rest, _) => {
+                *self = Self::Rest;
+                FrameStep::Take
+            }
+            _ => self.step(byte),
+        }
+    }
+}

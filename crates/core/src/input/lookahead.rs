@@ -1,0 +1,266 @@
+//! Looks at the first records of an input before they are read, to detect what a single record does
+//! not show: how times are written, and what the columns of a table hold.
+//!
+//! It only uses the bytes that are there, so no event is held back. If events come one at a time,
+//! the first of them decides. It goes on through a long chunk until the times are clear, so the
+//! host of a file lengthens its first chunk while [`Reader::needs_longer_start`] says so.
+
+use super::times::SeenTimes;
+use super::{Format, Reader, Sampled};
+use crate::TimeFormat;
+use crate::encoding::json::Json;
+use crate::log::Role;
+
+/// The bytes that are looked at in one step.
+const WINDOW_BYTES: usize = 1 << 16;
+
+/// The bytes after which nothing is detected any more.
+const MAX_BYTES: usize = 64 << 20;
+
+impl Reader {
+    /// Sets how the times of the input are written. Otherwise this is detected from the first
+    /// times.
+    ///
+    /// ```
+    /// use everview_core::{Engine, Format, Mapping, Position, Reader};
+    ///
+    /// let mapping = Mapping { time: Some("day".into()), ..Mapping::default() };
+    /// let mut engine = Engine::default();
+    /// let reader = Reader::new(Format::Csv, &mapping, "/in", engine.limits())?;
+    /// let mut reader = reader.with_time_format("day-first".parse()?);
+    /// engine.read(&mut reader, b"day,n\n01/02/2026,1\n");
+    /// let time = engine.log().time(Position::new(1)).unwrap();
+    /// assert_eq!(time.to_string(), "2026-02-01T00:00:00.000Z");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub fn with_time_format(mut self, format: TimeFormat) -> Self {
+        self.roles.times.set_format(format);
+        self
+    }
+
+    /// Returns true if the first bytes of an input leave open how it is read: they hold no whole
+    /// record, or its dates may have the day or the month first. A longer first chunk may decide that.
+    /// It returns false from 64 MiB on.
+    ///
+    /// ```
+    /// use everview_core::{Format, Limits, Mapping, Reader};
+    ///
+    /// let mapping = Mapping { time: Some("day".into()), ..Mapping::default() };
+    /// let reader = Reader::new(Format::Csv, &mapping, "/in", Limits::default())?;
+    /// assert!(reader.needs_longer_start(b"day,n\n01/02/2026,1\n"));
+    /// assert!(!reader.needs_longer_start(b"day,n\n01/02/2026,1\n13/02/2026,1\n"));
+    /// # Ok::<(), everview_core::MappingError>(())
+    /// ```
+    pub fn needs_longer_start(&self, start: &[u8]) -> bool {
+        if MAX_BYTES <= start.len() {
+            return false;
+        }
+        let mut ahead = self.clone();
+        ahead.prepare(start, false);
+        ahead.needs_look_ahead()
+    }
+
+    pub(super) fn needs_look_ahead(&self) -> bool {
+        !self.roles.times.is_decided()
+            && (self.format == Format::Csv || self.roles.paths()[Role::Time as usize].is_some())
+            && self.bytes() < MAX_BYTES as u64
+    }
+
+    /// Detects the formats from the first records in `next`. `is_end` says that the input ends
+    /// after these bytes.
+    #[inline(never)]
+    pub(crate) fn look_ahead(&mut self, next: &[u8], is_end: bool) {
+        if !self.needs_look_ahead() {
+            return;
+        }
+        let is_table = self.format == Format::Csv;
+        let path = self.roles.paths()[Role::Time as usize].clone();
+        // The time of CloudEvents is optional, so none may ever come.
+        let expects_times = path.is_some() && !self.roles.is_cloud_events();
+        let mut ahead = self.clone();
+        ahead.roles.forget_time();
+        let mut seen = SeenTimes::of_field(path.iter().flatten().last().map_or("", |name| name));
+        let windows = next.chunks(WINDOW_BYTES).map(Some).chain(is_end.then_some(None));
+        for window in windows.take(MAX_BYTES / WINDOW_BYTES) {
+            let mut sampled = Sampled { records: alloc::vec::Vec::new(), count: usize::MAX };
+            match window {
+                Some(window) => ahead.feed(window, &mut sampled),
+                None => ahead.finish(&mut sampled),
+            }
+            if sampled.records.is_empty() {
+                continue;
+            }
+            if is_table {
+                self.table.columns.decide(&sampled.records, ahead.table.has_semicolons());
+            }
+            let time_of = |record| {
+                path.as_ref()?.iter().try_fold(record, |json: Json<'_>, name| json.get(name))
+            };
+            let records = sampled.records.iter().map(|record| Json::from_checked(record));
+            records.filter_map(time_of).for_each(|time| seen.add(time));
+            if !(expects_times && seen.is_empty()) {
+                self.roles.times.decide(&seen, is_table);
+            }
+            if self.roles.times.is_decided() {
+                return;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::format;
+    use alloc::string::{String, ToString};
+    use alloc::vec::Vec;
+
+    use crate::{Engine, Format, Limits, Mapping, Position, Reader, Remark};
+
+    fn reader(format: Format) -> Reader {
+        let mapping = Mapping {
+            event_type: Some("type".into()),
+            time: Some("at".into()),
+            ..Mapping::default()
+        };
+        Reader::new(format, &mapping, "/in", Limits::default()).unwrap()
+    }
+
+    fn read(format: Format, input: &str) -> Engine {
+        let mut engine = Engine::default();
+        let mut reader = reader(format);
+        engine.read(&mut reader, input.as_bytes());
+        engine.finish(&mut reader);
+        engine
+    }
+
+    /// Returns the times of all events, to the minute, and then the reasons of all refusals.
+    fn times(engine: &Engine) -> Vec<String> {
+        let events = engine.log().after(Position::START);
+        let time = |time: crate::Timestamp| time.to_string()[..16].to_string();
+        let refused = engine.intake().refusals.iter().map(|refused| refused.reason.to_string());
+        events.map(|event| event.time.map_or("-".into(), time)).chain(refused).collect()
+    }
+
+    #[test]
+    fn a_guess_at_the_place_of_the_year_is_told() {
+        for (one, other, guess) in [
+            ("31/12/23", "31/12/24", Some(true)),
+            ("01.01.24", "01.01.25", Some(true)),
+            ("23/12/31", "24/12/31", Some(false)),
+            ("05.02.26", "06.02.26", Some(false)),
+            ("99/12/23", "99/12/24", None),
+            ("2/13/26", "2/14/26", None),
+            ("13/02/2026", "14/02/2026", None),
+        ] {
+            let engine = read(Format::Csv, &format!("type,at\nA,{one}\nA,{other}\n"));
+            let told = engine.notices().iter().find_map(|notice| match notice.remark {
+                Remark::UnclearYear { is_first } => Some(is_first),
+                _ => None,
+            });
+            assert_eq!(told, guess, "{one}");
+        }
+    }
+
+    #[test]
+    fn the_format_of_times_is_detected_from_the_first_ones() {
+        let lines = |times: &[&str]| -> String {
+            let line = |time: &&str| format!("{{\"type\":\"A\",\"at\":{time}}}\n");
+            times.iter().map(line).collect::<Vec<_>>().concat()
+        };
+        let json = |times: &[&str]| self::times(&read(Format::Ndjson, &lines(times)));
+        for (written, moment) in [
+            ("1767225600", "2026-01-01T00:00"),
+            ("1767225600.25", "2026-01-01T00:00"),
+            ("\"1767225600\"", "2026-01-01T00:00"),
+            ("1767225600000", "2026-01-01T00:00"),
+            ("1767225600000000", "2026-01-01T00:00"),
+            ("\"1767225600000000000\"", "2026-01-01T00:00"),
+            ("20260101", "2026-01-01T00:00"),
+            ("\"Thu, 01 Jan 2026 00:00:00 GMT\"", "2026-01-01T00:00"),
+            ("null", "-"),
+            ("5000", "1970-01-01T00:00"),
+        ] {
+            assert_eq!(json(&[written, written, written]), [moment; 3], "{written}");
+        }
+        assert_eq!(
+            json(&["\"05\\/01\\/2026\"", "\"13/01/2026\"", "\"01/02/2026\""]),
+            ["2026-01-05T00:00", "2026-01-13T00:00", "2026-02-01T00:00"]
+        );
+        assert_eq!(json(&["\"05/01/2026\"", "\"01/13/2026\""])[0], "2026-05-01T00:00");
+        assert_eq!(json(&["\"17/06/09 20:10\"", "\"17/06/10 08:00\""])[0], "2017-06-09T20:10");
+        assert_eq!(json(&["\"13/02/26\"", "\"14/02/26\""])[0], "2026-02-13T00:00");
+        assert!(json(&["\"17/06/09 20:10\""])[0].contains("the month or the year"));
+        assert_eq!(json(&["46024", "46025"])[0], "1970-01-01T00:00");
+        let table = read(Format::Csv, "type,at\nA,46024.3854166667\nA,NULL\nA,46025\n");
+        assert_eq!(times(&table), ["2026-01-02T09:15", "-", "2026-01-03T00:00"]);
+        let open = json(&["\"05/01/2026\"", "\"05/05/2026\""]);
+        assert_eq!(open[0], "2026-05-05T00:00");
+        assert!(
+            open[1].contains("`05/01/2026` may have the day first")
+                && open[1].contains("--time-format")
+        );
+        let other = json(&["1767225600", "1767225600000", "1767225660"]);
+        assert_eq!(other[..2], ["2026-01-01T00:00", "2026-01-01T00:01"]);
+        assert!(other[2].contains("`1767225600000` counts something else"), "{}", other[2]);
+    }
+
+    #[test]
+    fn the_detected_format_is_stored_with_the_events() {
+        let row = |day| format!("A,{:02}/01/2026,{day}\n", day % 28 + 1);
+        let rows = (1..=40).map(row).collect::<Vec<_>>().concat();
+        let engine = read(Format::Csv, &format!("type,at,n\n{rows}"));
+        assert_eq!(times(&engine)[..2], ["2026-01-02T00:00", "2026-01-03T00:00"]);
+        let stored = engine.log().store(Position::START);
+        let mut again = Engine::default();
+        again.read_stored(&stored).unwrap();
+        assert_eq!(times(&again), times(&engine));
+        assert_eq!(again.log().store(Position::START), stored);
+        let mut merged = Engine::default();
+        let mapping = Mapping { time: Some("at".into()), ..Mapping::default() };
+        let mut other = Reader::new(Format::Ndjson, &mapping, "/other", Limits::default()).unwrap();
+        merged.read(&mut other, b"{\"at\":1767225600}\n");
+        merged.read_stored(&stored).unwrap();
+        assert_eq!(times(&merged)[1..], times(&engine));
+    }
+
+    #[test]
+    fn events_are_read_as_soon_as_their_lines_are_complete() {
+        let mut engine = Engine::default();
+        let mut reader = reader(Format::Csv);
+        for (chunk, events) in [
+            ("type,at,n\n", 0),
+            ("A,13/01/2026,01\n", 1),
+            ("A,01/02/2026,5\n", 2),
+            ("A,02/02/20", 2),
+        ] {
+            engine.read(&mut reader, chunk.as_bytes());
+            assert_eq!(engine.head().get(), events, "{chunk}");
+        }
+        engine.read(&mut reader, b"26,x");
+        engine.finish(&mut reader);
+        assert_eq!(times(&engine), ["2026-01-13T00:00", "2026-02-01T00:00", "2026-02-02T00:00"]);
+        let data = engine.log().get(Position::new(2)).unwrap().data.into_owned();
+        assert_eq!(data, r#"{"type":"A","at":"01/02/2026","n":"5"}"#);
+    }
+
+    #[test]
+    fn a_column_has_one_type_and_values_that_do_not_fit_are_noted() {
+        let mut engine = read(Format::Csv, "type,at,n,zip\nA,2026-01-02,5,75001\nA,,7,01000\n");
+        let mapping = Mapping { event_type: Some("type".into()), ..Mapping::default() };
+        let mut reader = Reader::new(Format::Csv, &mapping, "/out", Limits::default()).unwrap();
+        engine.read(&mut reader, b"type,at,n,zip\nB,2026-01-02,5,75001\n");
+        engine.read(&mut reader, b"B,2026-01-02,five,01000\n");
+        engine.finish(&mut reader);
+        let data: Vec<String> =
+            engine.log().after(Position::START).map(|event| event.data.into_owned()).collect();
+        assert_eq!(data[0], r#"{"type":"A","at":"2026-01-02","n":5,"zip":"75001"}"#);
+        assert_eq!(data[1], r#"{"type":"A","at":null,"n":7,"zip":"01000"}"#);
+        assert_eq!(data[3], r#"{"type":"B","at":"2026-01-02","n":"five","zip":"01000"}"#);
+        let notices: Vec<String> = engine.notices().iter().map(ToString::to_string).collect();
+        assert_eq!(
+            notices,
+            ["/out, line 3: 2 values read as text in a column of numbers, such as `five` in `n`"]
+        );
+    }
+}

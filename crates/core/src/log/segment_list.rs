@@ -1,0 +1,305 @@
+//! The segments of a log, in memory or spilled.
+//!
+//! A full segment never changes, so copies of a log share it. A log whose earlier events were
+//! edited shares it too, because a segment does not depend on the number of events before it.
+
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::ops::Deref;
+
+use super::block::{BLOCK_EVENTS, BlockMark};
+use super::segment::{OpenSegment, Segment};
+use super::{AppendError, Log};
+use crate::Position;
+use crate::spill::{ColdError, ColdStorage, Extent};
+
+/// The most segments that are read back for events that are folded together.
+const READ_TOGETHER: usize = 2;
+
+/// A segment in its place in a log.
+#[derive(Debug, Clone)]
+pub(super) struct LogPart {
+    /// The index of its first event.
+    pub(super) first: usize,
+    pub(super) place: SegmentLocation,
+}
+
+/// Where a segment is kept.
+#[derive(Debug, Clone)]
+pub(super) enum SegmentLocation {
+    Here(Rc<Segment>),
+    /// The segment was spilled. It carries its reader, so that a program which never spills does not link that.
+    Away(Rc<Extent>, fn(&[u8]) -> Segment),
+}
+
+/// A segment, read back if necessary.
+#[derive(Debug)]
+pub(crate) enum AnySegment<'a> {
+    Here(&'a Segment),
+    Read(Rc<Segment>),
+}
+
+impl Deref for AnySegment<'_> {
+    type Target = Segment;
+
+    #[inline]
+    fn deref(&self) -> &Segment {
+        match self {
+            Self::Here(segment) => segment,
+            Self::Read(segment) => segment,
+        }
+    }
+}
+
+impl SegmentLocation {
+    /// Returns the segment, read back if it is spilled. Returns none if that fails.
+    pub(super) fn read(&self) -> Option<Rc<Segment>> {
+        match self {
+            Self::Here(segment) => Some(Rc::clone(segment)),
+            Self::Away(extent, read) => extent.load(|bytes| read(&bytes)),
+        }
+    }
+
+    pub(super) fn memory(&self) -> usize {
+        match self {
+            Self::Here(segment) => segment.memory(),
+            Self::Away(..) => 0,
+        }
+    }
+
+    /// Returns the size of its events in bytes, or slightly more if it is spilled.
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            Self::Here(segment) => segment.block.written_bytes(),
+            Self::Away(extent, _) => usize::try_from(extent.bytes()).unwrap_or(usize::MAX),
+        }
+    }
+
+    fn extent(&self) -> Option<&Rc<Extent>> {
+        match self {
+            Self::Here(segment) => segment.written.get(),
+            Self::Away(extent, _) => Some(extent),
+        }
+    }
+
+    /// Returns true if both are one and the same segment.
+    fn is_same(&self, other: &Self) -> bool {
+        if let (Self::Here(here), Self::Here(other)) = (self, other)
+            && Rc::ptr_eq(here, other)
+        {
+            return true;
+        }
+        let extents = self.extent().zip(other.extent());
+        extents.is_some_and(|(mine, theirs)| Rc::ptr_eq(mine, theirs))
+    }
+}
+
+impl Log {
+    /// Returns the error if a part of the log could not be read back. Since then, the log takes no
+    /// events, and it may have answered as if it ended before that part.
+    #[inline]
+    pub fn failure(&self) -> Option<&ColdError> {
+        self.storage.as_ref()?.failure()
+    }
+
+    #[inline]
+    pub(crate) fn check(&self) -> Result<(), ColdError> {
+        self.failure().map_or(Ok(()), |error| Err(error.clone()))
+    }
+
+    pub(crate) const fn storage(&self) -> Option<&ColdStorage> {
+        self.storage.as_ref()
+    }
+
+    pub(crate) fn set_storage(&mut self, storage: &ColdStorage) {
+        self.storage.get_or_insert_with(|| storage.clone());
+    }
+
+    /// Spills the older half of the full segments that are in memory. Returns true if any was
+    /// spilled.
+    pub(crate) fn spill(&mut self) -> bool {
+        let Self { parts, storage: Some(storage), earlier, .. } = self else { return false };
+        if let Some(earlier) = earlier.as_mut().and_then(Rc::get_mut) {
+            earlier.set_storage(storage);
+            if earlier.spill() {
+                return true;
+            }
+        }
+        let Some((_, full)) = parts.split_last_mut() else { return false };
+        let mut here: Vec<&mut SegmentLocation> = full
+            .iter_mut()
+            .map(|part| &mut part.place)
+            .filter(|place| matches!(place, SegmentLocation::Here(_)))
+            .collect();
+        let older = here.len().div_ceil(2);
+        let mut has_spilled = false;
+        for place in &mut here[..older] {
+            let SegmentLocation::Here(segment) = &**place else { continue };
+            let Some(extent) = segment.spill(storage) else { break };
+            **place = SegmentLocation::Away(extent, Segment::of_spilled);
+            has_spilled = true;
+        }
+        has_spilled
+    }
+
+    /// Returns the number of the segment that has the event with an index, and the event's place
+    /// there.
+    #[inline]
+    pub(super) fn locate(&self, index: usize) -> Option<(usize, usize)> {
+        // No segment has more events, so it is this one or, if there are smaller segments, a later
+        // one.
+        let mut number = index / BLOCK_EVENTS;
+        let follows = |part: &LogPart| part.first <= index;
+        if self.parts.get(number + 1).is_some_and(follows) {
+            number += self.parts[number + 1..].partition_point(follows);
+        }
+        Some((number, index - self.parts.get(number)?.first))
+    }
+
+    /// Returns a segment by its number, or none if it cannot be read back.
+    #[inline]
+    pub(super) fn segment(&self, number: usize) -> Option<AnySegment<'_>> {
+        match &self.parts.get(number)?.place {
+            SegmentLocation::Here(segment) => Some(AnySegment::Here(segment)),
+            away @ SegmentLocation::Away(..) => away.read().map(AnySegment::Read),
+        }
+    }
+
+    /// Returns the segment that has the event with an index, and the event's place there.
+    #[inline]
+    pub(super) fn segment_at(&self, index: usize) -> Option<(AnySegment<'_>, usize)> {
+        let (number, within) = self.locate(index)?;
+        Some((self.segment(number)?, within))
+    }
+
+    /// Returns the same for the event at a position.
+    #[inline]
+    pub(crate) fn segment_of(&self, position: Position) -> Option<(AnySegment<'_>, usize)> {
+        self.segment_at(self.index(position)?)
+    }
+
+    /// Returns the number of events for which the last segment has room.
+    pub(super) fn room(&self) -> usize {
+        match self.parts.last().map(|part| &part.place) {
+            Some(SegmentLocation::Here(segment)) => segment.block.room(),
+            Some(SegmentLocation::Away(..)) | None => 0,
+        }
+    }
+
+    /// Lets a function add events to the last segment, or to a new one if that is full. The segment is out of the
+    /// log meanwhile, so the function must not read events from the log.
+    pub(super) fn with_last_segment(
+        &mut self,
+        add: &mut dyn FnMut(&mut Self, &mut OpenSegment<'_>),
+    ) {
+        if self.room() == 0 {
+            let segment = match self.parts.last_mut().map(|part| &mut part.place) {
+                Some(SegmentLocation::Here(last)) => Segment::after(last),
+                Some(SegmentLocation::Away(..)) | None => Segment::default(),
+            };
+            self.push_part(self.len, SegmentLocation::Here(segment.into()));
+        }
+        self.change_last_segment(add);
+    }
+
+    fn change_last_segment(&mut self, change: &mut dyn FnMut(&mut Self, &mut OpenSegment<'_>)) {
+        let Some(mut part) = self.parts.pop() else { return };
+        if let SegmentLocation::Here(last) = &mut part.place {
+            change(self, &mut Rc::make_mut(last).open());
+            if last.len() == 0 {
+                return;
+            }
+            self.writer.note_use();
+        }
+        self.parts.push(part);
+    }
+
+    /// Adds a segment whose first event has this index.
+    pub(super) fn push_part(&mut self, first: usize, place: SegmentLocation) {
+        self.writer.reset();
+        self.parts.push(LogPart { first, place });
+    }
+
+    /// Appends the events of a segment that this log had before or that another log has. If its
+    /// entries are the same here, the segment itself is shared.
+    pub(super) fn repeat_segment(&mut self, place: &SegmentLocation, segment: &Rc<Segment>) {
+        let first = self.len;
+        let mut entries = Vec::with_capacity(segment.len());
+        for (index, entry) in segment.entries.iter().enumerate() {
+            self.types.add_one(segment.type_code(index));
+            entries.push(self.next_of(entry.subject));
+        }
+        let place = if entries == segment.entries {
+            place.clone()
+        } else {
+            let block = Rc::clone(&segment.block);
+            SegmentLocation::Here(
+                Segment { block, entries, types: segment.types.clone(), ..Segment::default() }
+                    .into(),
+            )
+        };
+        self.push_part(first, place);
+    }
+
+    /// Reads the segments from a number on back into memory.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if one cannot be read back. Nothing has changed then.
+    pub(super) fn bring_back(&mut self, number: usize) -> Result<(), AppendError> {
+        let parts = self.parts.get_mut(number..).unwrap_or_default();
+        let read: Option<Vec<_>> = parts.iter().map(|part| part.place.read()).collect();
+        for (part, segment) in parts.iter_mut().zip(read.into_iter().flatten()) {
+            part.place = SegmentLocation::Here(segment);
+        }
+        Ok(self.check()?)
+    }
+
+    /// Reads back the events after a position, up to `last` or as far as a few segments reach.
+    /// Returns the last position that is available, or none if a segment cannot be read back.
+    #[inline]
+    pub(crate) fn fetch(&self, after: Position, last: Position) -> Option<Position> {
+        let (Some(index), Some(end)) = (self.index(after.next()), self.index(last)) else {
+            return Some(last);
+        };
+        let mut fetched = 0;
+        for part in &self.parts[self.locate(index)?.0..] {
+            if part.first > end {
+                break;
+            }
+            if matches!(part.place, SegmentLocation::Away(..)) {
+                if fetched == READ_TOGETHER {
+                    return Some(Position::new(self.base.get() + part.first as u64));
+                }
+                part.place.read()?;
+                fetched += 1;
+            }
+        }
+        Some(last)
+    }
+
+    /// Drops all events but the first `events`. If that cuts a segment, it must be in memory.
+    pub(super) fn cut_segments(&mut self, events: usize) {
+        while self.parts.pop_if(|part| part.first >= events).is_some() {
+            self.writer.reset();
+        }
+        if let Some(LogPart { first, place: SegmentLocation::Here(last) }) = self.parts.last()
+            && let kept = events - first
+            && kept < last.len()
+        {
+            self.change_last_segment(&mut |log, OpenSegment { block, entries, types }| {
+                let mark = block.mark_after(kept, BlockMark::default());
+                log.writer.roll_back(block, mark);
+                entries.truncate(kept);
+                types.truncate(block.layouts().len());
+            });
+        }
+    }
+
+    /// Returns the number of events in the first segments that two logs share.
+    pub(super) fn shared(&self, other: &Self) -> usize {
+        let parts = self.parts.iter().zip(&other.parts);
+        let shared = parts.take_while(|(mine, theirs)| mine.place.is_same(&theirs.place)).count();
+        self.parts.get(shared).map_or(self.len, |part| part.first)
+    }
+}

@@ -1,0 +1,390 @@
+//! Splits the condition of a query into parts that an index can answer.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use memchr::memchr2_iter;
+
+use super::Selection;
+use super::interval::{Intervals, is_open_for_texts};
+use crate::collections::sort;
+use crate::dataflow::{Operand, RowScope};
+use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, SqlError};
+use crate::value::cell::{Cell, Dictionary};
+pub(super) use crate::value::collation::has_only_ascii_cases;
+use crate::{SqlProblem, Value, sql};
+
+/// The parts of a condition, which must all hold.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Filter {
+    pub(super) parts: Vec<FilterPart>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct FilterPart {
+    test: RowTest,
+    /// The values that it allows, if it is about a single column.
+    on: Option<ColumnFilter>,
+}
+
+#[derive(Debug, Clone)]
+enum RowTest {
+    Sql(Expr<Operand>),
+    /// A column has one of these cells, given by their bits in ascending order.
+    Among(usize, Vec<u64>),
+    /// A cell contains this text, which is in lower case.
+    Contains(String),
+}
+
+/// The values of one column that a condition allows.
+#[derive(Debug, Clone)]
+struct ColumnFilter {
+    column: usize,
+    /// The intervals that contain the allowed values.
+    intervals: Intervals,
+    /// True if the condition holds for all values in the intervals. Otherwise each row must be
+    /// checked.
+    is_exact: bool,
+    /// True if texts in the intervals must be checked even so.
+    checks_texts: bool,
+}
+
+impl ColumnFilter {
+    const fn new(column: usize, intervals: Intervals, is_exact: bool) -> Self {
+        Self { column, intervals, is_exact, checks_texts: false }
+    }
+}
+
+impl Filter {
+    /// Compiles the conditions of a selection over the columns of its view.
+    pub(super) fn new(
+        selection: &Selection,
+        view: &str,
+        columns: &[String],
+        dictionary: &mut Dictionary,
+    ) -> Result<Self, SqlError> {
+        let mut filter = Self::default();
+        if let Some((name, values)) = &selection.within {
+            let column = columns.iter().position(|column| column == name).ok_or_else(|| {
+                let name = name.clone();
+                let known = columns.join(", ");
+                SqlError { offset: 0, problem: SqlProblem::UnknownColumn { name, known } }
+            })?;
+            filter.add_among(column, values, dictionary);
+        }
+        if let Some(text) = &selection.read.filter {
+            filter.add_sql(text, view, columns, dictionary)?;
+        }
+        let contains =
+            |text: &String| FilterPart { test: RowTest::Contains(text.clone()), on: None };
+        filter.parts.extend(selection.text.as_ref().map(contains));
+        Ok(filter)
+    }
+
+    fn add_among(&mut self, column: usize, values: &[Value], dictionary: &mut Dictionary) {
+        let cells: Vec<Cell> = values.iter().map(|it| dictionary.cell(&it.canonical())).collect();
+        let on = ColumnFilter::new(column, Intervals::points(&cells, dictionary), true);
+        let mut bits: Vec<u64> = cells.into_iter().map(Cell::bits).collect();
+        sort::sort(&mut bits, Ord::cmp);
+        self.parts.push(FilterPart { test: RowTest::Among(column, bits), on: Some(on) });
+    }
+
+    fn add_sql(
+        &mut self,
+        text: &str,
+        view: &str,
+        columns: &[String],
+        dictionary: &mut Dictionary,
+    ) -> Result<(), SqlError> {
+        let parsed = sql::parse_expr(text)?;
+        let bound = parsed.try_map(&mut |node| match node {
+            Expr::Literal(value) => Ok(Some(Expr::Leaf(Operand::Constant(dictionary.cell(value))))),
+            Expr::Leaf(Leaf::Name(name)) => {
+                column(name, view, columns).map(|column| Some(Expr::Leaf(Operand::Column(column))))
+            }
+            Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
+                Err(SqlError::unsupported("an aggregate here", *offset))
+            }
+            Expr::Call(Function::Hop { .. }, _) => {
+                Err(SqlError::unsupported("hop outside of GROUP BY", 0))
+            }
+            _ => Ok(None),
+        })?;
+        split(bound, dictionary, &mut self.parts);
+        Ok(())
+    }
+
+    /// Returns the values of a column that all parts about it allow. Returns `None` if there is no
+    /// such part.
+    pub(super) fn of_column(&self, column: usize, dictionary: &Dictionary) -> Option<Intervals> {
+        let on = self.parts.iter().filter_map(|part| part.on.as_ref());
+        let all = on.filter(|on| on.column == column).map(|on| on.intervals.clone());
+        all.reduce(|a, b| a.and(&b, dictionary))
+    }
+
+    /// Returns the numbers of the parts that an index on these columns answers completely.
+    pub(super) fn numbers(&self, columns: &[usize]) -> impl Iterator<Item = usize> {
+        let is_on = |on: &ColumnFilter| on.is_exact && columns.contains(&on.column);
+        let parts = self.parts.iter().enumerate();
+        parts.filter(move |(_, part)| part.on.as_ref().is_some_and(is_on)).map(|(number, _)| number)
+    }
+
+    /// Returns true if a row meets all parts, of which an index has served some.
+    pub(super) fn passes(
+        &self,
+        row: &[Cell],
+        served: &[usize],
+        dictionary: &mut Dictionary,
+    ) -> Result<bool, EvaluateError> {
+        let mut scope = RowScope { row, dictionary };
+        for (number, part) in self.parts.iter().enumerate() {
+            let is_open = |on: &ColumnFilter| on.checks_texts && row[on.column].is_text();
+            let is_checked = !served.contains(&number) || part.on.as_ref().is_some_and(is_open);
+            if is_checked && !part.test.holds(&mut scope)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+impl RowTest {
+    fn holds(&self, scope: &mut RowScope<'_>) -> Result<bool, EvaluateError> {
+        Ok(match self {
+            Self::Sql(expr) => {
+                // The texts that a condition computes would otherwise add up over all rows.
+                let mark = scope.dictionary.mark();
+                let computed = scope.dictionary.computed();
+                let holds = expr.is_true("WHERE", scope);
+                if computed != scope.dictionary.computed() {
+                    scope.dictionary.forget_since(mark);
+                }
+                holds?
+            }
+            Self::Among(column, bits) => {
+                bits.binary_search(&scope.dictionary.canonical(scope.row[*column]).bits()).is_ok()
+            }
+            Self::Contains(lower) => scope.row.iter().any(|cell| match cell.text_code() {
+                Some(code) => contains_in_any_case(scope.dictionary.text_at(code), lower),
+                None => scope.dictionary.value(*cell).contains(lower),
+            }),
+        })
+    }
+}
+
+impl Value {
+    /// Returns true if the value, as it is displayed, contains a text in any case. That text must be in
+    /// lower case. NULL is displayed as `–`.
+    pub fn contains(&self, lower: &str) -> bool {
+        match self {
+            Self::Null => contains_in_any_case("–", lower),
+            Self::Text(text) => contains_in_any_case(text, lower),
+            other => contains_in_any_case(&other.to_string(), lower),
+        }
+    }
+}
+
+/// Returns true if a text contains another one in any case. The other one must be in lower case.
+pub fn contains_in_any_case(text: &str, lower: &str) -> bool {
+    let Some(&first) = lower.as_bytes().first() else { return true };
+    if !lower.is_ascii() {
+        return text.to_lowercase().contains(lower);
+    }
+    let bytes = text.as_bytes();
+    let wanted = lower.as_bytes();
+    memchr2_iter(first, first.to_ascii_uppercase(), bytes).any(|at| {
+        bytes.get(at..at + wanted.len()).is_some_and(|found| found.eq_ignore_ascii_case(wanted))
+    })
+}
+
+/// Returns the index of the column with this name. An exact match comes before one that ignores
+/// case.
+pub(super) fn column(name: &Name, view: &str, columns: &[String]) -> Result<usize, SqlError> {
+    let field = match name.steps.as_slice() {
+        [PathStep::Field(field)] => Some(field),
+        [PathStep::Field(of), PathStep::Field(field)] if of.eq_ignore_ascii_case(view) => {
+            Some(field)
+        }
+        _ => None,
+    };
+    let exact = |field: &&String| columns.iter().position(|column| column == *field);
+    let any_case =
+        |field: &String| columns.iter().position(|column| column.eq_ignore_ascii_case(field));
+    field
+        .and_then(|field| exact(&field).or_else(|| any_case(field)))
+        .ok_or_else(|| SqlError::unknown_column(name, columns))
+}
+
+fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<FilterPart>) {
+    match expr {
+        Expr::Binary(Operator::And, a, b) => {
+            split(*a, dictionary, parts);
+            split(*b, dictionary, parts);
+        }
+        expr => {
+            let on = served(&expr, dictionary);
+            parts.push(FilterPart { test: RowTest::Sql(expr), on });
+        }
+    }
+}
+
+/// Returns the values that a condition allows, if it is about a single column.
+fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFilter> {
+    match expr {
+        Expr::Binary(operator @ (Operator::And | Operator::Or), a, b) => {
+            let (a, b) = (served(a, dictionary)?, served(b, dictionary)?);
+            let intervals = match operator {
+                Operator::And => a.intervals.and(&b.intervals, dictionary),
+                _ => a.intervals.or(b.intervals, dictionary),
+            };
+            (a.column == b.column).then_some(ColumnFilter {
+                column: a.column,
+                intervals,
+                is_exact: a.is_exact && b.is_exact,
+                checks_texts: a.checks_texts || b.checks_texts,
+            })
+        }
+        Expr::Call(Function::Like, arguments) => like(arguments, |_| true, dictionary),
+        Expr::Call(Function::LikeInAnyCase, arguments) => {
+            like(arguments, has_only_ascii_cases, dictionary)
+        }
+        Expr::Binary(Operator::Equal, a, b) if matches!(**a, Expr::Call(..)) => {
+            prefix(a, b, dictionary)
+        }
+        _ => compared(expr, dictionary),
+    }
+}
+
+fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFilter> {
+    match expr {
+        Expr::Binary(operator, a, b) => {
+            let (column, operator, other) = match (column_of(a), column_of(b)) {
+                (Some(column), None) => (column, *operator, b),
+                (None, Some(column)) => (column, operator.mirrored()?, a),
+                _ => return None,
+            };
+            let constant = constant(other, dictionary)?;
+            let intervals = Intervals::compared(operator, constant, dictionary)?;
+            let checks_texts = is_open_for_texts(operator, constant);
+            Some(ColumnFilter { column, intervals, is_exact: true, checks_texts })
+        }
+        Expr::In(first, rest) => {
+            let column = column_of(first)?;
+            let mut any = Intervals(Vec::new());
+            for expr in rest {
+                let constant = constant(expr, dictionary)?;
+                let equal = Intervals::compared(Operator::Equal, constant, dictionary)?;
+                any = any.or(equal, dictionary);
+            }
+            Some(ColumnFilter::new(column, any, true))
+        }
+        Expr::IsNull(inner) => {
+            Some(ColumnFilter::new(column_of(inner)?, Intervals::null(true), true))
+        }
+        Expr::Not(inner) => match &**inner {
+            Expr::IsNull(inner) => {
+                Some(ColumnFilter::new(column_of(inner)?, Intervals::null(false), true))
+            }
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+fn column_of(expr: &Expr<Operand>) -> Option<usize> {
+    match expr {
+        Expr::Leaf(Operand::Column(column)) => Some(*column),
+        _ => None,
+    }
+}
+
+/// Handles `substr(column, 1, n) = text` and `left(column, n) = text`, where the text has n
+/// characters.
+fn prefix(
+    call: &Expr<Operand>,
+    text: &Expr<Operand>,
+    dictionary: &mut Dictionary,
+) -> Option<ColumnFilter> {
+    let Expr::Call(function, arguments) = call else { return None };
+    let (column, count) = match (function, arguments.as_slice()) {
+        (Function::Left, [column, count]) => (column, count),
+        (Function::Substr, [column, first, count])
+            if constant(first, dictionary)?.small_integer() == Some(1) =>
+        {
+            (column, count)
+        }
+        _ => return None,
+    };
+    let (column, count) = (column_of(column)?, constant(count, dictionary)?);
+    let text = constant(text, dictionary)?;
+    let Value::Text(text) = dictionary.value(text) else { return None };
+    let is_prefix = count.small_integer() == i64::try_from(text.chars().count()).ok();
+    // The interval of a date prefix can contain other texts.
+    let is_exact = !begins_number(&text) && !text.starts_with(|c: char| c.is_ascii_digit());
+    let intervals = Intervals::prefixed(&text, dictionary);
+    let intervals = with_numbers(intervals, begins_number(&text), dictionary);
+    is_prefix.then_some(ColumnFilter::new(column, intervals, is_exact))
+}
+
+/// Returns true if the text of a number or boolean may begin with this prefix.
+fn begins_number(text: &str) -> bool {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    let is_word = |word: &str| word.starts_with(&text.to_ascii_lowercase());
+    digits.chars().all(|c| c.is_ascii_digit() || c == '.') || is_word("true") || is_word("false")
+}
+
+/// Adds all values that are not texts, if `include` is true.
+fn with_numbers(intervals: Intervals, include: bool, dictionary: &mut Dictionary) -> Intervals {
+    let first = dictionary.text("");
+    match Intervals::compared(Operator::Less, first, dictionary).filter(|_| include) {
+        Some(numbers) => intervals.or(numbers, dictionary),
+        None => intervals,
+    }
+}
+
+/// Handles `column LIKE pattern`. The text before the first wildcard is a prefix in any combination
+/// of upper and lower case, as far as `is_known` accepts its letters.
+fn like(
+    arguments: &[Expr<Operand>],
+    is_known: fn(char) -> bool,
+    dictionary: &mut Dictionary,
+) -> Option<ColumnFilter> {
+    const MOST: usize = 64;
+    let [column, pattern] = arguments else { return None };
+    let column = column_of(column)?;
+    let pattern = constant(pattern, dictionary)?;
+    let Value::Text(pattern) = dictionary.value(pattern) else { return None };
+    let mut prefixes = alloc::vec![String::new()];
+    for letter in
+        pattern.chars().take_while(|letter| !matches!(letter, '%' | '_') && is_known(*letter))
+    {
+        let (lower, upper) = (letter.to_ascii_lowercase(), letter.to_ascii_uppercase());
+        let cases = if lower == upper { &[lower][..] } else { &[lower, upper] };
+        if prefixes.len() * cases.len() > MOST {
+            break;
+        }
+        let with = |prefix: &String, letter: char| alloc::format!("{prefix}{letter}");
+        let all = prefixes.iter().flat_map(|prefix| cases.iter().map(|case| with(prefix, *case)));
+        prefixes = all.collect();
+    }
+    if prefixes.iter().any(String::is_empty) {
+        return None;
+    }
+    let mut any = Intervals(Vec::new());
+    for prefix in &prefixes {
+        let with = Intervals::prefixed(prefix, dictionary);
+        any = any.or(with, dictionary);
+    }
+    let any = with_numbers(any, prefixes.iter().any(|prefix| begins_number(prefix)), dictionary);
+    Some(ColumnFilter::new(column, any, false))
+}
+
+/// Returns the value of an expression that reads no column.
+fn constant(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<Cell> {
+    let mut reads_row = false;
+    expr.for_each_leaf(&mut |leaf| reads_row |= matches!(leaf, Operand::Column(_)));
+    if reads_row {
+        return None;
+    }
+    expr.evaluate(&mut RowScope { row: &[], dictionary }).ok()
+}

@@ -1,0 +1,164 @@
+//! The rows that a reader asks for.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use super::cursor::{Cursor, LastRow, RowReference, RowValues};
+use super::{Read, ReadError};
+use crate::sql::bind_parameter;
+use crate::value::cell::{Cell, Dictionary};
+use crate::{Position, Value};
+
+/// Some rows of a view or of a `SELECT`, in an order. [`Engine::find`](crate::Engine::find) returns them
+/// once, and [`Engine::open_list`](crate::Engine::open_list) follows them.
+///
+/// ```
+/// use everview_core::Selection;
+///
+/// let third_page = Selection::new("orders").order("total DESC").skip(40).limit(20).counted();
+/// let regions = Selection::select("SELECT region, SUM(total) AS total FROM orders GROUP BY region");
+/// # let _ = (third_page, regions);
+/// ```
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub struct Selection {
+    pub(crate) read: Read,
+    /// The `SELECT` that is read in place of a view, and the most bytes that it may take.
+    pub(crate) select: Option<String>,
+    pub(crate) budget: Option<u64>,
+    pub(crate) is_explained: bool,
+    max_bytes: Option<u64>,
+    skip: usize,
+    /// The text that a row must contain, in lower case.
+    pub(super) text: Option<String>,
+    pub(crate) within: Option<(String, Vec<Value>)>,
+    pub(crate) hides_sources: bool,
+    pub(super) is_counted: bool,
+    /// The values of the row that the cursor refers to, once they were looked up.
+    pub(crate) last_row: Option<RowValues>,
+}
+
+impl From<Read> for Selection {
+    fn from(read: Read) -> Self {
+        Self { read, ..Self::default() }
+    }
+}
+
+impl Selection {
+    /// Selects all rows of a view.
+    pub fn new(view: impl Into<String>) -> Self {
+        Read::new(view).into()
+    }
+
+    /// Selects all rows of a `SELECT` over the views. It is computed as a derived view is, but is in no
+    /// digest, snapshot or list of views.
+    ///
+    /// It may also read `changes(view)` of a table view. For each event that changed a row, that has the row
+    /// before with `change_sign` −1 and the row after with 1, and the event's `change_position` and `change_time`.
+    pub fn select(sql: impl Into<String>) -> Self {
+        Self { select: Some(sql.into()), ..Self::default() }
+    }
+
+    /// Returns the name of the view. It is empty for a `SELECT`.
+    pub fn view(&self) -> &str {
+        &self.read.view
+    }
+
+    /// Keeps the rows that meet a condition, in SQL over the columns.
+    pub fn filter(self, condition: impl Into<String>) -> Self {
+        Self { read: self.read.filter(condition), ..self }
+    }
+
+    /// Keeps the rows in which a cell [contains a text](Value::contains), in any case.
+    pub fn containing(self, text: &str) -> Self {
+        Self { text: (!text.is_empty()).then(|| text.to_lowercase()), ..self }
+    }
+
+    /// Keeps the rows that have one of these values in a column. This is tested first, so neither the
+    /// other conditions nor their errors tell of further rows.
+    pub fn within(
+        self,
+        column: impl Into<String>,
+        values: impl IntoIterator<Item = Value>,
+    ) -> Self {
+        Self { within: Some((column.into(), values.into_iter().collect())), ..self }
+    }
+
+    /// Is for a reader who may read this view, but not the views behind it. The
+    /// [number of stale rows](crate::Engine::count_stale) is then that of the view's own rows.
+    pub fn without_sources(self) -> Self {
+        Self { hides_sources: true, ..self }
+    }
+
+    /// Sorts the rows, as `ORDER BY` does. Equal rows are in the order of their keys.
+    pub fn order(self, columns: impl Into<String>) -> Self {
+        Self { read: self.read.order(columns), ..self }
+    }
+
+    /// Leaves out the first rows.
+    pub fn skip(self, rows: usize) -> Self {
+        Self { skip: rows, ..self }
+    }
+
+    /// Keeps at most this many rows.
+    pub fn limit(self, rows: usize) -> Self {
+        Self { read: self.read.limit(rows), ..self }
+    }
+
+    /// Also asks for the number of all rows that match, without regard to `skip`, `limit` and a cursor.
+    pub fn counted(self) -> Self {
+        Self { is_counted: true, ..self }
+    }
+
+    /// Lets a `SELECT` take at most so many bytes. It never gets more than a
+    /// [view's budget](crate::Engine::view_budget).
+    pub fn budget(self, bytes: u64) -> Self {
+        Self { budget: Some(bytes), ..self }
+    }
+
+    /// Makes a single read end with [`ReadError::TooLarge`] before it copies rows of more than so many bytes.
+    #[doc(hidden)]
+    pub fn max_bytes(self, bytes: u64) -> Self {
+        Self { max_bytes: Some(bytes), ..self }
+    }
+
+    /// Returns an error if the values of some keys and rows exceed [`Selection::max_bytes`].
+    pub(crate) fn check_size<'a>(
+        &self,
+        rows: impl Iterator<Item = [&'a [Cell]; 2]>,
+        dictionary: &Dictionary,
+    ) -> Result<(), ReadError> {
+        let Some(max_bytes) = self.max_bytes else { return Ok(()) };
+        let bytes = rows.flatten().map(|cells| dictionary.values_bytes(cells)).sum();
+        if max_bytes < bytes { Err(ReadError::TooLarge { bytes }) } else { Ok(()) }
+    }
+
+    /// Lets a `SELECT` keep the rows that it reads, which [`list_contributions`](crate::Engine::list_contributions) needs.
+    pub fn explained(self) -> Self {
+        Self { is_explained: true, ..self }
+    }
+
+    /// Gives the parameter `:name` of a `SELECT` a value.
+    pub fn bind(self, name: &str, value: &Value) -> Self {
+        Self { select: self.select.map(|sql| bind_parameter(&sql, name, value)), ..self }
+    }
+
+    /// Returns the position of the previous page, if the cursor only refers to a row there. Such a cursor is
+    /// given for a row whose sort values are long, or are not among its columns.
+    pub fn cursor_position(&self) -> Option<Position> {
+        self.unresolved_reference().map(|(position, _)| position)
+    }
+
+    pub(crate) fn unresolved_reference(&self) -> Option<(Position, RowReference)> {
+        let text = self.read.after.as_ref().filter(|_| self.last_row.is_none())?;
+        match Cursor::decode(text).ok()? {
+            Cursor { position, last: LastRow::Reference(row), .. } => Some((position, row)),
+            _ => None,
+        }
+    }
+
+    /// Returns the indexes of the wanted rows among those that match.
+    pub(super) fn range(&self) -> Range<usize> {
+        self.skip..self.skip.saturating_add(self.read.limit.unwrap_or(usize::MAX))
+    }
+}

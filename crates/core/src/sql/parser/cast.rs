@@ -1,0 +1,78 @@
+//! Parses `CAST` and the names of its types.
+
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
+use super::state::Parser;
+use crate::Value;
+use crate::sql::ast::expr::{Expr, Leaf};
+use crate::sql::ast::function::{CastType, Function};
+use crate::sql::ast::json::JsonFunction;
+use crate::sql::error::SqlError;
+
+impl Parser<'_> {
+    /// Parses `CAST(expression AS type)`. The opening parenthesis is already taken.
+    pub(super) fn cast(&mut self) -> Result<Expr<Leaf>, SqlError> {
+        let expr = self.expr()?;
+        self.expect_word("AS")?;
+        let cast = self.cast_to(expr)?;
+        self.expect_symbol(")", "`)`")?;
+        Ok(cast)
+    }
+
+    /// Parses a type and returns the cast of `expr` to it.
+    pub(super) fn cast_to(&mut self, expr: Expr<Leaf>) -> Result<Expr<Leaf>, SqlError> {
+        let offset = self.offset();
+        let name = self.identifier("a type")?;
+        if name.eq_ignore_ascii_case("INTERVAL") {
+            let construct = "CAST AS INTERVAL; write moment + INTERVAL '1 day', or moment + days";
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        if name.eq_ignore_ascii_case("JSON") || name.eq_ignore_ascii_case("JSONB") {
+            return Ok(Expr::Call(Function::Json(JsonFunction::Parse, 0), vec![expr]));
+        }
+        let Some(mut kind) = CastType::find(&name) else {
+            let known = "INTEGER, DECIMAL, REAL, TEXT, BOOLEAN, DATE and TIMESTAMP";
+            let construct = format!("CAST AS {name}; there are {known}");
+            return Err(SqlError::unsupported(construct, offset));
+        };
+        let _ =
+            self.take_word("PRECISION") || self.take_word("VARYING") || self.take_word("INTEGER");
+        let sizes = self.sizes()?;
+        let has_zone = self.is_word("WITH");
+        if matches!(kind, CastType::Moment | CastType::ZonedMoment)
+            && (self.take_word("WITH") || self.take_word("WITHOUT"))
+        {
+            kind = if has_zone { CastType::ZonedMoment } else { kind };
+            self.expect_word("TIME")?;
+            self.expect_word("ZONE")?;
+        }
+        let cast = Expr::Call(Function::Cast(kind), vec![expr]);
+        let cut = |function, size: i64| {
+            Expr::Call(function, vec![cast.clone(), Expr::Literal(Value::Int(size))])
+        };
+        let is_exact = ["DECIMAL", "NUMERIC", "DEC"].iter().any(|is| name.eq_ignore_ascii_case(is));
+        Ok(match (kind, sizes.as_slice()) {
+            (CastType::Decimal, [_, digits]) if is_exact => cut(Function::Round, *digits),
+            (CastType::Decimal, [_]) if is_exact => cut(Function::Round, 0),
+            (CastType::Text, [length]) => cut(Function::Left, *length),
+            _ => cast,
+        })
+    }
+
+    /// Parses the sizes in parentheses after a type, if there are any.
+    fn sizes(&mut self) -> Result<Vec<i64>, SqlError> {
+        let mut sizes = Vec::new();
+        if !self.take_symbol("(") {
+            return Ok(sizes);
+        }
+        loop {
+            let refused = self.unexpected("a whole number");
+            sizes.push(self.number().and_then(|text| text.parse().ok()).ok_or(refused)?);
+            if !self.take_symbol(",") {
+                self.expect_symbol(")", "`,` or `)`")?;
+                return Ok(sizes);
+            }
+        }
+    }
+}
