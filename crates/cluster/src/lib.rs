@@ -4,28 +4,22 @@
 extern crate alloc;
 
 pub mod availability;
-pub mod balance;
+mod broken_rule;
 pub mod clock;
 pub mod conflict;
-mod detector;
-pub mod exchange;
-mod failover;
+mod failure_detector;
 mod follower;
 mod history;
 mod lease;
 mod message;
 mod node;
-mod server;
 pub mod sim;
 mod snapshot;
 pub mod study;
-mod weakness;
 
-use detector::Arrivals;
-pub use detector::{Detection, Detector, Phi, Verdict};
-pub use failover::{
-    Durable, Input, Node, NodeConfig, Note, Output, Replication, Rewound, Serve, StepDown,
-};
+use broken_rule::BrokenRule;
+use failure_detector::Arrivals;
+pub use failure_detector::{Detection, Detector, Phi, Verdict};
 pub use follower::{Follower, FollowerConfig, FollowerInput, FollowerOutput, Health};
 pub use history::{Cursor, History, Lineage, Term};
 pub use lease::{
@@ -36,6 +30,9 @@ pub use message::{
     Answer, ClientId, Entry, Heartbeat, PeerMessage, Reply, Request, Response, Session, Ticket,
 };
 pub use node::{NodeId, Place, Region, Role, ServerId, Timing, Zone};
-pub use server::{Server, ServerConfig, ServerInput, ServerNote, ServerOutput};
+pub use sim::model::failover::{
+    Durable, Input, Node, NodeConfig, Note, Output, Replication, Rewound, Serve, StepDown,
+};
+pub use sim::model::server::{Server, ServerConfig, ServerInput, ServerNote, ServerOutput};
+pub use sim::model::{balance, exchange};
 pub use snapshot::{Snapshot, SnapshotRefused};
-use weakness::BrokenRule;

@@ -7,20 +7,21 @@
 //! Everything is checked against the promises of the cluster, and a broken one stops the simulation
 //! with a [`Violation`].
 
-mod agenda;
 pub mod bank;
 mod checker;
 mod client;
 mod clock;
 mod coverage;
 mod disk;
-mod drive;
+mod event_queue;
 mod failovers;
 mod fault;
-mod front;
+mod idle_skip;
 mod inject;
-mod leap;
+mod load_balancer;
 mod machine;
+mod main_loop;
+pub(crate) mod model;
 mod network;
 mod observe;
 pub mod regions;
@@ -45,24 +46,24 @@ use crate::{
     NodeId, PeerMessage, Place, Replication, Request, Response, Serve, Server, ServerId, Snapshot,
     Ticket, Timing,
 };
-use agenda::Agenda;
 use checker::Checker;
 use client::{Asker, Client};
+use event_queue::Agenda;
 use failovers::Failovers;
-use front::Front;
 use inject::Remedy;
+use load_balancer::Front;
 use machine::Machine;
 use network::Network;
 use servers::Host;
 use snapshots::Snapshots;
 
-pub use crate::weakness::Weakness;
+pub use crate::broken_rule::Weakness;
 pub use checker::Violation;
 pub use client::Decided;
 pub use coverage::{Coverage, Sometimes};
 pub use failovers::{Failover, Phase};
 pub use fault::{Fault, Group, Target};
-pub use front::Balance;
+pub use load_balancer::Balance;
 pub use machine::MachineState;
 pub use network::{Endpoint, LinkStatus, NetworkConfig};
 pub use script::{Action, Edits, Payments, Script, ScriptError, ScriptProblem, Step, Work};

@@ -18,7 +18,7 @@
 
 mod checker;
 mod inject;
-mod work;
+mod workload;
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -27,9 +27,10 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, Epoch, Position, Rng, Timestamp};
 
-use super::agenda::Agenda;
 use super::clock::Clock;
+use super::event_queue::Agenda;
 use super::inject::Remedy;
+use super::model::exchange::{Site, SiteConfig, SiteInput, SiteMessage, SiteOutput};
 use super::network::Network;
 use super::{
     Coverage, Edits, Endpoint, LinkStatus, MachineState, SimConfig, Sometimes, TraceEvent,
@@ -37,12 +38,11 @@ use super::{
 };
 use crate::clock::{Causality, Region, Stamp, VersionVector};
 use crate::conflict::{Change, Outcome};
-use crate::exchange::{Site, SiteConfig, SiteInput, SiteMessage, SiteOutput};
 use crate::{BrokenRule, NodeId, Place};
 use checker::RegionsChecker;
-use work::RandomWrites;
+use workload::RandomWrites;
 
-pub use work::{deed, policy};
+pub use workload::{deed, policy};
 
 /// The shortest and the longest time of a sync, in milliseconds.
 const SYNC_MS: (u64, u64) = (1, 4);
@@ -218,7 +218,7 @@ impl Regions {
     /// take the value.
     pub fn edit(&mut self, node: NodeId, row: &str, field: &str, value: &str) -> bool {
         let Some(deed) = deed(field, value) else { return false };
-        let data = work::data(field, value);
+        let data = workload::data(field, value);
         self.take_write(node, SiteInput::Write { row: row.into(), deed, data })
     }
 
@@ -273,7 +273,7 @@ impl Regions {
             let site = machine.site()?;
             Some((machine.id, site, machine.views.digest()))
         });
-        self.checker.settled(&sites.collect::<Vec<_>>(), work::views)?;
+        self.checker.settled(&sites.collect::<Vec<_>>(), workload::views)?;
         let Some(site) = self.machines.iter().find_map(SiteMachine::site) else { return Ok(()) };
         let resolved = site.rows().filter_map(|row| site.resolved(row));
         for conflict in resolved.flat_map(|row| row.conflicts) {
@@ -491,7 +491,7 @@ impl Regions {
         };
         // The log was checked before it was written.
         let Ok(site) = Site::new(config, machine.disk.clone()) else { return };
-        machine.views = work::views();
+        machine.views = workload::views();
         machine.power = SitePower::Up(site);
         machine.fold(0);
         self.checker.restarted(id, &self.machines[usize::from(id.get())].disk);
@@ -542,7 +542,7 @@ impl SiteMachine {
             syncs: 0,
             is_stalled: false,
             wake: None,
-            views: work::views(),
+            views: workload::views(),
             known_once: VersionVector::new(),
         }
     }

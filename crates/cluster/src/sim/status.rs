@@ -7,8 +7,8 @@ use everview_core::{Epoch, Position, Timestamp};
 use super::Simulation;
 use super::client::Client;
 use super::machine::{Machine, MachineState};
+use super::model::balance::{Strategy, TargetStatus};
 use super::service::Service;
-use crate::balance::{Strategy, TargetStatus};
 use crate::{ClientId, Health, Lineage, Node, NodeId, Place, Role, Server};
 
 /// The status of a cluster and its clients.

@@ -6,8 +6,8 @@ use core::fmt;
 use everview_core::command::Outcome;
 use everview_core::{Epoch, Position, Timestamp};
 
+use super::model::balance::{Refusal, Standing};
 use super::{Decided, Endpoint, Fault, Simulation};
-use crate::balance::{Refusal, Standing};
 use crate::clock::Stamp;
 use crate::{ClientId, NodeId, Note, ServerId, ServerNote, SnapshotRefused, Ticket};
 

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use everview_core::command::CommandBus;
 use everview_core::{Rng, Timestamp};
 
-use crate::balance::Standing;
+use crate::sim::model::balance::Standing;
 use crate::sim::{Failover, Fault, Phase, SimConfig, Simulation, Target, Violation, bank};
 use crate::{Place, ServerId, Ticket};
 

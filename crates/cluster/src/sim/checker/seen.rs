@@ -6,14 +6,14 @@ use everview_core::{Epoch, Position};
 
 /// The epoch and a hash of each event of a log.
 #[derive(Debug, Clone, Default)]
-pub(in super::super) struct EventHashes(Vec<(Epoch, u64)>);
+pub(crate) struct EventHashes(Vec<(Epoch, u64)>);
 
 impl EventHashes {
-    pub(in super::super) fn head(&self) -> Position {
+    pub(crate) fn head(&self) -> Position {
         Position::new(self.0.len() as u64)
     }
 
-    pub(in super::super) fn truncate(&mut self, last: Position) {
+    pub(crate) fn truncate(&mut self, last: Position) {
         self.0.truncate(usize::try_from(last.get()).unwrap_or(usize::MAX));
     }
 
@@ -23,7 +23,7 @@ impl EventHashes {
     }
 
     /// Returns true if two logs have the same event at a position.
-    pub(in super::super) fn is_same_at(&self, other: &Self, position: Position) -> bool {
+    pub(crate) fn is_same_at(&self, other: &Self, position: Position) -> bool {
         let event = self.get(position);
         event.is_some() && event == other.get(position)
     }

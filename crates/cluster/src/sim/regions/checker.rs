@@ -11,7 +11,7 @@ use super::super::Violation;
 use crate::NodeId;
 use crate::clock::{Region, Stamp, VersionVector};
 use crate::conflict::{Change, Deed, Field, Resolved, Write};
-use crate::exchange::Site;
+use crate::sim::model::exchange::Site;
 
 /// Sees all regions, and compares them with the promises.
 #[derive(Debug, Default)]

@@ -9,7 +9,7 @@ use everview_core::Timestamp;
 
 use super::super::{Balance, Fault, Group, NetworkConfig, SimConfig, Target};
 use super::{Action, Edits, Payments, Script, Step, Work};
-use crate::balance::Strategy;
+use crate::sim::model::balance::Strategy;
 use crate::{ClientId, Detection, NodeId, Phi, Place, Region, Replication, Serve, ServerId, Zone};
 
 /// A line of a scenario is invalid.

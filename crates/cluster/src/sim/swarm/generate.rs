@@ -6,7 +6,7 @@ use everview_core::{Rng, Timestamp};
 
 use super::super::script::{Action, Edits, Payments, Step, Work};
 use super::super::{Balance, Fault, NetworkConfig, Script, SimConfig, Target};
-use crate::balance::Strategy;
+use crate::sim::model::balance::Strategy;
 use crate::{
     ClientId, Detection, NodeId, Phi, Place, Region, Replication, Serve, ServerId, Timing, Zone,
 };

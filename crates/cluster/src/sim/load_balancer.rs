@@ -8,11 +8,11 @@ use everview_core::Timestamp;
 use everview_core::command::{self, Command};
 
 use super::machine::MachineState;
-use super::servers::HostPower;
-use super::{Endpoint, Fault, Happening, Packet, Simulation, Sometimes, TraceEvent, Violation};
-use crate::balance::{
+use super::model::balance::{
     Ask, Balancer, BalancerConfig, Outcome, Probe, Standing, Strategy, Target, affinity,
 };
+use super::servers::HostPower;
+use super::{Endpoint, Fault, Happening, Packet, Simulation, Sometimes, TraceEvent, Violation};
 use crate::{ClientId, Reply, Request, Response, ServerId, Ticket};
 
 /// The settings of the balancer.

@@ -21,6 +21,8 @@ mod candidate;
 mod durable;
 mod handover;
 mod leader;
+#[cfg(test)]
+mod model_check;
 mod note;
 mod replication;
 mod serve;
@@ -427,7 +429,5 @@ impl Node {
     }
 }
 
-#[cfg(test)]
-mod model;
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,5 @@
-use super::super::{Script, bank};
 use super::*;
+use crate::sim::{Script, bank};
 
 /// A day with a failover now and then and a payment every hour or so.
 const DAY: &str = "\
@@ -50,7 +50,7 @@ fn skipping_idle_time_changes_nothing_but_what_was_idle() {
 #[test]
 fn a_world_that_is_not_idle_is_not_moved() {
     let mut simulation = Simulation::new(
-        super::super::SimConfig { skips_idle: true, ..Default::default() },
+        crate::sim::SimConfig { skips_idle: true, ..Default::default() },
         |_| None,
         bank::bus,
     );

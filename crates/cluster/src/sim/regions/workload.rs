@@ -1,18 +1,17 @@
 //! The rows of simulated regions: their policy, their views, and random writes to them.
 
 use alloc::borrow::ToOwned as _;
-use alloc::format;
 use alloc::string::{String, ToString as _};
-use alloc::vec;
+use alloc::{format, vec};
 
 use everview_core::command::ObjectWriter;
 use everview_core::{
     Clause, Definitions, Engine, Limits, Rng, TableDefinition, Timestamp, Value, ViewDefinition,
 };
 
-use super::super::Edits;
 use crate::conflict::{Custom, Deed, Policy, Resolution, Rule, Write};
-use crate::exchange::SiteInput;
+use crate::sim::Edits;
+use crate::sim::model::exchange::SiteInput;
 
 /// Returns the policy for the rows of simulated regions.
 pub fn policy() -> Policy {

@@ -38,9 +38,9 @@ use alloc::vec::Vec;
 
 use everview_core::{NewEvent, Timestamp};
 
+use crate::broken_rule::BrokenRule;
 use crate::clock::{HybridClock, HybridTime, Inbox, MergedLog, Region, Stamp, VersionVector};
 use crate::conflict::{Change, ChangeError, Deed, Policy, Resolved, Row};
-use crate::weakness::BrokenRule;
 
 /// The most changes that are held back until their causes are there.
 const HELD_BACK: usize = 10_000;
