@@ -18,7 +18,7 @@ const OF_THIS_BUILD: [&str; 5] = [
 ];
 
 /// The sources of the dashboard.
-const SOURCES: [&str; 8] = [
+const SOURCES: [&str; 9] = [
     "index.html",
     "web",
     "crates/core",
@@ -26,6 +26,7 @@ const SOURCES: [&str; 8] = [
     "crates/driver",
     "crates/heap",
     "crates/protocol",
+    "crates/sync",
     "crates/thread",
 ];
 

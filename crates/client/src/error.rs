@@ -9,8 +9,8 @@ use everview_core::typed::RowError;
 use everview_core::{
     AppendError, DateError, DecimalError, DefineError, ReadError, TimestampError, WhyError,
 };
-use everview_protocol::client::ClientError;
-use everview_protocol::definitions::DefinitionsError;
+use everview_sync::client::ClientError;
+use everview_sync::definitions::DefinitionsError;
 
 /// A result whose error is [`Error`], unless another one is named.
 pub type Result<T, E = Error> = core::result::Result<T, E>;

@@ -11,7 +11,7 @@ use everview_core::typed::{AsKey, Rejection, RowKey as _, RowPage, TableView, Vi
 use everview_core::{
     AtTime, BatchProjector, Domain, Engine, Epoch, NewEvent, Position, Read, Selection, Timestamp,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

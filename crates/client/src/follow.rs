@@ -18,7 +18,7 @@ use std::fmt::Display;
 use everview_core::typed::{AsKey, Rejection, RowPage, ViewRow};
 use everview_core::{AtTime, Command, Domain, Engine, Outcome, Position, Selection, Timestamp};
 use everview_driver::Token;
-pub use everview_protocol::client::{ClientError, Progress, Status};
+pub use everview_sync::client::{ClientError, Progress, Status};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 

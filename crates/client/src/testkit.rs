@@ -17,7 +17,7 @@ use everview_core::typed::{AsKey, RowKey as _, ViewRow, message};
 use everview_core::{
     Command, CommandBus, DispatchError, Domain, Engine, NewEvent, Outcome, Position, Timestamp,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use serde::Serialize;
 
 use crate::everview::EPOCH;

@@ -10,7 +10,7 @@ use everview_core::json::Json;
 use everview_core::{
     self as core, Format, LeftOut, ListEdit, LiveList, Mapping, Position, ReadError, Reader, Value,
 };
-use everview_protocol::definitions;
+use everview_sync::definitions;
 
 use bindings::exports::everview::engine::views::{
     Added, Cause, Edit, Error, Explanation, Found, Guest, GuestEngine, GuestSubscription,

@@ -1,7 +1,7 @@
 //! Views as data: the content of a definitions file before an engine compiles it.
 //!
 //! The expressions are SQL text. An engine checks them when it gets the definitions, because it
-//! knows the columns. `everview-protocol` reads the file itself.
+//! knows the columns. `everview-sync` reads the file itself.
 
 mod problem;
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
-use everview_protocol::client::{Client, ClientInput, ClientOutput, FeedPace, Phase};
+use everview_sync::client::{Client, ClientInput, ClientOutput, FeedPace, Phase};
 use futures_util::future::{AbortHandle, LocalBoxFuture, abortable};
 
 #[cfg(target_family = "wasm")]

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use everview_protocol::client::{ClientInput, FeedPace};
+use everview_sync::client::{ClientInput, FeedPace};
 
 use crate::Driver;
 

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::time::UNIX_EPOCH;
 
-use everview_protocol::client::{AnswerHead, ClientInput, Fetch};
-use everview_protocol::wire::{EXPIRY_HEADER, RIGHTS_HEADER, SLICE_HEADER, USER_HEADER};
+use everview_sync::client::{AnswerHead, ClientInput, Fetch};
+use everview_sync::wire::{EXPIRY_HEADER, RIGHTS_HEADER, SLICE_HEADER, USER_HEADER};
 
 use crate::platform::{self, date, now};
 use crate::{Driver, NetworkError, Response, Token, TokenError};

@@ -9,12 +9,12 @@ pub use everview_client::leptos;
 pub use everview_client::{Error, Everview, NamedView, Result};
 pub use everview_core::*;
 pub use everview_derive::{Message, Rejection, ViewRow};
-pub use everview_protocol::definitions;
 #[cfg(all(feature = "server", not(target_family = "wasm")))]
 pub use everview_server::{
     Error, Everview, Mode, NamedView, NodeService, ReactionCall, ReactionError, Result, Running,
     ServeError, Server, SharedLog, Source, log,
 };
+pub use everview_sync::definitions;
 
 /// Tests of rules and views: given these events, when this command, then those events and rows.
 pub mod testkit {

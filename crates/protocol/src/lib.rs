@@ -1,23 +1,20 @@
-//! The data that Everview's parts exchange: definitions files, and messages to the dashboard's worker, to
-//! JavaScript and to the followers of a server. The crate also reads and proposes definitions, and
-//! decides what a client of a server does ([`client::Client`]).
+//! The dashboard's half of the protocol: its messages, and the code with which its worker and a node answer
+//! them. The crate also re-exports the modules of `everview-sync`.
 
-#![cfg_attr(not(any(test, feature = "javascript", feature = "openapi")), no_std)]
+#![cfg_attr(not(any(test, feature = "openapi")), no_std)]
 
 extern crate alloc;
 
 pub mod board;
-pub mod client;
 pub mod condition;
-pub mod definitions;
 pub mod inquiry;
-#[cfg(feature = "javascript")]
-pub mod javascript;
-pub mod number;
 pub mod proposal;
 pub mod release;
 pub mod session;
-pub mod wire;
+
+#[cfg(feature = "javascript")]
+pub use everview_sync::javascript;
+pub use everview_sync::{client, definitions, number, wire};
 
 /// The signs with which a spreadsheet begins a formula. In CSV for people, a text that begins with
 /// one gets a `'` before it.

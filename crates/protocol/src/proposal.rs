@@ -5,7 +5,7 @@
 //! any column. For a log that may grow without end, [`propose`] keeps only totals.
 
 mod draft;
-mod fields;
+pub(crate) mod fields;
 mod meaning;
 mod profile;
 mod recipe;

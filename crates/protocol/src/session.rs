@@ -14,7 +14,6 @@ mod draft;
 mod event;
 mod fields;
 mod fork;
-mod incident;
 mod opening;
 mod regions;
 mod row;
@@ -32,12 +31,15 @@ use alloc::vec::Vec;
 use everview_core::Mapping;
 use serde::{Deserialize, Serialize};
 
+pub use crate::wire::{
+    ConflictState, FailoverState, IncidentMoment, IncidentState, Phase, VersionState,
+};
 pub use capsule::{OpenedCapsule, SharedCapsule, SharedPlace, Verdict};
 pub use chart::{Bar, ChartPage, ChartQuery, RowsFormat, RowsQuery};
 pub use cluster::{
-    BalancerState, BeliefState, BelievedRole, ChaosState, ClusterState, DigestCheck, FailoverState,
-    FaultState, Leadership, NodeRole, NodeState, ObserverCondition, ObserverState, PastCluster,
-    Phase, ServerState, Standing, StepState, TermState,
+    BalancerState, BeliefState, BelievedRole, ChaosState, ClusterState, DigestCheck, FaultState,
+    Leadership, NodeRole, NodeState, ObserverCondition, ObserverState, PastCluster, ServerState,
+    Standing, StepState, TermState,
 };
 pub use command::{CommandOutcome, CommandResult};
 pub use connection::{
@@ -48,13 +50,11 @@ pub use draft::DraftRequest;
 pub use event::{EventDetail, EventPage, EventRow, Exported, Filter, SearchState};
 pub use fields::{FieldFacts, TypeFields};
 pub use fork::{ForkState, WhatIf};
-pub use incident::{IncidentMoment, IncidentState};
 pub use opening::{
     InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord, SampleRecord, Waiting,
 };
 pub use regions::{
-    ConflictState, ConflictsState, LinkState, RegionRow, RegionState, RegionsRequest, RegionsState,
-    VersionState,
+    ConflictsState, LinkState, RegionRow, RegionState, RegionsRequest, RegionsState,
 };
 pub use row::{
     CauseRow, ContributionRow, HistoryPage, HistoryQuery, SourceRow, Version, VersionCell, WhyPage,

@@ -12,7 +12,7 @@ use everview_cluster::sim::{self, Script, Step, Violation};
 use everview_cluster::{ClientId, FollowerOutput, Snapshot};
 use everview_core::Timestamp;
 use everview_heap as _;
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use js_sys::{Error, Reflect};
 use serde::Serialize;
 use tsify::{Ts, Tsify};

@@ -3,7 +3,7 @@
 
 use everview_core::Value;
 use everview_core::json::Json;
-use everview_protocol::javascript::ArgumentError;
+use everview_sync::javascript::ArgumentError;
 use js_sys::{JSON, Number};
 use wasm_bindgen::JsValue;
 

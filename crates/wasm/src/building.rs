@@ -1,6 +1,6 @@
 //! Building new views while the old ones go on answering.
 
-use everview_protocol::javascript::{Progress, Rehearsal};
+use everview_sync::javascript::{Progress, Rehearsal};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use everview_core::command::{CommandBus, MessageError, Outbox, Past, RejectionReason};
 use everview_core::{self as core, DispatchError, command};
-use everview_protocol::client::{Ahead, Predictions};
-use everview_protocol::javascript::{self, Command, Outcome, Pending};
+use everview_sync::client::{Ahead, Predictions};
+use everview_sync::javascript::{self, Command, Outcome, Pending};
 use js_sys::Reflect;
 use tsify::Ts;
 use wasm_bindgen::JsValue;

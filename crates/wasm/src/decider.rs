@@ -11,7 +11,7 @@ use everview_core::command::{
 };
 use everview_core::json::{Json, quote};
 use everview_core::{DispatchError, Event, Position};
-use everview_protocol::javascript;
+use everview_sync::javascript;
 use js_sys::{Array, Math, Object, Reflect};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -2,8 +2,8 @@
 
 use everview_core as core;
 use everview_core::{Limits, Position, Value};
-use everview_protocol::definitions;
-use everview_protocol::javascript::{
+use everview_sync::definitions;
+use everview_sync::javascript::{
     Cell, Delta, Intake, Page, Quarantined, ReadOptions, RecordedEvent, RowError, ViewSummary,
 };
 use js_sys::Uint8Array;

@@ -3,12 +3,12 @@
 use std::mem::take;
 
 use everview_core::{Digest, Position, Timestamp};
-use everview_protocol::client::{
+use everview_sync::client::{
     AnswerHead, Client, ClientInput, ClientOutput, CommandStage, FeedPace, Identity, Predictions,
     Status, Target,
 };
-use everview_protocol::definitions;
-use everview_protocol::javascript::{Command, Outcome, moment};
+use everview_sync::definitions;
+use everview_sync::javascript::{Command, Outcome, moment};
 use js_sys::{Array, ArrayBuffer, Date, Math, Reflect, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};

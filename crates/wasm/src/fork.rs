@@ -1,7 +1,7 @@
 //! Forks of an engine's log, and events that arrive late.
 
 use everview_core::{self as core, CompareError, Position};
-use everview_protocol::javascript::{self, Answer, Diff, Edit, Inserted, Query, ReadOptions};
+use everview_sync::javascript::{self, Answer, Diff, Edit, Inserted, Query, ReadOptions};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -1,7 +1,7 @@
 //! The npm package `everview`: the engine for JavaScript.
 //!
 //! Each function converts its arguments, calls the core and converts the result. The types for this
-//! are in `everview_protocol::javascript`.
+//! are in `everview_sync::javascript`.
 //!
 //! At most four files of JavaScript belong to the module. A page requests them all at once, and the
 //! server of wasm-bindgen's test runner may leave a fifth request without an answer.

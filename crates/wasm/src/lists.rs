@@ -1,7 +1,7 @@
 //! The rows of an `Everview`: once, or as live lists. Only the package itself calls these functions.
 
 use everview_core::{LeftOut, ListEdit, ListUpdate, Selection};
-use everview_protocol::javascript::{self, Cell};
+use everview_sync::javascript::{self, Cell};
 use serde::Serialize;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -6,8 +6,8 @@
 use everview_core::Outcome;
 use everview_core::command::RejectionReason;
 use everview_core::json::quote;
-use everview_protocol::client::CommandStage;
-use everview_protocol::javascript::{Command, moment};
+use everview_sync::client::CommandStage;
+use everview_sync::javascript::{Command, moment};
 use js_sys::{Date, Promise};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -1,7 +1,7 @@
 //! Suggests a mapping for an input.
 
 use everview_core as core;
-use everview_protocol::javascript::Mapping;
+use everview_sync::javascript::Mapping;
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -1,7 +1,7 @@
 //! The memory budget of an engine, and the file to which it spills.
 
 use everview_core::{self as core, ColdStorage, Position};
-use everview_protocol::javascript::Memory;
+use everview_sync::javascript::Memory;
 use js_sys::{Error, Object, Reflect, Uint8Array};
 use tsify::Ts;
 use wasm_bindgen::prelude::wasm_bindgen;

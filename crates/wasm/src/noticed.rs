@@ -1,6 +1,6 @@
 //! Notices about inputs, and sorting events by time.
 
-use everview_protocol::definitions::sources;
+use everview_sync::definitions::sources;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 

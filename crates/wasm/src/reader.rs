@@ -1,7 +1,7 @@
 //! Inputs that arrive in chunks.
 
 use everview_core as core;
-use everview_protocol::javascript::{InputForm, ReadOptions};
+use everview_sync::javascript::{InputForm, ReadOptions};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -4,7 +4,7 @@
 
 use everview_core as core;
 use everview_core::ReadError;
-use everview_protocol::javascript::{self, Answer, Batch, Explain, Index, Query, Violation};
+use everview_sync::javascript::{self, Answer, Batch, Explain, Index, Query, Violation};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -1,7 +1,7 @@
 //! An engine's views at positions other than the playhead's.
 
 use everview_core::{Timestamp, WhyError};
-use everview_protocol::javascript::{AtTime, Cell, Diff, RowHistory, Why};
+use everview_sync::javascript::{AtTime, Cell, Diff, RowHistory, Why};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;

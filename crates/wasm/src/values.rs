@@ -6,7 +6,7 @@ use std::fmt::{Error, Write as _};
 
 use everview_core::Value;
 use everview_core::json::Json;
-use everview_protocol::javascript::Cell;
+use everview_sync::javascript::Cell;
 use serde::ser::{Error as _, Impossible, SerializeSeq, SerializeStruct};
 use serde::{Serialize, Serializer};
 use tsify::{Ts, Tsify};

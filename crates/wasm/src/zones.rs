@@ -1,7 +1,7 @@
 //! The data of time zones. `build.mjs` cuts it out of the module, and `load.ts` puts it back.
 
 use everview_core::{Engine, SqlProblem, missing_zones};
-use everview_protocol::definitions;
+use everview_sync::definitions;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Returns the address at which the data belongs, or 0 if it is there.

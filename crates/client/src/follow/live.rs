@@ -1,7 +1,7 @@
 //! Values that a follower keeps current.
 
 use everview_core::Position;
-use everview_protocol::client::{Progress, Status};
+use everview_sync::client::{Progress, Status};
 use tokio::sync::watch;
 
 use crate::{Error, Result};

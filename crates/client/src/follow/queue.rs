@@ -11,7 +11,7 @@ use everview_core::command::RejectionReason;
 use everview_core::typed::Rejection;
 use everview_core::{Command, Outcome, Timestamp};
 use everview_driver::date;
-use everview_protocol::client::{Client, ClientError, Status};
+use everview_sync::client::{Client, ClientError, Status};
 use tokio::sync::oneshot;
 
 use super::owner::CommandOwner;

@@ -8,10 +8,8 @@ use std::rc::{Rc, Weak};
 use everview_core::command::Outbox;
 use everview_core::{Engine, Timestamp};
 use everview_driver::{Driver, Listener, now};
-use everview_protocol::client::{
-    Ahead, Client, ClientInput, ClientOutput, Phase, Predictions, Target,
-};
-use everview_protocol::definitions;
+use everview_sync::client::{Ahead, Client, ClientInput, ClientOutput, Phase, Predictions, Target};
+use everview_sync::definitions;
 use tokio::sync::watch;
 
 use super::list::AnyList;

@@ -9,7 +9,7 @@ use everview_core::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::{self, DefinitionsError, NO_APP, app_of, tree};
+use crate::definitions::{self, DefinitionsError, NO_APP, app_of};
 use crate::proposal::fields;
 
 /// A message about a place in the text of definitions.
@@ -30,8 +30,7 @@ impl Mistake {
     /// Places a message at a part such as `views.orders.sql`, and there at a byte of its text.
     fn at(text: &str, (place, offset): (&str, Option<usize>), message: String) -> Self {
         let text = without_mark(text);
-        let found = |file: tree::Node<'_>| file.find(place).source_offset(text, offset);
-        let (line, column) = tree::line_and_column(text, tree::read(text).map_or(0, found));
+        let (line, column) = definitions::line_and_column_of(text, place, offset);
         Self { line, column, message }
     }
 
@@ -44,6 +43,7 @@ impl Mistake {
             DefinitionsError::Meaning { place, .. } => {
                 Self::at(text, (place, None), error.to_string())
             }
+            _ => Self { line: 1, column: 1, message: error.to_string() },
         }
     }
 
@@ -92,7 +92,7 @@ fn without_mark(text: &str) -> &str {
 }
 
 fn expression(text: &str, path: &str) -> Option<String> {
-    tree::read(without_mark(text)).ok()?.find(path).text().ok()
+    definitions::text_at(without_mark(text), path)
 }
 
 /// Reads a draft and compiles its views as an engine would. No event is folded, and the engine stays

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::{RegionsState, SlaState};
+use crate::wire::FailoverState;
 
 /// The simulated cluster at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -301,36 +302,6 @@ pub enum NodeRole {
     Frozen,
     /// It is down.
     Down,
-}
-
-/// A failover.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct FailoverState {
-    /// The time at which the old leader was lost, in simulated milliseconds.
-    pub at_ms: u64,
-    /// The position of the client's last event at that time.
-    pub position: u64,
-    /// The old leader.
-    pub from: String,
-    /// The new leader, once there is one.
-    pub to: Option<String>,
-    /// The new epoch, once there is one.
-    pub epoch: Option<u64>,
-    /// The duration, once it is over.
-    pub total_ms: Option<u64>,
-    /// Its phases, in order.
-    pub phases: Vec<Phase>,
-}
-
-/// A phase of a failover.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct Phase {
-    /// Its name.
-    pub name: String,
-    /// Its duration.
-    pub ms: u64,
 }
 
 /// A comparison of the client's views with a fold of the leader's log.

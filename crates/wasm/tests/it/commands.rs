@@ -1,7 +1,7 @@
 //! Commands that are shown ahead of the server, as JavaScript sees them.
 
 use everview::{DeciderDefinition, Engine};
-use everview_protocol::javascript::{Command, Outcome};
+use everview_sync::javascript::{Command, Outcome};
 use js_sys::{Function, JSON, Reflect, Uint8Array};
 use tsify::Ts;
 use wasm_bindgen::{JsCast as _, JsValue};
@@ -58,7 +58,7 @@ fn taken(key: &str, seat: &str, by: &str) -> String {
 
 fn seats(engine: &mut Engine) -> String {
     let page = engine.rows("seats", None, None).unwrap().to_rust().unwrap();
-    let row = |row: &Vec<everview_protocol::javascript::Cell>| {
+    let row = |row: &Vec<everview_sync::javascript::Cell>| {
         row.iter().map(|cell| cell.0.to_string()).collect::<Vec<_>>().join(":")
     };
     page.rows.iter().map(row).collect::<Vec<_>>().join(" ")

@@ -3,7 +3,7 @@
 use everview::{Engine, Reader, guess_mapping};
 use everview_core::Value;
 use everview_core::orders::{OrderStream, VIEWS};
-use everview_protocol::javascript::{Cell, Index, Mapping, Query, ReadOptions};
+use everview_sync::javascript::{Cell, Index, Mapping, Query, ReadOptions};
 use js_sys::{Function, Reflect, Uint8Array};
 use tsify::{Ts, Tsify as _};
 use wasm_bindgen::{JsCast as _, JsValue};
@@ -321,7 +321,7 @@ fn a_query_that_is_followed_gives_what_changed_in_its_answer() {
     let changes = |engine: &mut Engine| {
         let batch =
             engine.poll(subscription, None).unwrap().expect("something changed").to_rust().unwrap();
-        let change = |delta: &everview_protocol::javascript::Delta| {
+        let change = |delta: &everview_sync::javascript::Delta| {
             (delta.key[0].0.to_string(), delta.before.is_some(), delta.after.is_some())
         };
         batch.deltas.iter().map(change).collect::<Vec<_>>()

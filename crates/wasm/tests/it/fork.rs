@@ -1,7 +1,7 @@
 //! Forks and late events as JavaScript sees them.
 
 use everview::Engine;
-use everview_protocol::javascript::{Edit, Query};
+use everview_sync::javascript::{Edit, Query};
 use js_sys::{JSON, Reflect, Uint8Array};
 use tsify::{Ts, Tsify as _};
 use wasm_bindgen::{JsCast as _, JsValue};

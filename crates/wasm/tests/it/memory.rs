@@ -2,7 +2,7 @@
 
 use everview::{Engine, FileDefinition};
 use everview_core::orders::{OrderStream, VIEWS};
-use everview_protocol::javascript::{Edit, Memory};
+use everview_sync::javascript::{Edit, Memory};
 use js_sys::{Function, JSON, Reflect, Uint8Array};
 use tsify::Ts;
 use wasm_bindgen::{JsCast as _, JsValue};

@@ -70,7 +70,7 @@ fn fed(size: usize) -> Engine {
 
 fn rows(engine: &mut Engine, view: &str) -> Vec<String> {
     let page = engine.rows(view, None, None).unwrap().to_rust().unwrap();
-    let line = |row: &Vec<everview_protocol::javascript::Cell>| {
+    let line = |row: &Vec<everview_sync::javascript::Cell>| {
         row.iter().map(|cell| cell.0.to_string()).collect::<Vec<_>>().join(" ")
     };
     page.rows.iter().map(line).collect()
@@ -78,7 +78,7 @@ fn rows(engine: &mut Engine, view: &str) -> Vec<String> {
 
 fn quarantine(engine: &mut Engine) -> Vec<String> {
     let refused = engine.quarantine().unwrap();
-    let line = |refused: &tsify::Ts<everview_protocol::javascript::Quarantined>| {
+    let line = |refused: &tsify::Ts<everview_sync::javascript::Quarantined>| {
         let refused = refused.to_rust().unwrap();
         format!("{} {}", refused.position, refused.error)
     };

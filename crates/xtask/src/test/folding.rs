@@ -12,7 +12,7 @@ const JUDGED: &str = "crates/xtask/folding.digest";
 /// All of the core, so that a new file counts; and the node's part.
 const SOURCES: [&str; 8] = [
     "crates/core/src",
-    "crates/protocol/src/wire/merge.rs",
+    "crates/sync/src/wire/merge.rs",
     "crates/server/src/server/engine.rs",
     "crates/server/src/slices/closing.rs",
     "crates/server/src/views/cache.rs",

@@ -2,7 +2,7 @@
 
 use everview_core::Command;
 use everview_driver::now;
-use everview_protocol::client::{Client, ClientError, ClientInput, CommandStage, Phase};
+use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase};
 use tokio::sync::oneshot;
 
 use super::{Session, random};

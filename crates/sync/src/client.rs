@@ -1,0 +1,366 @@
+//! The client of a server: it finds the nodes, follows one, backs off, and sends commands in
+//! order. [`Predictions`] shows them meanwhile.
+//!
+//! A [`Client`] has no network and no clock. Its driver makes the requests that it asks for, passes
+//! on what becomes of them, and lets it change an engine. [`TRANSITIONS`] lists its phases.
+
+mod agreement;
+mod backoff;
+mod command_queue;
+mod digests;
+mod final_response;
+mod following;
+mod handshake;
+mod message;
+mod older_types;
+mod outdated;
+mod pending_request;
+mod persistence;
+mod phase;
+mod predictions;
+mod resubscribe;
+mod slice;
+mod slice_check;
+mod snapshot;
+mod url;
+
+use alloc::collections::VecDeque;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use everview_core::{Engine, Position, Timestamp};
+
+use crate::wire::{Link, Mirror, MirrorError, Mirrored};
+use agreement::Agreement;
+use backoff::Line;
+use command_queue::Queue;
+use following::Feed;
+use handshake::Opening;
+pub use message::{
+    AnswerHead, ClientError, ClientInput, ClientOutput, FeedPace, Fetch, Progress, Status, Target,
+};
+use older_types::OlderTypes;
+use pending_request::{Exchange, Purpose};
+use persistence::KeepState;
+pub use persistence::Kept;
+pub use phase::{Phase, Signal, TRANSITIONS};
+pub use predictions::{Ahead, CommandStage, Predictions};
+use resubscribe::Renewal;
+pub use slice::Identity;
+use slice_check::SliceCheck;
+use snapshot::SnapshotState;
+
+/// The longest time between two steps, in milliseconds.
+const STEP_MS: i64 = 500;
+
+/// A step that is this much later than asked for shows that the program did not run meanwhile.
+const LATE_MS: i64 = 250;
+
+/// The time of silence after which a connection is stale, and any wait has a problem.
+const STALE_MS: i64 = 2_000;
+
+/// The number of events by which a client that follows may lag before it counts as catching up.
+const BEHIND: u64 = 1_000;
+
+/// A client of a cluster, of a single node, or of any source of server-sent events.
+///
+/// After each [`Client::step`], the driver calls [`Client::apply`] while there is news, then
+/// [`Client::compare`], and carries out every [`Client::next_output`].
+///
+/// ```
+/// use everview_core::Timestamp;
+/// use everview_sync::client::{Client, ClientInput, ClientOutput, Target};
+///
+/// let now = Timestamp::from_millis(0);
+/// let mut client = Client::new(Target::nodes(vec!["https://shop.example/log/".into()]), 7, now);
+/// client.step(now, ClientInput::Tick);
+/// let Some(ClientOutput::Fetch(fetch)) = client.next_output() else { panic!() };
+/// assert_eq!(fetch.address, "https://shop.example/log/cluster");
+/// ```
+#[derive(Debug)]
+pub struct Client {
+    target: Target,
+    phase: Phase,
+    /// The time of the last step. All times in here are milliseconds of a monotonic clock.
+    now: i64,
+    /// The time of the next step, if there is no input before.
+    until: i64,
+    /// The time at which the last bytes of events came.
+    heard: i64,
+    /// The addresses of the nodes, without a slash at their ends.
+    nodes: Vec<String>,
+    /// The path of the events that pass a filter; none for the whole log.
+    filter: Option<String>,
+    older_types: OlderTypes,
+    /// The owner of the key or token, as the nodes have last told it.
+    identity: Identity,
+    /// The number of times that the log was loaded anew, and the earliest time of the next one.
+    reloads: (u32, i64),
+    exchanges: Vec<Exchange>,
+    /// The number of the last request.
+    requests: u64,
+    line: Line,
+    opening: Opening,
+    feed: Feed,
+    renewal: Renewal,
+    mirror: Option<Mirror>,
+    agreement: Agreement,
+    slice_check: SliceCheck,
+    queue: Queue,
+    keeping: KeepState,
+    snapshot: SnapshotState,
+    /// The reason why no events come.
+    problem: Option<String>,
+    outputs: VecDeque<ClientOutput>,
+}
+
+impl Client {
+    /// Creates a client. `seed` is for the random pauses, and `now` is the time of a monotonic clock.
+    pub fn new(target: Target, seed: u64, now: Timestamp) -> Self {
+        let now = now.millis();
+        let is_unknown = target.may_be_other && target.addresses.len() == 1;
+        let mut client = Self {
+            target,
+            phase: if is_unknown { Phase::Probing } else { Phase::Finding },
+            now,
+            until: now,
+            heard: now,
+            nodes: Vec::new(),
+            filter: None,
+            older_types: OlderTypes::default(),
+            identity: Identity::default(),
+            reloads: (0, now),
+            exchanges: Vec::new(),
+            requests: 0,
+            line: Line::new(seed),
+            opening: Opening::new(now),
+            feed: Feed::default(),
+            renewal: Renewal::default(),
+            mirror: None,
+            agreement: Agreement::default(),
+            slice_check: SliceCheck::default(),
+            queue: Queue::default(),
+            keeping: KeepState::default(),
+            snapshot: SnapshotState::default(),
+            problem: None,
+            outputs: VecDeque::new(),
+        };
+        if !is_unknown {
+            client.read_addresses(false);
+        }
+        client
+    }
+
+    /// Keeps trying to reach the server however long that takes, unless it refuses.
+    pub const fn be_patient(&mut self) {
+        self.opening.is_patient = true;
+    }
+
+    /// Lets commands wait while the token is refused, for a driver that stores them for the next login.
+    pub const fn outlast_login(&mut self) {
+        self.queue.outlasts_login = true;
+    }
+
+    /// Handles an input at the time `now`.
+    pub fn step(&mut self, now: Timestamp, input: ClientInput<'_>) {
+        self.set_time(now.millis());
+        match input {
+            ClientInput::Tick => {}
+            ClientInput::Wake => self.wake(),
+            ClientInput::Renew => self.renew(0),
+            ClientInput::Pace(pace) => self.set_pace(pace),
+            ClientInput::Sent { request } => self.hear_sent(request),
+            ClientInput::Checked { request, head } => self.hear_checked(request, head),
+            ClientInput::Head { request, head } => self.hear_head(request, head),
+            ClientInput::Bytes { request, bytes } => self.hear_bytes(request, bytes),
+            ClientInput::End { request, error } => self.hear_end(request, error),
+            ClientInput::Resume { id, retry_ms } => self.opening.note_resume(id, retry_ms),
+            ClientInput::Send { ticket, command } => self.enqueue(ticket, command.cloned()),
+            ClientInput::Written { ticket } => self.release(ticket),
+            ClientInput::Cancel { ticket } => self.cancel(ticket),
+            ClientInput::Close { problem } => self.close(problem.map(Into::into)),
+        }
+        self.expire();
+        if self.renewal.pace == FeedPace::Away {
+            return;
+        }
+        self.open();
+        if self.mirror.is_some() && self.phase != Phase::Closed {
+            self.go_on_from_kept();
+            self.repair_slice();
+            self.repair_filter();
+            self.follow();
+            self.ask_for_definitions();
+            self.send();
+            self.poll();
+        }
+    }
+
+    /// Returns the next thing for the driver to do.
+    pub fn next_output(&mut self) -> Option<ClientOutput> {
+        self.outputs.pop_front()
+    }
+
+    /// Returns the time of the next step, if there is no input before.
+    pub const fn until(&self) -> Timestamp {
+        Timestamp::from_millis(self.until)
+    }
+
+    /// Returns true if there are changes to apply to the engine.
+    pub fn has_news(&self) -> bool {
+        self.mirror.as_ref().is_some_and(Mirror::has_news) || self.snapshot.has_arrived()
+    }
+
+    /// Applies them, as [`Mirror::apply`] does.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`MirrorError`] if the engine cannot have the server's log. Close the client then.
+    pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
+        engine.set_partial(self.is_partial());
+        self.check_splices(engine);
+        let Some(mirror) = &mut self.mirror else { return Ok(Mirrored::default()) };
+        let mut mirrored = mirror.apply(engine)?;
+        if mirrored.rewound.is_some() {
+            self.agreement.forget_digests();
+        }
+        if self.snapshot.has_arrived() {
+            mirrored.has_events = self.restore(engine);
+        }
+        self.check_regions();
+        Ok(mirrored)
+    }
+
+    /// Returns its phase.
+    pub const fn phase(&self) -> Phase {
+        self.phase
+    }
+
+    /// Returns how current the events are.
+    pub fn status(&self) -> Status {
+        let is_followed = self.is_followed() || self.renewal.is_under_way;
+        match self.phase {
+            Phase::Closed => Status::Closed,
+            // Other servers need not send heartbeats.
+            Phase::Listening if self.is_streaming() => Status::Live,
+            Phase::Following if is_followed && self.now - self.heard > STALE_MS => Status::Stale,
+            Phase::Following if is_followed => Status::Live,
+            _ => Status::Reconnecting,
+        }
+    }
+
+    /// Returns how far it has got while it loads the log, or is at least 1,000 events behind.
+    pub fn progress(&self) -> Option<Progress> {
+        let link = self.link()?;
+        let loaded = link.received();
+        let head = link.head;
+        let total = match self.phase {
+            Phase::Loading | Phase::Reloading => head.max(self.opening.goal.unwrap_or_default()),
+            Phase::Following if head.get().saturating_sub(loaded.get()) >= BEHIND => head,
+            _ => return None,
+        };
+        (loaded < total).then_some(Progress { loaded, total })
+    }
+
+    /// Returns the time at which the last bytes of events came.
+    pub const fn heard(&self) -> Timestamp {
+        Timestamp::from_millis(self.heard)
+    }
+
+    /// Returns the cause of a wait, or what else is wrong.
+    pub fn problem(&self) -> Option<String> {
+        if self.phase == Phase::Closed {
+            return self.problem.clone();
+        }
+        let old_source = (self.is_source_current() == Some(false))
+            .then_some("the node lacks the latest changes of its database");
+        let problem = self.problem.clone().or_else(|| self.silence());
+        problem
+            .or_else(|| self.delay())
+            .or_else(|| self.disagreement().or(self.closure()).or(old_source).map(Into::into))
+    }
+
+    /// Returns true if the node has the latest changes of the database whose tables it reads, or none
+    /// if it reads none.
+    pub fn is_source_current(&self) -> Option<bool> {
+        self.link()?.decoder.notes.is_source_current
+    }
+
+    /// Returns the connection to the nodes, once they are found.
+    pub fn link(&self) -> Option<&Link> {
+        self.mirror.as_ref().map(Mirror::link)
+    }
+
+    /// Returns the position, in the server's log, of the last event whose transaction has arrived.
+    pub fn position(&self) -> Position {
+        self.link().map_or(Position::START, Link::position)
+    }
+
+    /// Returns the number of times that it has loaded the events anew, because they or their rows
+    /// differed from the server's.
+    pub const fn reloads(&self) -> u32 {
+        self.reloads.0
+    }
+
+    /// Returns the address of the node that is followed, or was followed last.
+    pub fn node(&self) -> Option<&str> {
+        self.nodes.get(self.feed.node).map(String::as_str)
+    }
+
+    fn set_time(&mut self, now: i64) {
+        let now = now.max(self.now);
+        let late = now - self.until;
+        if late > LATE_MS {
+            // The device slept or was busy. That says nothing about the line.
+            self.exchanges.iter_mut().for_each(|exchange| exchange.alive += late);
+            self.opening.progress += late;
+        }
+        (self.now, self.until) = (now, now + STEP_MS);
+    }
+
+    /// Returns true if a time has come. Otherwise there will be a step then.
+    fn is_due(&mut self, time: i64) -> bool {
+        if self.now < time {
+            self.until = self.until.min(time);
+        }
+        time <= self.now
+    }
+
+    /// Ends all pauses but those that a server asked for, and the requests that seem to be lost.
+    fn wake(&mut self) {
+        self.line.forget_misses();
+        self.wake_opening();
+        if self.mirror.is_some() && self.phase != Phase::Closed {
+            self.wake_feed();
+            self.hurry();
+        }
+    }
+
+    /// Moves on as the table says. Every change of the phase goes through here.
+    fn signal(&mut self, signal: Signal) {
+        self.phase = self.phase.after(signal);
+    }
+
+    fn fail(&mut self, error: ClientError) {
+        let problem = error.message.clone();
+        self.outputs.push_back(ClientOutput::Failed(error));
+        self.signal(Signal::Refusal);
+        self.end(Some(problem));
+    }
+
+    fn close(&mut self, problem: Option<String>) {
+        if self.phase != Phase::Closed {
+            self.signal(Signal::Close);
+            self.end(problem);
+        }
+    }
+
+    fn end(&mut self, problem: Option<String>) {
+        self.problem = problem;
+        self.abort(&|_: Purpose| true);
+        self.end_queue();
+    }
+}
+
+#[cfg(test)]
+mod tests;

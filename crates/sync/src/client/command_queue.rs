@@ -1,0 +1,315 @@
+//! The commands of a client. One command or one batch is sent at a time, until a node decides it, so
+//! they keep their order. Its key makes it harmless to send a command again, or to two nodes.
+
+mod batch;
+
+use alloc::collections::VecDeque;
+use alloc::string::String;
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
+use everview_core::json::Json;
+use everview_core::{Command, Outcome, Position};
+
+use super::final_response::{breakage_in, is_problem, is_refusal, outcome_in};
+use super::handshake::position_in;
+use super::pending_request::{ANSWER_MS, Purpose, Setback, text_at};
+use super::url::encoded;
+use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
+
+/// The least time after which a command is sent to the same node again, in milliseconds.
+const ATTEMPT_MS: i64 = 5_000;
+
+/// The bytes that the thinnest line takes in a millisecond. A body on its way gives no sign of life.
+const THINNEST: usize = 8;
+
+/// The number of rounds over all nodes after which pauses double. A failover takes fewer.
+const QUICK_ROUNDS: usize = 16;
+
+/// The longest pause before a command is sent again that was too large for a proxy, in milliseconds.
+const TOO_LARGE_MS: i64 = 30_000;
+
+/// The commands that are not decided, or whose events have not arrived.
+#[derive(Debug, Default)]
+pub(super) struct Queue {
+    /// Those with an answer come first.
+    all: VecDeque<Queued>,
+    /// The index of the node that is asked next.
+    node: usize,
+    /// The time of the next attempt.
+    due: i64,
+    /// For each node, the time before which it does not want to be asked.
+    pub(super) barred: Vec<i64>,
+    /// The number of attempts that have failed, and of those that got no answer in time.
+    failures: usize,
+    pub(super) misses: usize,
+    /// The reason for the last failure.
+    problem: Option<String>,
+    /// The size of the batch that is being sent, or 0.
+    batch_bytes: usize,
+    /// True from the refusal of a batch until the queue is empty.
+    sends_singly: bool,
+    /// True if a command is sent again after its token was refused.
+    pub(super) outlasts_login: bool,
+}
+
+#[derive(Debug)]
+struct Queued {
+    ticket: u64,
+    command: Option<Command>,
+    /// The user whom the nodes had last named when it was sent.
+    user: Option<String>,
+    /// True until the driver has written it.
+    is_held: bool,
+    /// The time since which it waits.
+    since: i64,
+    /// The outcome of an accepted command, the last position of its events, and the time of the answer.
+    accepted: Option<(Outcome, Position, i64)>,
+}
+
+impl Queue {
+    /// Returns the command that is being sent.
+    fn current(&self) -> Option<&Queued> {
+        self.all.iter().find(|queued| queued.accepted.is_none())
+    }
+
+    fn upload_ms(&self) -> i64 {
+        let command = self.current().and_then(|queued| queued.command.as_ref());
+        let bytes = command.map_or(0, |command| command.data.len()).max(self.batch_bytes);
+        (bytes / THINNEST).try_into().unwrap_or_default()
+    }
+
+    /// Returns true if an accepted command waits for its events.
+    pub(super) fn awaits_events(&self) -> bool {
+        self.all.front().is_some_and(|first| first.accepted.is_some())
+    }
+}
+
+pub(super) const fn is_command(purpose: Purpose) -> bool {
+    matches!(purpose, Purpose::Command(_) | Purpose::Batch)
+}
+
+impl Client {
+    pub(super) fn enqueue(&mut self, ticket: u64, command: Option<Command>) {
+        // Its URL would be another route, and all later commands would wait behind it.
+        if let Some(name @ ("" | "." | "..")) = command.as_ref().map(|it| &*it.command_type) {
+            let message = format!("expected the type of a command, found `{name}`");
+            let outcome = Err(ClientError::new("argument-invalid", message));
+            return self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+        }
+        if self.queue.current().is_none() {
+            self.queue.sends_singly = false;
+            self.begin_next();
+        }
+        let (is_held, since) = (self.keeping.is_on && command.is_some(), self.now);
+        let user = self.identity.name.clone();
+        self.queue.all.push_back(Queued { ticket, command, user, is_held, since, accepted: None });
+        if self.phase == Phase::Closed {
+            self.end_queue();
+        }
+    }
+
+    pub(super) fn release(&mut self, ticket: u64) {
+        if let Some(queued) = self.queue.all.iter_mut().find(|queued| queued.ticket == ticket) {
+            queued.is_held = false;
+        }
+    }
+
+    pub(super) fn cancel(&mut self, ticket: u64) {
+        // A batch may have it, and may not have left yet.
+        if self.queue.current().is_some_and(|current| current.ticket == ticket)
+            || self.is_asking(&|purpose| purpose == Purpose::Batch)
+        {
+            self.begin_next();
+        }
+        self.queue.all.retain(|queued| queued.ticket != ticket);
+    }
+
+    /// Ends the command that is being sent if a node has just named another user than its own.
+    pub(super) fn check_sender(&mut self) {
+        let is_foreign = |it: &&Queued| it.user.is_some() && it.user != self.identity.name;
+        let Some(&Queued { ticket, .. }) = self.queue.current().filter(is_foreign) else { return };
+        self.cancel(ticket);
+        let message = "expected the token of the user who sent the command, found another";
+        let outcome = Err(ClientError::new("user-changed", message.into()));
+        self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+    }
+
+    /// Tells the outcomes that are known. For the other commands there will be none.
+    pub(super) fn end_queue(&mut self) {
+        while let Some(Queued { ticket, accepted, .. }) = self.queue.all.pop_front() {
+            let reason = "the connection was closed before the server had answered";
+            let outcome = accepted.map(|(outcome, ..)| outcome);
+            let outcome = outcome.ok_or_else(|| ClientError::new("closed", reason.into()));
+            self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+        }
+    }
+
+    fn begin_next(&mut self) {
+        self.abort(&is_command);
+        let queue = &mut self.queue;
+        queue.batch_bytes = 0;
+        (queue.due, queue.failures, queue.misses, queue.problem) = (self.now, 0, 0, None);
+    }
+
+    /// Tries again at once, and no longer waits for attempts that should have been answered.
+    pub(super) fn hurry(&mut self) {
+        let since = self.now - self.line.answer_ms(ANSWER_MS) - self.queue.upload_ms();
+        while let Some(at) =
+            self.exchanges.iter().position(|one| is_command(one.purpose) && one.alive < since)
+        {
+            self.take_away(at);
+        }
+        if !self.is_asking(&is_command) {
+            self.queue.due = self.now;
+        }
+    }
+
+    /// Returns the time after which an attempt is given up.
+    pub(super) fn attempt_ms(&self) -> i64 {
+        let once = self.line.answer_ms(ATTEMPT_MS) + self.queue.upload_ms();
+        once << (self.queue.misses / self.nodes.len()).min(3)
+    }
+
+    /// Returns the cause, if a command has been waiting for a noticeable time.
+    pub(super) fn delay(&self) -> Option<String> {
+        let first = self.queue.all.front().filter(|first| self.now - first.since > ANSWER_MS)?;
+        let cause = match (&first.accepted, &self.queue.problem) {
+            // The progress tells of that wait.
+            (Some(_), _) if self.phase == Phase::Loading => return None,
+            (Some(_), _) => "its events have not arrived",
+            (None, Some(problem)) => problem,
+            (None, None) => "no node has answered it",
+        };
+        let pause_ms =
+            self.queue.barred.iter().min().map_or(0, |until| until.saturating_sub(self.now));
+        let pause =
+            if ATTEMPT_MS < pause_ms { ", and Retry-After asks for a long pause" } else { "" };
+        Some(format!("a command waits: {cause}{pause}"))
+    }
+
+    /// Tells the outcomes whose events have arrived, and makes the attempt that is due.
+    pub(super) fn send(&mut self) {
+        self.finish_accepted();
+        let Some(&Queued { ticket, is_held: false, .. }) = self.queue.current() else { return };
+        if !self.is_due(self.queue.due) {
+            return;
+        }
+        let count = self.nodes.len();
+        let is_free = |node: &usize| {
+            self.queue.barred[*node] <= self.now
+                && !self.exchanges.iter().any(|one| is_command(one.purpose) && one.node == *node)
+        };
+        let Some(node) = (0..count).map(|turn| (self.queue.node + turn) % count).find(is_free)
+        else {
+            self.queue.due = self.now + self.line.pause_ms(0, ANSWER_MS);
+            self.is_due(self.queue.due);
+            return;
+        };
+        if !self.send_batch(node) {
+            self.send_alone(ticket, node);
+        }
+        // If this node takes longer, the next one is asked too.
+        self.queue.due = self.now + self.line.answer_ms(ANSWER_MS) + self.queue.upload_ms();
+        self.queue.node = (node + 1) % count;
+    }
+
+    fn send_alone(&mut self, ticket: u64, node: usize) {
+        let Some(command) = self.queue.current().and_then(|queued| queued.command.as_ref()) else {
+            let path =
+                if self.is_source_current().is_some() { "/views?source=true" } else { "/views" };
+            return self.get(Purpose::Command(ticket), node, path);
+        };
+        let (kind, stream) = (encoded(&command.command_type), encoded(&command.stream));
+        let address = format!("{}/commands/{kind}?stream={stream}", self.nodes[node]);
+        let mut headers = vec![("content-type", "application/json".into())];
+        headers.extend(command.idempotency_key.clone().map(|key| ("idempotency-key", key)));
+        headers.extend(command.expected_version.map(|it| ("if-match", format!("\"{it}\""))));
+        self.fetch((Purpose::Command(ticket), node), address, headers, Some(command.data.clone()));
+    }
+
+    fn finish_accepted(&mut self) {
+        let Some(link) = self.link() else { return };
+        let (reached, head) = (link.reached(), link.pulse().map(|pulse| pulse.head));
+        while let Some(Queued { ticket, accepted: Some((outcome, last, at)), .. }) =
+            self.queue.all.front()
+        {
+            if *last <= reached || self.feed.is_held {
+                let decided =
+                    ClientOutput::Decided { ticket: *ticket, outcome: Ok(outcome.clone()) };
+                self.outputs.push_back(decided);
+                self.queue.all.pop_front();
+                continue;
+            }
+            let is_overdue = self.heard - at > self.line.answer_ms(STALE_MS);
+            if is_overdue && self.status() == Status::Live && head.is_some_and(|it| it < *last) {
+                // A failover may have lost the events. If not, the answers will be the same.
+                self.queue.all.iter_mut().for_each(|queued| queued.accepted = None);
+                self.begin_next();
+            }
+            return;
+        }
+    }
+
+    /// Handles the end of an attempt. `setback` applies unless the answer is a decision.
+    pub(super) fn hear_decision(
+        &mut self,
+        (ticket, node): (u64, usize),
+        json: Json<'_>,
+        mut setback: Setback,
+    ) {
+        let Some(at) = self.queue.all.iter().position(|it| it.ticket == ticket) else { return };
+        let has_command = self.queue.all[at].command.is_some();
+        let outcome = if has_command {
+            setback.status.and_then(|status| outcome_in(status, json))
+        } else {
+            position_in(json).map(|last| Outcome::Accepted { positions: vec![last], version: 0 })
+        };
+        let is_final = if has_command { is_refusal(json, &setback) } else { setback.is_final() };
+        // A kept command waits for the next login.
+        let is_expired = self.queue.outlasts_login && setback.status == Some(401);
+        if outcome.is_none() && (!is_final || is_expired) {
+            if let Some(status) = setback.status.filter(|_| !is_problem(json)) {
+                let name = self.name_of(node);
+                setback.error.message = format!("{name} answers {status}, but not as a node");
+            }
+            return self.try_again(node, setback);
+        }
+        self.begin_next();
+        self.queue.node = node;
+        match outcome {
+            Some(Outcome::Accepted { positions, version }) => {
+                let last = positions.iter().copied().max().unwrap_or_default();
+                let outcome = Outcome::Accepted { positions, version };
+                self.queue.all[at].accepted = Some((outcome, last, self.now));
+                self.note_recovery(node);
+            }
+            other => {
+                self.queue.all.remove(at);
+                let field = text_at(json, "field");
+                let error = ClientError { field, breakage: breakage_in(json), ..setback.error };
+                let outcome = other.ok_or(error);
+                self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+            }
+        }
+    }
+
+    fn try_again(&mut self, node: usize, setback: Setback) {
+        let queue = &mut self.queue;
+        if let Some(pause) = setback.retry_ms {
+            queue.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
+        }
+        queue.failures += 1;
+        queue.problem = Some(setback.error.message);
+        let (rounds, rest) = (queue.failures / self.nodes.len(), queue.failures % self.nodes.len());
+        let pause = if rest > 0 {
+            0
+        } else if setback.status == Some(413) {
+            // Each attempt uploads the body again.
+            self.line.pause_ms(rounds, queue.upload_ms().clamp(ANSWER_MS, TOO_LARGE_MS))
+        } else {
+            self.line.pause_ms(rounds / QUICK_ROUNDS, ANSWER_MS)
+        };
+        queue.due = self.now + pause;
+    }
+}

@@ -1,0 +1,56 @@
+//! Which answers end a command. Proxies and captive portals answer too, with any status and body, so
+//! only the forms that nodes write count.
+
+use alloc::format;
+use alloc::string::String;
+
+use everview_core::command::RejectionReason;
+use everview_core::json::Json;
+use everview_core::{Outcome, Position};
+
+use super::pending_request::{Setback, text_at};
+
+/// The beginning of the `type` in every error of a node, since the first release.
+const PROBLEM_TYPE: &str = "urn:everview:problem:";
+
+/// The codes of a node for a request that a proxy has cut off or misdirected.
+const UNDELIVERED: [&str; 4] = ["body-broken", "host-unknown", "method-unknown", "not-found"];
+
+/// Returns true if an answer is an error of a node.
+pub(super) fn is_problem(answer: Json<'_>) -> bool {
+    text_at(answer, "type").is_some_and(|kind| kind.starts_with(PROBLEM_TYPE))
+}
+
+/// Returns true if a node has refused a command, and would do so again.
+pub(super) fn is_refusal(answer: Json<'_>, setback: &Setback) -> bool {
+    let code = setback.error.code.as_str();
+    // A decider that fails would do so again, and keep all later commands waiting.
+    let is_final = setback.is_final() || code == "command-undecided";
+    is_final && is_problem(answer) && !UNDELIVERED.contains(&code)
+}
+
+/// Returns the view that a refused command would break, with column and value, as a JSON object.
+pub(super) fn breakage_in(answer: Json<'_>) -> Option<String> {
+    let view = answer.get("view")?.text();
+    let [column, value] = ["column", "value"].map(|it| answer.get(it).map_or("null", Json::text));
+    Some(format!(r#"{{"view":{view},"column":{column},"value":{value}}}"#))
+}
+
+/// Returns the outcome in the answer of a node.
+pub(super) fn outcome_in(status: u16, answer: Json<'_>) -> Option<Outcome> {
+    let count = |json: Json<'_>| u64::try_from(json.as_i64()?).ok();
+    match (status, &*text_at(answer, "outcome")?) {
+        (200, "accepted") => {
+            let positions = answer.get("positions")?.elements().filter_map(count);
+            let version = count(answer.get("version")?)?;
+            Some(Outcome::Accepted { positions: positions.map(Position::new).collect(), version })
+        }
+        // The rejections of the first release have no `type`.
+        (422, "rejected") => {
+            let reason =
+                RejectionReason::join(&text_at(answer, "reason")?, answer.get("rejection"));
+            Some(Outcome::Rejected(reason))
+        }
+        _ => None,
+    }
+}

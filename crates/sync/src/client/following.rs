@@ -1,0 +1,222 @@
+//! The request for events. The link decides which node gets it, and the client when.
+
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
+use everview_core::Timestamp;
+
+use super::pending_request::{ANSWER_MS, Exchange, Purpose, Setback};
+use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
+use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Proof, Request};
+
+/// The time over which the followers of a lost node spread their next requests, in milliseconds: so
+/// much for each of them, at most so much, and so much if the node has not said how many they are.
+const SPREAD_MS: (u64, u64, u64) = (2, 3_000, 100);
+
+/// The pause that a node without its log asks for, with the most jitter, in milliseconds.
+const OUTAGE_PAUSE_MS: i64 = 1_250;
+
+/// The state of the request for events.
+#[derive(Debug, Default)]
+pub(super) struct Feed {
+    /// The index of the node that is followed, or was followed last.
+    pub(super) node: usize,
+    /// The next request, and its time.
+    pub(super) next: Option<(Request, i64)>,
+    /// For each node, the time before which it does not want to be asked.
+    barred: Vec<i64>,
+    /// The number of followers that the node has told.
+    followers: Option<u64>,
+    /// True while the driver wants no events.
+    pub(super) is_held: bool,
+}
+
+const fn is_events(purpose: Purpose) -> bool {
+    matches!(purpose, Purpose::Events(_))
+}
+
+impl Client {
+    /// Stops asking for events, or begins to. Meanwhile, commands are decided without their events.
+    pub fn hold_events(&mut self, is_held: bool) {
+        self.feed.is_held = is_held;
+        if is_held {
+            self.abort(&is_events);
+        }
+    }
+
+    /// Returns true if a node sends events that fit those here.
+    pub(super) fn is_followed(&self) -> bool {
+        self.link().is_some_and(|link| {
+            link.address().is_some() && link.proof().is_none_or(|proof| proof == Proof::Equal)
+        })
+    }
+
+    fn new_link(&mut self) -> Link {
+        let (seed, now) = (self.line.rng.next_u64(), Timestamp::from_millis(self.now));
+        let mut link = Link::new(self.nodes.clone(), seed, now);
+        if let Some(path) = self.widened_filter() {
+            link.narrow(path);
+        } else if self.needs_slice() {
+            link.narrow_to_slice();
+        }
+        self.plan_start();
+        link
+    }
+
+    pub(super) fn begin_feed(&mut self) {
+        self.feed.barred = vec![self.now; self.nodes.len()];
+        self.queue.barred.clone_from(&self.feed.barred);
+        self.mirror = Some(Mirror::over(self.new_link()));
+    }
+
+    /// Removes all events, and asks for them again.
+    pub(super) fn reload(&mut self) {
+        self.reloads.0 += 1;
+        self.renewal.is_under_way = false;
+        self.abort(&is_events);
+        (self.feed.next, self.opening.goal) = (None, Some(self.position()));
+        self.older_types.requested = self.needed_older_types();
+        let link = self.new_link();
+        if let Some(mirror) = &mut self.mirror {
+            mirror.start_over(link);
+        }
+        self.signal(Signal::Difference);
+    }
+
+    /// Makes the request that is due, and notices when the engine has caught up.
+    pub(super) fn follow(&mut self) {
+        if self.feed.is_held || self.awaits_snapshot() {
+            return;
+        }
+        self.step_link(LinkInput::Tick);
+        let due = self.feed.next.as_ref().map(|(_, at)| *at);
+        let is_due = due.is_some_and(|at| self.is_due(at));
+        let next = self.feed.next.take_if(|_| is_due);
+        let Some(link) = self.link() else { return };
+        let node = link.asked;
+        let reached = link.reached();
+        let is_followed = self.is_followed();
+        let head = link.pulse().map(|pulse| pulse.head);
+        if let Some((Request { number, address }, _)) = next {
+            let mut headers = vec![("accept", ACCEPT_PIECES.into())];
+            let body = self.mirror.as_mut().and_then(|mirror| mirror.link_mut().body.take());
+            headers.extend(body.as_ref().map(|_| ("content-type", "application/json".into())));
+            self.fetch((Purpose::Events(number), node), address, headers, body);
+        }
+        self.opening.goal = self.opening.goal.or(head);
+        // The log may have lost events since the goal was told. But a first heartbeat may be old.
+        let since = |one: &Exchange| one.begun.max(self.opening.progress);
+        let is_recent =
+            self.exchanges.iter().any(|it| it.is_stream && since(it) + STALE_MS < self.heard);
+        let goal = self.opening.goal.min(head.filter(|_| is_recent).or(self.opening.goal));
+        if is_followed && goal.is_some_and(|goal| goal <= reached) {
+            if self.phase == Phase::Loading {
+                self.outputs.push_back(ClientOutput::Ready { is_node: true });
+            }
+            self.signal(Signal::CaughtUp);
+        }
+    }
+
+    pub(super) fn hear_events(&mut self, request: u64, bytes: &[u8]) {
+        let Some(was_followed) = self.link().map(|link| link.address().is_some()) else { return };
+        self.heard = self.now;
+        self.step_link(LinkInput::Bytes { request, bytes });
+        let Some(link) = self.link().filter(|link| link.address().is_some()) else { return };
+        (self.feed.node, self.feed.followers) = (link.asked, link.decoder.notes.followers);
+        if self.phase != Phase::Closed {
+            self.problem = None;
+        }
+        if !was_followed && !self.renewal.is_under_way {
+            // The line is back.
+            self.hurry();
+        }
+    }
+
+    pub(super) fn lose_events(&mut self, request: u64, node: usize, mut setback: Setback) {
+        if let Some(told) = self.mirror.as_mut().and_then(|it| it.link_mut().decoder.problem.take())
+        {
+            setback.error.message = told;
+        }
+        if let Some(pause) = setback.retry_ms {
+            self.feed.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
+        }
+        // The list of a slice's streams may be too long for the node, or for a proxy.
+        if setback.status == Some(413) && self.needs_slice() && self.position().get() > 0 {
+            return self.reload();
+        }
+        if self.bear(setback) {
+            self.step_link(LinkInput::Closed { request });
+        }
+    }
+
+    pub(super) fn wake_feed(&mut self) {
+        let since = self.now - self.line.patience_ms(ANSWER_MS, 1, false);
+        let silent = self.exchanges.iter().find(|one| is_events(one.purpose) && one.alive < since);
+        if let Some(Purpose::Events(request)) = silent.map(|silent| silent.purpose) {
+            self.abort(&is_events);
+            self.step_link(LinkInput::Closed { request });
+        }
+        self.end_feed_pause();
+    }
+
+    /// Notes that a node has accepted a command. So the outage is over for which it has asked for a short pause.
+    pub(super) fn note_recovery(&mut self, node: usize) {
+        if self.feed.barred[node] < self.now + OUTAGE_PAUSE_MS {
+            self.feed.barred[node] = self.now;
+            self.end_feed_pause();
+        }
+    }
+
+    fn end_feed_pause(&mut self) {
+        if let Some(mirror) = &mut self.mirror {
+            mirror.link_mut().follower.end_pause(Timestamp::from_millis(self.now));
+        }
+    }
+
+    fn step_link(&mut self, mut input: LinkInput<'_>) {
+        let now = Timestamp::from_millis(self.now);
+        while let Some(mirror) = self.mirror.as_mut().filter(|_| self.phase != Phase::Closed) {
+            // The client knows the line, so it decides how long a node may be silent.
+            mirror.link_mut().follower.keep_until(now.plus_millis(1));
+            let (was_followed, position) =
+                (mirror.link().address().is_some(), mirror.link().last_received());
+            let wanted = mirror.step(now, input);
+            if position != mirror.link().last_received() {
+                self.opening.note_progress(self.now);
+            }
+            let (node, is_pausing) = (mirror.link().asked, mirror.link().follower.is_pausing());
+            let is_listing = wanted.open.is_some() && mirror.link().body.is_some();
+            if is_pausing {
+                self.is_due(wanted.until.millis());
+            } else if wanted.open.is_none() {
+                return;
+            }
+            // The node has asked for the streams of the slice, which is no setback.
+            if is_listing {
+                self.abort(&is_events);
+                self.feed.next = wanted.open.map(|request| (request, self.now));
+                return;
+            }
+            self.leave_node();
+            self.feed.next = None;
+            let Some(request) = wanted.open else { return };
+            if self.now < self.feed.barred[node] {
+                input = LinkInput::Closed { request: request.number };
+                continue;
+            }
+            let (each, most, unknown) = SPREAD_MS;
+            let spread = self.feed.followers.map_or(unknown, |all| all.min(most / each) * each);
+            let pause = if was_followed { self.line.jitter_ms(spread.cast_signed()) } else { 0 };
+            self.feed.next = Some((request, self.now + pause));
+            return;
+        }
+    }
+
+    /// Ends the request for events if the link has given it up because of what the node sent.
+    fn leave_node(&mut self) {
+        let Some(at) = self.exchanges.iter().position(|one| is_events(one.purpose)) else { return };
+        let node = self.take_away(at).node;
+        let reason = self.link().and_then(Link::problem).unwrap_or("its log has another history");
+        self.bear(Setback::lost(format!("{} cannot be followed: {reason}", self.name_of(node))));
+    }
+}

@@ -1,0 +1,295 @@
+//! From an address to the first event: what is there, which nodes it has, and their definitions.
+
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use everview_core::Position;
+use everview_core::json::Json;
+
+use super::pending_request::{ANSWER_MS, Purpose, Setback, text_at};
+use super::{AnswerHead, Client, ClientError, ClientOutput, Phase, Signal, url};
+use crate::wire::{Decoder, Frame};
+
+/// A client that is not ready gives up after so many setbacks, and so many milliseconds without
+/// another event.
+const GIVE_UP: (usize, i64) = (3, 15_000);
+
+/// The longest pause before a node is asked again, and before another server is.
+const LONGEST_PAUSE_MS: (i64, i64) = (1_000, 10_000);
+
+/// The time for which a program waits for the first message of what may be a node of the first
+/// release, which has no header of its own. A later message is still recognised.
+const INTRODUCTION_MS: i64 = 2_000;
+
+/// The most nodes of a cluster.
+const MOST_NODES: usize = 255;
+
+/// The state of a client until it is ready, and while it listens to another server.
+#[derive(Debug, Default)]
+pub(super) struct Opening {
+    pub(super) is_patient: bool,
+    /// True once a node has answered. Before that, the address is probably wrong.
+    is_found: bool,
+    /// The time of the next attempt, and the earliest one that the server allows.
+    due: i64,
+    allowed: i64,
+    /// The time of the last progress, and the number of setbacks since.
+    pub(super) progress: i64,
+    setbacks: usize,
+    /// The most telling setback of the nodes that were asked together.
+    setback: Option<Setback>,
+    /// The position that the engine must reach; none until a node has told it.
+    pub(super) goal: Option<Position>,
+    definitions: String,
+    commands: String,
+    /// Looks for the first message of a node, until it has seen another one.
+    introduction: Option<Decoder>,
+    /// The time at which another server counts as followed, until that is told.
+    ready: Option<i64>,
+    is_first: bool,
+    last_id: String,
+    retry_ms: i64,
+}
+
+impl Opening {
+    pub(super) fn new(now: i64) -> Self {
+        let introduction = Some(Decoder::default());
+        Self { due: now, allowed: now, progress: now, introduction, ..Self::default() }
+    }
+
+    pub(super) fn note_resume(&mut self, id: Option<&str>, retry_ms: Option<i64>) {
+        if let Some(id) = id {
+            self.last_id = id.into();
+        }
+        self.retry_ms = retry_ms.unwrap_or(self.retry_ms).clamp(0, i32::MAX.into());
+    }
+
+    pub(super) const fn note_progress(&mut self, now: i64) {
+        (self.progress, self.setbacks) = (now, 0);
+    }
+}
+
+impl Client {
+    /// Takes the nodes and the filter from the addresses that the program gave.
+    pub(super) fn read_addresses(&mut self, is_events: bool) {
+        let mut read = || {
+            for (index, given) in self.target.addresses.iter().enumerate() {
+                let (node, filter) = url::split(given, is_events)?;
+                if index > 0 && filter != self.filter {
+                    return Err("expected the same filter in all addresses, found several".into());
+                }
+                self.filter = filter;
+                add(&mut self.nodes, &node);
+            }
+            self.nodes.first().map(drop).ok_or_else(|| "expected an address, found none".into())
+        };
+        if let Err(message) = read() {
+            self.fail(ClientError::new("argument-invalid", message));
+        }
+    }
+
+    /// Makes the next attempt when its time has come.
+    pub(super) fn open(&mut self) {
+        if self.phase == Phase::Listening && self.opening.ready.is_some_and(|at| self.is_due(at)) {
+            self.opening.ready = None;
+            self.outputs.push_back(ClientOutput::Ready { is_node: false });
+        }
+        let is_idle = matches!(self.phase, Phase::Probing | Phase::Listening | Phase::Finding)
+            && self.exchanges.is_empty();
+        if !is_idle || !self.is_due(self.opening.due) {
+            return;
+        }
+        if self.phase == Phase::Finding {
+            return (0..self.nodes.len()).for_each(|at| self.get(Purpose::Cluster, at, "/cluster"));
+        }
+        let mut headers = vec![("accept", "text/event-stream".into())];
+        if !self.opening.last_id.is_empty() {
+            headers.push(("last-event-id", self.opening.last_id.clone()));
+        }
+        self.fetch((Purpose::Source, 0), self.name_of(0).into(), headers, None);
+    }
+
+    pub(super) fn wake_opening(&mut self) {
+        self.opening.due = self.opening.allowed;
+        let since = self.now - self.line.answer_ms(ANSWER_MS);
+        let is_lost = self.exchanges.iter().all(|one| !one.is_stream && one.alive < since);
+        if self.mirror.is_none() && is_lost {
+            self.abort(&|_| true);
+            self.signal(Signal::Loss);
+        }
+    }
+
+    /// Handles the beginning of the answer at the address that the program gave.
+    pub(super) fn hear_source(&mut self, head: AnswerHead<'_>, is_stream: bool) {
+        let is_probing = self.phase == Phase::Probing;
+        if head.status == 204 {
+            if is_probing || self.opening.ready.is_some() {
+                self.outputs.push_back(ClientOutput::Ready { is_node: false });
+            }
+            self.signal(Signal::NoContent);
+            self.end(None);
+        } else if is_stream && head.get("everview-cursor").is_some()
+            || head.status == 403 && self.identity.has_slice
+        {
+            self.recognise(true);
+        } else if is_stream {
+            if is_probing {
+                let may_be_node = self.name_of(0).contains("/events")
+                    && head.get("cache-control").is_some_and(|value| value.contains("no-store"));
+                self.opening.ready = Some(self.now + i64::from(may_be_node) * INTRODUCTION_MS);
+            }
+            if let Some(decoder) = &mut self.opening.introduction {
+                *decoder = Decoder::default();
+            }
+            (self.problem, self.opening.is_first) = (None, true);
+            self.signal(Signal::Stream);
+        } else if is_probing && head.status == 200 {
+            self.recognise(false);
+        }
+    }
+
+    /// Handles bytes of server-sent events that are not known to be a node's.
+    pub(super) fn hear_messages(&mut self, bytes: &[u8]) {
+        self.heard = self.now;
+        self.opening.note_progress(self.now);
+        if let Some(decoder) = &mut self.opening.introduction {
+            let mut first = None;
+            let is_read = decoder.feed(bytes, &mut |frame| _ = first.get_or_insert(frame)).is_ok();
+            if matches!(first, Some(Frame::Continue { .. } | Frame::Rewind { .. })) {
+                return self.recognise(true);
+            }
+            if !is_read || first.is_some() || decoder.has_ignored {
+                self.opening.introduction = None;
+                self.opening.ready = self.opening.ready.map(|_| self.now);
+            }
+        }
+        let is_first = core::mem::take(&mut self.opening.is_first);
+        self.outputs.push_back(ClientOutput::Messages { is_first });
+    }
+
+    fn recognise(&mut self, is_events: bool) {
+        self.abort(&|_| true);
+        self.opening.note_progress(self.now);
+        self.signal(Signal::Node);
+        self.read_addresses(is_events);
+    }
+
+    /// Returns true if a client can go on although a node refuses this, as it does to limited keys.
+    pub(super) fn can_do_without(&self, purpose: Purpose) -> bool {
+        match purpose {
+            Purpose::Cluster => self.filter.is_some(),
+            Purpose::Definitions => self.target.has_views,
+            _ => purpose == Purpose::Commands,
+        }
+    }
+
+    /// Handles an answer of a node before its events are asked for.
+    pub(super) fn hear_opening(
+        &mut self,
+        (purpose, node): (Purpose, usize),
+        text: &str,
+        json: Json<'_>,
+    ) {
+        match purpose {
+            Purpose::Cluster => return self.hear_cluster(node, json),
+            Purpose::Definitions => self.opening.definitions = text.into(),
+            Purpose::Commands => self.opening.commands = text.into(),
+            // An event that was confirmed before the start is in the node's views.
+            _ => self.opening.goal = Some(position_in(json).unwrap_or_default()),
+        }
+        if self.exchanges.is_empty() {
+            let definitions = core::mem::take(&mut self.opening.definitions);
+            let commands = core::mem::take(&mut self.opening.commands);
+            self.agreement.begin(&definitions);
+            self.outputs.push_back(ClientOutput::Opened { definitions, commands });
+            self.signal(Signal::Answer);
+            self.older_types.requested = self.needed_older_types();
+            self.begin_feed();
+        }
+    }
+
+    fn hear_cluster(&mut self, node: usize, report: Json<'_>) {
+        self.abort(&|_| true);
+        self.nodes.swap(0, node);
+        add_members(&mut self.nodes, report);
+        (self.opening.is_found, self.opening.setback, self.problem) = (true, None, None);
+        self.signal(Signal::Answer);
+        self.get(Purpose::Definitions, 0, "/definitions");
+        if self.filter.is_none() {
+            self.get(Purpose::Views, 0, "/views");
+        }
+        if self.target.lists_commands {
+            self.get(Purpose::Commands, 0, "/commands");
+        }
+    }
+
+    /// Handles a setback before events are asked for, or one with another server.
+    pub(super) fn lose_opening(&mut self, setback: Setback) {
+        let earlier = self.opening.setback.take();
+        let setback = earlier.filter(|earlier| earlier.status.is_some()).unwrap_or(setback);
+        if self.phase == Phase::Finding && !self.exchanges.is_empty() {
+            self.opening.setback = Some(setback);
+            return;
+        }
+        self.abort(&|_| true);
+        let (retry_ms, setbacks) = (setback.retry_ms.unwrap_or_default(), self.opening.setbacks);
+        if !self.bear(setback) {
+            return;
+        }
+        self.signal(Signal::Loss);
+        let is_other = self.phase == Phase::Listening;
+        let longest = if is_other { LONGEST_PAUSE_MS.1 } else { LONGEST_PAUSE_MS.0 };
+        let pause = self.line.pause_ms(setbacks, longest) + self.line.jitter_ms(retry_ms / 4);
+        self.opening.allowed = self.now + retry_ms;
+        self.opening.due = self.now + retry_ms.max(self.opening.retry_ms) + pause;
+    }
+
+    /// Notes a setback. Returns false if the client gives up because of it.
+    pub(super) fn bear(&mut self, setback: Setback) -> bool {
+        self.show_kept();
+        self.renewal.is_under_way = false;
+        let opening = &mut self.opening;
+        opening.setbacks += 1;
+        let retry_ms = setback.retry_ms.unwrap_or_default();
+        let is_hopeless = if opening.is_found || setback.retry_ms.is_some() {
+            let is_late = self.now + retry_ms - opening.progress >= GIVE_UP.1;
+            is_late && (opening.setbacks >= GIVE_UP.0 || retry_ms >= GIVE_UP.1)
+        } else {
+            true
+        };
+        let gives_up = match self.phase {
+            Phase::Following | Phase::Reloading => false,
+            Phase::Listening => setback.is_final(),
+            _ => setback.is_final() || is_hopeless && !opening.is_patient,
+        };
+        if gives_up {
+            self.fail(setback.error);
+        } else {
+            self.problem = Some(setback.error.message);
+        }
+        !gives_up
+    }
+}
+
+/// Returns the position in an answer to `GET /views`.
+pub(super) fn position_in(views: Json<'_>) -> Option<Position> {
+    views.get("position")?.as_i64()?.try_into().ok().map(Position::new)
+}
+
+/// Adds the members in the report of the first node.
+pub(super) fn add_members(nodes: &mut Vec<String>, report: Json<'_>) {
+    let members = report.get("nodes").into_iter().flat_map(Json::elements);
+    let mut addresses = members.map(|member| text_at(member, "address").unwrap_or_default());
+    // Behind a balancer, the addresses of the nodes are not those that clients reach.
+    if addresses.next().is_some_and(|own| own.trim_end_matches('/') == nodes[0]) {
+        addresses.for_each(|address| add(nodes, &address));
+    }
+}
+
+pub(super) fn add(nodes: &mut Vec<String>, node: &str) {
+    let node = node.trim_end_matches('/');
+    if !node.is_empty() && nodes.len() < MOST_NODES && !nodes.iter().any(|known| known == node) {
+        nodes.push(node.into());
+    }
+}

@@ -1,0 +1,216 @@
+//! A client whose events and commands outlive its program. The driver has the storage.
+//!
+//! They belong to one user. So the client ends when a node names another one, and a command leaves
+//! only with a token that a node has confirmed.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::Write as _;
+use core::ops::Range;
+
+use everview_core::json::{Json, quote};
+use everview_core::{Engine, Position};
+
+use super::command_queue::is_command;
+use super::handshake::{add, add_members};
+use super::pending_request::{Purpose, text_at};
+use super::url::decoded;
+use super::{AnswerHead, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status};
+use crate::wire::{USER_HEADER, write_line};
+
+/// The longest time for which the kept events of a user wait until a node names the user of the
+/// token, in milliseconds. Without a network, the request fails sooner.
+const HIDDEN_MS: i64 = 500;
+
+/// The state of a client that keeps.
+#[derive(Debug, Default)]
+pub(super) struct KeepState {
+    pub(super) is_on: bool,
+    /// The time at which the kept events show, until they do.
+    hidden: Option<i64>,
+    /// True until a client that has resumed asks for the nodes.
+    must_ask: bool,
+    /// The nodes for the next start, if they were told after this one.
+    nodes: Vec<String>,
+}
+
+/// The state from which a client can resume, apart from its events.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Kept {
+    /// The cursor, the nodes, the user and the definitions, in JSON.
+    pub head: String,
+    /// The number of events.
+    pub count: u64,
+    /// If events were removed or moved since the last call, the number of those before them.
+    pub unchanged: Option<u64>,
+}
+
+impl Client {
+    /// Binds a new client to the first user that a node names. Each command then waits for
+    /// [`ClientInput::Written`](super::ClientInput::Written), and outlasts an expired token.
+    pub const fn keep(&mut self) {
+        self.keeping.is_on = true;
+        self.outlast_login();
+    }
+
+    /// Lets a new client go on from [`Kept::head`] and the texts of [`Client::kept_events`]. It becomes
+    /// ready without a network. Returns false if they do not fit together: use a new client then.
+    pub fn resume(&mut self, head: &str, events: &[String]) -> bool {
+        self.read_kept(head, events).is_some()
+    }
+
+    fn read_kept(&mut self, head: &str, events: &[String]) -> Option<()> {
+        let head = Json::parse(head).ok().filter(|_| self.phase != Phase::Closed)?;
+        for node in head.get("nodes")?.elements() {
+            add(&mut self.nodes, &node.as_str()?);
+        }
+        self.nodes.first()?;
+        self.filter = text_at(head, "filter");
+        self.older_types.requested = text_at(head, "older_types");
+        let has_slice = head.get("slice").is_some();
+        self.identity =
+            Identity { name: text_at(head, "user"), has_slice, tag: text_at(head, "tag") };
+        let definitions = text_at(head, "definitions")?;
+        self.begin_feed();
+        self.mirror.as_mut()?.resume(head, events)?;
+        self.agreement.begin(&definitions);
+        self.agreement.is_unconfirmed = true;
+        self.agreement.is_of_other_page = text_at(head, "app") != self.target.app;
+        self.outputs.push_back(ClientOutput::Opened { definitions, commands: String::new() });
+        // The kept head stands for the answers of a node.
+        for signal in [Signal::Node, Signal::Answer, Signal::Answer] {
+            self.signal(signal);
+        }
+        let hidden = self.now + if self.identity.name.is_some() { HIDDEN_MS } else { 0 };
+        (self.keeping.hidden, self.keeping.must_ask) = (Some(hidden), true);
+        Some(())
+    }
+
+    /// Returns the state to keep, if a node is followed and the engine has all changes.
+    pub fn kept(&mut self) -> Option<Kept> {
+        let is_slice = self.needs_slice();
+        let mirror = self.mirror.as_mut().filter(|mirror| {
+            self.phase != Phase::Closed
+                && !mirror.has_news()
+                && mirror.link().proof().is_some() == is_slice
+        })?;
+        let mut head = String::from("{");
+        mirror.link().write_cursor(&mut head);
+        let Identity { name, has_slice, tag } = &self.identity;
+        for (member, text) in [
+            (",\"definitions\":", Some(&self.agreement.text)),
+            (",\"filter\":", self.filter.as_ref()),
+            (",\"older_types\":", self.older_types.requested.as_ref()),
+            (",\"user\":", name.as_ref()),
+            (",\"tag\":", tag.as_ref()),
+            (",\"app\":", self.target.app.as_ref().filter(|_| !self.agreement.is_of_other_page)),
+        ] {
+            if let Some(text) = text {
+                head.push_str(member);
+                quote(text, &mut head);
+            }
+        }
+        head.push_str(if *has_slice { ",\"slice\":true,\"nodes\":[" } else { ",\"nodes\":[" });
+        let told = &self.keeping.nodes;
+        for node in if told.is_empty() { &self.nodes } else { told } {
+            quote(node, &mut head);
+            head.push(',');
+        }
+        head.pop();
+        head.push_str("]}");
+        let unchanged = mirror.unchanged.take().map(Position::get);
+        Some(Kept { head, count: mirror.link().count(), unchanged })
+    }
+
+    /// Returns [`Kept::head`] for a driver that keeps [`Engine::store`] instead of texts. Returns none
+    /// unless the engine has the whole log in the node's order.
+    pub fn cursor(&mut self) -> Option<String> {
+        let is_plain = !self.is_partial() && !self.mirror.as_ref()?.has_stamps();
+        self.kept().filter(|_| is_plain).map(|kept| kept.head)
+    }
+
+    /// Lets a client that has [held](Client::hold_events) its events so far go on from
+    /// [`Client::cursor`], with an engine that ends at `head`. Returns false if the cursor is of another
+    /// user or position. The node decides later whether these events are its own.
+    pub fn go_on_from(&mut self, cursor: &str, head: Position) -> bool {
+        let is_own = |cursor: &Json<'_>| text_at(*cursor, "user") == self.identity.name;
+        let cursor = Json::parse(cursor).ok().filter(is_own).filter(|_| !self.is_partial());
+        let (Some(cursor), Some(mirror)) = (cursor, &mut self.mirror) else { return false };
+        mirror.link_mut().go_on_from(cursor, head)
+    }
+
+    /// Returns some of the events that [`Kept::count`] counts, from 0 and in the order of the node's
+    /// log. Each is a line with its position there, a space and its JSON. Returns none if the engine
+    /// lacks one.
+    pub fn kept_events(&self, engine: &Engine, range: Range<u64>) -> Option<String> {
+        let (mirror, mut text) = (self.mirror.as_ref()?, String::new());
+        for (arrival, place) in (range.start + 1..).zip(mirror.places(range)) {
+            let position = mirror.link().server_position(Position::new(arrival))?;
+            let event = engine.log().get(Position::new(place))?;
+            // Writing to a String cannot fail.
+            let _ = write!(text, "{} ", position.get());
+            // JSON that the engine has unpacked from a string may have line ends.
+            write_line(&event.raw, &mut text);
+        }
+        Some(text)
+    }
+
+    /// Shows the kept events when their time has come, and asks once which nodes there are now.
+    pub(super) fn go_on_from_kept(&mut self) {
+        if self.keeping.hidden.is_some_and(|until| self.is_due(until)) {
+            self.show_kept();
+        }
+        if self.keeping.must_ask && self.status() == Status::Live {
+            self.keeping.must_ask = false;
+            self.get(Purpose::Cluster, self.feed.node, "/cluster");
+        }
+    }
+
+    pub(super) fn show_kept(&mut self) {
+        if self.keeping.hidden.take().is_some() && self.phase == Phase::Loading {
+            self.outputs.push_back(ClientOutput::Ready { is_node: true });
+            self.signal(Signal::CaughtUp);
+        }
+    }
+
+    /// Notes the nodes of a cluster's report for the next start.
+    pub(super) fn hear_nodes(&mut self, node: usize, report: Json<'_>) {
+        let mut nodes = Vec::new();
+        add(&mut nodes, &self.nodes[node]);
+        add_members(&mut nodes, report);
+        // The nodes that the program names stay, also if the cluster has lost them for a while.
+        for known in &self.nodes {
+            if self.target.addresses.iter().any(|given| given.starts_with(known)) {
+                add(&mut nodes, known);
+            }
+        }
+        self.keeping.nodes = nodes;
+    }
+
+    /// Ends the client and removes its events if an answer is to another user. `is_of_node` says
+    /// that an answer without a name is that of a node which asks for no key.
+    pub(super) fn check_user(&mut self, head: AnswerHead<'_>, is_of_node: bool) {
+        let name = head.get(USER_HEADER).map(decoded);
+        if !self.keeping.is_on || name.is_none() && !is_of_node {
+            return;
+        }
+        if self.identity.name.is_none() || name == self.identity.name {
+            return self.show_kept();
+        }
+        if self.mirror.is_some() {
+            self.reload();
+        }
+        let message = "expected the token of the user whose events are kept, found another: \
+                       give each user their own `keep`, or forget what is kept";
+        self.fail(ClientError::new("user-changed", message.into()));
+        // No refusal ends a client that follows.
+        self.signal(Signal::Close);
+    }
+
+    /// Returns the address at which a node names the user of a token, if commands need that.
+    pub(super) fn check_address(&self, purpose: Purpose, node: usize) -> Option<String> {
+        (self.identity.name.is_some() && is_command(purpose))
+            .then(|| [&self.nodes[node], "/cluster"].concat())
+    }
+}

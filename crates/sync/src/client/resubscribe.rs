@@ -1,0 +1,87 @@
+//! A request for events that ends although nothing is wrong: for another token, or to leave its connection to
+//! other pages. The client stays live meanwhile, for as long as its last news is recent.
+
+use alloc::string::String;
+
+use everview_core::Timestamp;
+
+use super::pending_request::Purpose;
+use super::{AnswerHead, Client, FeedPace, Phase};
+use crate::wire::{EXPIRY_HEADER, RIGHTS_HEADER};
+
+/// The pause between two requests of a client that polls, in milliseconds.
+const POLL_MS: i64 = 1_000;
+
+/// The time by which the clocks of a node and its client may drift apart during a token, in milliseconds.
+const DRIFT_MS: i64 = 1_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Renewal {
+    pub(super) pace: FeedPace,
+    /// True from the end of such a request until the next one is followed, or has failed.
+    pub(super) is_under_way: bool,
+    /// The rights of the request's token, and the time at which that expires.
+    rights: Option<String>,
+    expiry: Option<i64>,
+}
+
+impl Renewal {
+    /// Takes the head of a request for events that was sent at a time.
+    pub(super) fn note_token(&mut self, head: AnswerHead<'_>, sent: i64) {
+        self.rights = head.get(RIGHTS_HEADER).map(Into::into);
+        self.expiry = head.get(EXPIRY_HEADER).and_then(|left| sent.checked_add(left.parse().ok()?));
+    }
+}
+
+impl Client {
+    pub(super) fn has_expired(&self) -> bool {
+        self.is_followed()
+            && self.renewal.expiry.is_some_and(|expiry| expiry <= self.now + DRIFT_MS)
+    }
+
+    /// Asks for the events anew if a response shows that the present token has other rights.
+    pub(super) fn compare_rights(&mut self, head: AnswerHead<'_>) {
+        let differs = |known: &mut String| head.get(RIGHTS_HEADER).is_some_and(|it| it != known);
+        if self.renewal.rights.take_if(differs).is_some() {
+            self.renew(0);
+        }
+    }
+
+    /// Ends the request for events, and asks the same node again after a pause.
+    pub(super) fn renew(&mut self, pause_ms: i64) {
+        self.renewal.is_under_way |= self.is_followed();
+        self.abort(&|purpose| matches!(purpose, Purpose::Events(_)));
+        self.is_due(self.now + pause_ms);
+        self.feed.next = None;
+        if let Some(mirror) = &mut self.mirror {
+            mirror.link_mut().pause_until(Timestamp::from_millis(self.now + pause_ms));
+        }
+    }
+
+    pub(super) fn set_pace(&mut self, pace: FeedPace) {
+        self.renewal.pace = pace;
+        if pace == FeedPace::Away {
+            self.renew(0);
+            self.renewal.is_under_way = false;
+            self.abort(&|purpose| purpose == Purpose::Source);
+        }
+    }
+
+    /// Ends the request of a client that polls once it has all events. A command's events end its pause.
+    pub(super) fn poll(&mut self) {
+        let is_followed = self.is_followed();
+        self.renewal.is_under_way &= !is_followed;
+        let polls = self.renewal.pace == FeedPace::Poll && self.phase == Phase::Following;
+        let Some(mirror) = self.mirror.as_mut().filter(|_| polls) else { return };
+        let link = mirror.link_mut();
+        // The heartbeats of the first release do not tell these, and come too late for polling.
+        let has_heartbeat = link.decoder.notes.definitions.is_some();
+        if !self.queue.awaits_events() {
+            if is_followed && has_heartbeat && link.head <= link.reached() {
+                self.renew(POLL_MS);
+            }
+        } else if self.renewal.is_under_way && link.follower.is_pausing() {
+            self.renew(1);
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! The events that a server sends to its followers, as text.
+//!
+//! A server answers `GET /events?after=CURSOR` with server-sent events: first a [`Frame::Continue`]
+//! or a [`Frame::Rewind`], then the events in order, with a [`Frame::Heartbeat`] from time to time.
+//! The id of each event is its [`Cursor`](everview_cluster::Cursor), so a browser's `EventSource`
+//! resumes by itself. A follower that sends [`ACCEPT_PIECES`] gets many events in one message while it
+//! is behind.
+
+mod application;
+mod chunk;
+mod cluster;
+mod conflict;
+mod decode;
+#[doc(hidden)]
+pub mod digests;
+mod failover;
+mod incident;
+mod link;
+mod merge;
+mod mirror;
+mod resume;
+mod slice;
+mod status;
+pub mod transaction;
+
+use alloc::string::String;
+use core::fmt::Write as _;
+
+use everview_cluster::{History, Lineage, Role};
+use everview_core::json::quote;
+use everview_core::{Digest, Epoch, Position};
+
+pub use application::{
+    CommandOutcome, CommandsReport, RecentCommand, UserRows, UserView, ViewAsRequest,
+};
+pub use chunk::{ACCEPT_PIECES, PieceWriter};
+pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole, RegionReport};
+pub use conflict::{ConflictState, VersionState};
+pub use decode::{Decoder, FrameError};
+pub(crate) use decode::{bits, cursor};
+pub use failover::{FailoverState, IncidentMoment, IncidentState, Phase};
+pub use incident::{AbsenceReason, Incident, NodeAbsence, Takeover, WriteOutage};
+pub(crate) use link::{LONE_SUSPICION_MS, Proof, SUSPICION_MS};
+pub use link::{Link, LinkInput, LinkOutput};
+pub use merge::{EventStamp, Merger};
+pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
+pub use resume::{Resume, ResumeError};
+pub use slice::{
+    COMPARE, EXPIRY_HEADER, NO_TAG, RIGHTS_HEADER, ROLE_HEADER, SLICE_HEADER, SliceSum,
+    StreamFinder, USER_HEADER, own_key, write_later, write_left,
+};
+pub use status::{
+    FollowerStatus, FollowersReport, HistoryReport, Lag, Liveness, NodeStatus, Period,
+    ReactionStatus, Sample, ServerState, SourcePhase, SourceStatus, StatusReport, StoreServer,
+    StoreStatus,
+};
+
+/// The stream in which a guarded node records changes of its settings, erasures and refusals.
+pub const AUDIT_STREAM: &str = "$audit";
+
+/// The beginning of the types of its events.
+pub const AUDIT_TYPE: &str = "everview.";
+
+/// A server-sent event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Frame {
+    /// The events after the client's cursor follow.
+    Continue {
+        /// The leader's epoch.
+        epoch: Epoch,
+        /// The history of the log.
+        history: History,
+        /// The id of the event at the cursor.
+        event_id: Option<String>,
+    },
+    /// The client has events that are not in the log. The events after `position` follow.
+    Rewind {
+        /// The leader's epoch.
+        epoch: Epoch,
+        /// The history of the log.
+        history: History,
+        /// The last position that client and log share.
+        position: Position,
+    },
+    /// An event.
+    Event {
+        /// The lineage of the term in which it was accepted.
+        lineage: Lineage,
+        /// Its position.
+        position: Position,
+        /// The event as the server received it: a `CloudEvent` in JSON.
+        json: String,
+    },
+    /// The state of the node, which also shows that it is alive.
+    Heartbeat(Pulse),
+}
+
+/// The state of a node, as it sends it in heartbeats.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Pulse {
+    /// The node's name.
+    pub node: String,
+    /// Its role.
+    pub role: Role,
+    /// Its epoch.
+    pub epoch: Epoch,
+    /// The latest lineage of its log.
+    pub lineage: Lineage,
+    /// The last event of its log.
+    pub head: Position,
+    /// The position of its views.
+    pub position: Position,
+    /// The digest of its views at that position.
+    pub digest: Digest,
+}
+
+/// What a heartbeat may say besides its [`Pulse`]. Nodes of the first release say none of it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PulseNotes {
+    /// The digest of the text of the node's definitions.
+    pub definitions: Option<Digest>,
+    /// The number of clients that follow the node.
+    pub followers: Option<u64>,
+    /// For a follower with a filter, the position up to which it was sent all that passes.
+    pub sent: Option<Position>,
+    /// For a follower of a slice, the sum over its events up to there.
+    pub sum: Option<SliceSum>,
+    /// For a follower of a slice, true if a part of it is closed until the views are repaired.
+    pub is_closed: bool,
+    /// If the node reads tables of a database, true while it has their latest changes.
+    pub is_source_current: Option<bool>,
+}
+
+impl PulseNotes {
+    /// Appends a heartbeat with these notes to `out` in the format of server-sent events.
+    pub fn write(&self, pulse: &Pulse, out: &mut String) {
+        digests::write_heartbeat(pulse, self, None, out);
+    }
+
+    fn write_members(&self, out: &mut String) {
+        if let Some(definitions) = self.definitions {
+            // Writing to a String cannot fail, here and below.
+            let _ = write!(out, ",\"definitions\":\"{definitions}\"");
+        }
+        if let Some(followers) = self.followers {
+            let _ = write!(out, ",\"followers\":{followers}");
+        }
+        if let Some(sent) = self.sent {
+            let _ = write!(out, ",\"sent\":{}", sent.get());
+        }
+        if let Some(sum) = self.sum {
+            let _ = write!(out, ",\"sum\":\"{sum}\"");
+        }
+        if let Some(is_current) = self.is_source_current {
+            let _ = write!(out, ",\"source\":{is_current}");
+        }
+        if self.is_closed {
+            out.push_str(",\"closed\":true");
+        }
+    }
+}
+
+impl Frame {
+    /// Appends the frame to `out` in the format of server-sent events.
+    pub fn write(&self, out: &mut String) {
+        // Writing to a String cannot fail, here and below.
+        match self {
+            Self::Continue { epoch, history, event_id } => {
+                let _ = write!(out, "event: continue\ndata: {{\"epoch\":{},", epoch.get());
+                write_history(history, out);
+                if let Some(id) = event_id {
+                    out.push_str(",\"event_id\":");
+                    quote(id, out);
+                }
+                out.push('}');
+            }
+            Self::Rewind { epoch, history, position } => {
+                let (epoch, position) = (epoch.get(), position.get());
+                let _ = write!(out, "event: rewind\ndata: {{\"epoch\":{epoch},");
+                write_history(history, out);
+                let _ = write!(out, ",\"position\":{position}}}");
+            }
+            Self::Event { lineage, position, json } => {
+                write_event(*lineage, *position, json, out);
+                return;
+            }
+            Self::Heartbeat(pulse) => return PulseNotes::default().write(pulse, out),
+        }
+        out.push_str("\n\n");
+    }
+}
+
+/// Appends an event to `out` in the format of server-sent events, with its cursor as its id. Line
+/// breaks in its JSON become spaces, which mean the same there.
+pub fn write_event(lineage: Lineage, position: Position, json: &str, out: &mut String) {
+    // Writing to a String cannot fail.
+    let _ = write!(out, "id: {lineage}.{}\ndata: ", position.get());
+    write_data(json, out);
+}
+
+fn write_data(json: &str, out: &mut String) {
+    write_line(json, out);
+    out.push('\n');
+}
+
+/// Appends JSON as one line.
+pub(crate) fn write_line(json: &str, out: &mut String) {
+    if memchr::memchr2(b'\n', b'\r', json.as_bytes()).is_some() {
+        out.extend(json.chars().map(|char| if matches!(char, '\n' | '\r') { ' ' } else { char }));
+    } else {
+        out.push_str(json);
+    }
+    out.push('\n');
+}
+
+impl Pulse {
+    /// Appends the state to `out` as JSON.
+    pub fn write(&self, out: &mut String) {
+        out.push_str("{\"node\":");
+        quote(&self.node, out);
+        let Self { role, epoch, lineage, head, position, digest, .. } = self;
+        let _ = write!(
+            out,
+            ",\"role\":\"{role}\",\"epoch\":{},\"lineage\":\"{lineage}\",\"head\":{},\
+             \"views\":{{\"position\":{},\"digest\":\"{digest}\"}}}}",
+            epoch.get(),
+            head.get(),
+            position.get()
+        );
+    }
+}
+
+fn write_history(history: &History, out: &mut String) {
+    out.push_str("\"history\":[");
+    for (number, term) in history.terms().iter().enumerate() {
+        let comma = if number == 0 { "" } else { "," };
+        let (lineage, epoch, first) = (term.lineage, term.epoch.get(), term.first.get());
+        let _ =
+            write!(out, "{comma}{{\"lineage\":\"{lineage}\",\"epoch\":{epoch},\"first\":{first}}}");
+    }
+    out.push(']');
+}
+
+#[cfg(test)]
+mod tests;

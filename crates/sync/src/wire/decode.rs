@@ -1,0 +1,319 @@
+//! Reads frames from the bytes that a server sends.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use everview_cluster::{History, Lineage, Role, Term};
+use everview_core::json::Json;
+use everview_core::{Digest, Epoch, Position};
+
+use super::chunk::Piece;
+use super::digests::ViewDigests;
+use super::{Frame, Pulse, PulseNotes, SliceSum};
+
+/// The longest line that is accepted. A record of a log has at most 16 MiB.
+const LONGEST_LINE: usize = 17 << 20;
+
+/// The error for bytes that are not a frame. The connection cannot be used any more.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum FrameError {
+    /// A line is too long.
+    #[error("expected lines of at most {LONGEST_LINE} bytes, found a longer one")]
+    LongLine,
+    /// A line is not UTF-8.
+    #[error("expected UTF-8, found something else")]
+    Utf8,
+    /// A frame has missing or wrong content.
+    #[error("expected {expected} in a `{event}` frame, found `{found}`")]
+    Content {
+        /// The name of the frame.
+        event: String,
+        /// The part that is missing or wrong.
+        expected: &'static str,
+        /// The beginning of the frame.
+        found: String,
+    },
+}
+
+/// A message of a node.
+#[derive(Debug)]
+pub(super) enum Heard {
+    /// A frame, with the notes of the latest heartbeat up to it.
+    Frame(Frame, PulseNotes),
+    /// Events of a piece: all of them, or those that have arrived.
+    Piece(Piece),
+    /// These streams have left the slice.
+    Left(Vec<String>),
+    /// The follower of a slice has to list its streams.
+    Compare,
+    /// The messages [`BEGIN`](super::transaction::BEGIN) and [`END`](super::transaction::END).
+    Begin,
+    End,
+}
+
+/// Reads server-sent events from chunks of any size.
+///
+/// ```
+/// use everview_sync::wire::{Decoder, Frame};
+///
+/// let mut frames = Vec::new();
+/// let mut decoder = Decoder::default();
+/// let bytes = b"id: 00000000000000000000000000000001.7\ndata: {\"id\":\"a\"}\n\n";
+/// for chunk in bytes.chunks(10) {
+///     decoder.feed(chunk, &mut |frame| frames.push(frame))?;
+/// }
+/// assert!(matches!(&frames[..], [Frame::Event { json, .. }] if json == "{\"id\":\"a\"}"));
+/// # Ok::<(), everview_sync::wire::FrameError>(())
+/// ```
+#[derive(Debug, Default)]
+pub struct Decoder {
+    /// The beginning of a line that is not complete yet.
+    line: Vec<u8>,
+    event: String,
+    id: String,
+    data: String,
+    /// The cursor of the last event, from which the next one may give only its distance.
+    last: Option<(Lineage, Position)>,
+    /// The piece whose end has not come yet.
+    piece: Option<Piece>,
+    /// The notes of the latest heartbeat.
+    pub(crate) notes: PulseNotes,
+    /// Its digests of single views, which only a node with views in Rust sends.
+    pub(crate) digests: Option<ViewDigests>,
+    pub(crate) has_heartbeat: bool,
+    /// The reason that the node gave for ending the connection.
+    pub(crate) problem: Option<String>,
+    /// True once a message was ignored that no node sends.
+    pub(crate) has_ignored: bool,
+}
+
+impl Decoder {
+    /// Reads a chunk and passes each complete frame to `take`. Comments and unknown events are
+    /// ignored, since later servers may send more.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`FrameError`] if a server does not send such bytes.
+    pub fn feed(&mut self, chunk: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
+        self.hear(chunk, &mut |heard| match heard {
+            Heard::Frame(frame, _) => take(frame),
+            Heard::Piece(piece) => {
+                for (position, json) in piece.events() {
+                    take(Frame::Event { lineage: piece.lineage, position, json: json.into() });
+                }
+            }
+            Heard::Left(_) | Heard::Compare | Heard::Begin | Heard::End => {}
+        })
+    }
+
+    /// Returns true if events wait for the end of their piece.
+    pub(super) fn has_part(&self) -> bool {
+        self.piece.as_ref().is_some_and(|piece| !piece.positions.is_empty())
+    }
+
+    /// Takes out these events.
+    pub(super) fn take_part(&mut self) -> Option<Piece> {
+        self.piece.as_mut().filter(|piece| !piece.positions.is_empty()).map(Piece::take_part)
+    }
+
+    /// Reads a chunk like [`Decoder::feed`], and also passes on the messages about a slice.
+    pub(super) fn hear(
+        &mut self,
+        chunk: &[u8],
+        take: &mut dyn FnMut(Heard),
+    ) -> Result<(), FrameError> {
+        let mut rest = chunk;
+        while let Some(end) = memchr::memchr(b'\n', rest) {
+            let (line, behind) = (&rest[..end], &rest[end + 1..]);
+            rest = behind;
+            if self.line.is_empty() {
+                self.take_line(line, take)?;
+            } else {
+                let mut whole = core::mem::take(&mut self.line);
+                whole.extend_from_slice(line);
+                self.take_line(&whole, take)?;
+                whole.clear();
+                self.line = whole;
+            }
+        }
+        if self.line.len() + rest.len() > LONGEST_LINE {
+            return Err(FrameError::LongLine);
+        }
+        self.line.extend_from_slice(rest);
+        Ok(())
+    }
+
+    fn take_line(&mut self, line: &[u8], take: &mut dyn FnMut(Heard)) -> Result<(), FrameError> {
+        let line = core::str::from_utf8(line).map_err(|_| FrameError::Utf8)?;
+        let line = line.strip_suffix('\r').unwrap_or(line);
+        if let Some(piece) = &mut self.piece
+            && let Some(event) = line.strip_prefix("data: ")
+        {
+            piece.read(event).ok_or_else(|| wrong("piece", "a position", event))?;
+            if piece.lines.len() > LONGEST_LINE {
+                take(Heard::Piece(piece.take_part()));
+            }
+            return Ok(());
+        }
+        // Proxies may add comments.
+        if let Some(piece) = self.piece.take_if(|_| !line.starts_with(':')) {
+            take(Heard::Piece(piece));
+        }
+        if line.is_empty() {
+            let heard = match self.event.as_str() {
+                "left" => Some(Heard::Left(names(&self.data).ok_or_else(|| self.wrong("names"))?)),
+                "compare" => Some(Heard::Compare),
+                "begin" if self.data.is_empty() => Some(Heard::Begin),
+                "end" if self.data.is_empty() => Some(Heard::End),
+                _ => self.frame()?.map(|frame| Heard::Frame(frame, self.notes)),
+            };
+            // No node begins with a message about a slice.
+            self.has_ignored |= matches!(heard, Some(Heard::Left(_) | Heard::Compare));
+            self.event.clear();
+            self.data.clear();
+            if let Some(heard) = heard {
+                take(heard);
+            }
+            return Ok(());
+        }
+        let (field, value) = line.split_once(':').unwrap_or((line, ""));
+        let value = value.strip_prefix(' ').unwrap_or(value);
+        match field {
+            "event" => self.event = value.into(),
+            "id" => self.id = value.into(),
+            "data" if self.event == "piece" => {
+                let piece = Piece::begin(value);
+                self.piece = Some(piece.ok_or_else(|| wrong("piece", "a digest", value))?);
+            }
+            "data" => {
+                if !self.data.is_empty() {
+                    self.data.push('\n');
+                }
+                if self.data.len() + value.len() > LONGEST_LINE {
+                    return Err(FrameError::LongLine);
+                }
+                self.data.push_str(value);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the frame that ends here, unless its name is unknown.
+    fn frame(&mut self) -> Result<Option<Frame>, FrameError> {
+        if self.data.is_empty() {
+            return Ok(None);
+        }
+        if self.event.is_empty() {
+            self.last = cursor(&self.id).or_else(|| later(self.last?, &self.id));
+            let (lineage, position) = self.last.ok_or_else(|| self.wrong("a cursor"))?;
+            let json = core::mem::take(&mut self.data);
+            return Ok(Some(Frame::Event { lineage, position, json }));
+        }
+        if !["continue", "rewind", "heartbeat"].contains(&self.event.as_str()) {
+            let data = Json::parse(&self.data).ok().filter(|_| self.event == "problem");
+            self.problem = data.and_then(|data| data.get("detail")?.as_str()).map(Into::into);
+            self.has_ignored |= self.problem.is_none();
+            return Ok(None);
+        }
+        let data = Json::parse(&self.data).map_err(|_| self.wrong("JSON"))?;
+        if self.event == "heartbeat" {
+            let definitions = data.get("definitions").and_then(|text| bits(&text.as_str()?));
+            self.digests = data.get("digests").map(ViewDigests::from_json);
+            self.has_heartbeat = true;
+            self.notes = PulseNotes {
+                definitions: definitions.map(Digest::from_u128),
+                followers: number(data, "followers"),
+                sent: number(data, "sent").map(Position::new),
+                sum: data.get("sum").and_then(|text| SliceSum::parse(&text.as_str()?)),
+                is_source_current: data.get("source").and_then(Json::as_bool),
+                is_closed: data.get("closed").is_some_and(|it| it.text() == "true"),
+            };
+        }
+        let needed = |found: Option<u64>, expected| found.ok_or_else(|| self.wrong(expected));
+        let epoch = || needed(number(data, "epoch"), "an epoch").map(Epoch::new);
+        let history = || history(data).ok_or_else(|| self.wrong("a history"));
+        Ok(Some(match self.event.as_str() {
+            "continue" => Frame::Continue {
+                epoch: epoch()?,
+                history: history()?,
+                event_id: data.get("event_id").and_then(Json::as_str).map(Into::into),
+            },
+            "rewind" => Frame::Rewind {
+                epoch: epoch()?,
+                history: history()?,
+                position: Position::new(needed(number(data, "position"), "a position")?),
+            },
+            _ => Frame::Heartbeat(pulse(data).ok_or_else(|| self.wrong("the state of a node"))?),
+        }))
+    }
+
+    fn wrong(&self, expected: &'static str) -> FrameError {
+        if self.event.is_empty() {
+            wrong("message", expected, &self.id)
+        } else {
+            wrong(&self.event, expected, &self.data)
+        }
+    }
+}
+
+fn wrong(event: &str, expected: &'static str, found: &str) -> FrameError {
+    FrameError::Content { event: event.into(), expected, found: found.chars().take(80).collect() }
+}
+
+fn names(list: &str) -> Option<Vec<String>> {
+    Json::parse(list).ok()?.elements().map(|name| name.as_str().map(Into::into)).collect()
+}
+
+/// Reads `LINEAGE.POSITION`.
+pub(crate) fn cursor(text: &str) -> Option<(Lineage, Position)> {
+    let (lineage, position) = text.split_once('.')?;
+    Some((Lineage::new(bits(lineage)?), Position::new(position.parse().ok()?)))
+}
+
+/// Returns the cursor at a distance such as `+5` from another one.
+fn later((lineage, last): (Lineage, Position), text: &str) -> Option<(Lineage, Position)> {
+    let distance = text.strip_prefix('+')?.parse().ok()?;
+    Some((lineage, Position::new(last.get().checked_add(distance)?)))
+}
+
+/// Returns the number that 32 hexadecimal digits represent.
+pub(crate) fn bits(text: &str) -> Option<u128> {
+    let is_hex = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_hex.then(|| u128::from_str_radix(text, 16).ok()).flatten()
+}
+
+pub(super) fn number(json: Json<'_>, field: &str) -> Option<u64> {
+    json.get(field)?.as_i64()?.try_into().ok()
+}
+
+fn lineage(json: Json<'_>) -> Option<Lineage> {
+    bits(&json.get("lineage")?.as_str()?).map(Lineage::new)
+}
+
+pub(super) fn history(json: Json<'_>) -> Option<History> {
+    let term = |term: Json<'_>| {
+        Some(Term {
+            lineage: lineage(term)?,
+            epoch: Epoch::new(number(term, "epoch")?),
+            first: Position::new(number(term, "first")?),
+        })
+    };
+    json.get("history")?.elements().map(term).collect()
+}
+
+fn pulse(json: Json<'_>) -> Option<Pulse> {
+    let role = json.get("role")?.as_str()?;
+    let views = json.get("views")?;
+    Some(Pulse {
+        node: json.get("node")?.as_str()?.into(),
+        role: [Role::Leader, Role::Candidate, Role::Standby]
+            .into_iter()
+            .find(|known| known.to_string() == role)?,
+        epoch: Epoch::new(number(json, "epoch")?),
+        lineage: lineage(json)?,
+        head: Position::new(number(json, "head")?),
+        position: Position::new(number(views, "position")?),
+        digest: Digest::from_u128(bits(&views.get("digest")?.as_str()?)?),
+    })
+}
