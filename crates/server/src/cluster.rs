@@ -7,11 +7,11 @@
 //!
 //! Each node copies the entries into a log of its own ([`Replica`]), from which it serves.
 
-mod bulletin;
 mod entry;
 mod erasures;
 mod members;
 mod replica;
+mod status_gossip;
 pub(crate) mod store;
 
 use std::fmt;
@@ -23,16 +23,15 @@ use std::time::Instant;
 
 use tokio::sync::watch;
 
-use crate::log::COPY;
-use crate::log::{LogError, SqliteLog};
-use crate::logging;
-use crate::logging::printable;
-use crate::tls::{Certificate, CertificateError, Trust};
-pub(crate) use bulletin::Bulletin;
+use crate::log::{COPY, LogError, SqliteLog};
+use crate::platform::logging;
+use crate::platform::logging::printable;
+use crate::platform::tls::{Certificate, CertificateError, Trust};
 pub(crate) use entry::Change;
 pub(crate) use erasures::ErasureTicket;
 pub(crate) use members::{Heard, Members, Roster};
 pub(crate) use replica::{Copied, Replica};
+pub(crate) use status_gossip::Bulletin;
 
 /// Which nodes take writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]

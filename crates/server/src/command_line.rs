@@ -8,6 +8,7 @@ mod erase;
 mod import;
 mod input;
 mod mapping;
+mod output;
 mod progress;
 mod replay;
 mod report;
@@ -25,9 +26,10 @@ use clap::{Parser, Subcommand};
 /// The allocator of the command. That of glibc took a fifth of a request's time.
 pub use mimalloc::MiMalloc as Allocator;
 
-use crate::logging::eprint_line;
+use crate::auth;
+use crate::platform::logging::eprint_line;
+use crate::platform::tls;
 use crate::server::Server;
-use crate::{access, tls};
 
 /// Read models that stay up.
 #[derive(Debug, Parser)]
@@ -41,7 +43,7 @@ struct Arguments {
 enum Command {
     /// Run a node: store events in a log, decide commands, and serve live views
     Serve(Box<serve::ServeOptions>),
-    Key(access::NewKey),
+    Key(auth::NewKey),
     Certificate(tls::NewCertificate),
     LogKey(backup::NewLogKey),
     Erase(erase::EraseOptions),

@@ -4,7 +4,7 @@ use std::env;
 use std::error::Error;
 use std::process::ExitCode;
 
-use crate::logging::eprint_line;
+use crate::platform::logging::eprint_line;
 use crate::server::Server;
 
 pub(crate) fn main() -> ExitCode {

@@ -5,7 +5,7 @@
 //! log.
 
 mod publisher;
-mod uniform;
+pub(crate) mod uniform;
 
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
@@ -20,7 +20,7 @@ use everview_protocol::wire::{self, PieceWriter};
 use tokio::sync::{Notify, watch};
 
 use crate::log::{Draft, Histories, Record};
-use crate::traces::Spans;
+use crate::platform::traces::Spans;
 pub(crate) use publisher::{Hold, LogChange, Publisher};
 pub(crate) use uniform::{for_followers, uniform};
 

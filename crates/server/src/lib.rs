@@ -9,51 +9,37 @@
     allow(unused, unreachable_pub, clippy::unused_async, reason = "the demo runs only a part")
 )]
 
-mod access;
-mod client;
-mod clock;
+mod auth;
 mod cluster;
 #[cfg(not(feature = "demo"))]
 #[doc(hidden)]
 pub mod command_line;
 #[cfg(feature = "demo")]
 mod demo;
-mod everview;
-mod example;
 mod feed;
 mod http;
 pub mod log;
-mod logging;
-mod machine;
-mod metrics;
 mod node;
-mod output;
-mod reactions;
+mod platform;
 mod reads;
-mod region;
 mod rules;
 mod server;
+mod services;
 mod slices;
-mod sources;
-mod status;
-mod tls;
-mod traces;
-mod transaction;
 mod views;
-mod watched;
 mod writer;
 
-pub use access::AccessError;
+pub use auth::AccessError;
 pub use cluster::{Mode, SharedLog};
 #[cfg(feature = "demo")]
 use demo::main;
-pub use everview::{Error, Everview, NamedView, Result};
 pub use http::NodeService;
 pub use node::TimeAhead;
-pub use reactions::{ReactionCall, ReactionError};
-pub use region::Region;
+pub use platform::tls::CertificateError;
+pub use server::everview::{Error, Everview, NamedView, Result};
 pub use server::{Running, ServeError, Server};
-pub use sources::Source;
-pub use tls::CertificateError;
+pub use services::reactions::{ReactionCall, ReactionError};
+pub use services::region::Region;
+pub use services::sources::Source;
 pub use views::FullBudget;
 pub use writer::{BrokenView, WriteError};

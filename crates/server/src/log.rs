@@ -3,11 +3,12 @@
 //! A node uses any storage that implements [`EventLog`] and [`LogReader`]. One writer appends
 //! events in groups, and any number of readers run beside it.
 
-pub(crate) mod memo;
+mod folder_permissions;
 mod memory;
-mod private;
+pub(crate) mod metadata;
 mod readers;
 mod sqlite;
+pub(crate) mod transaction;
 
 use std::fmt;
 use std::path::Path;
@@ -17,13 +18,14 @@ use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
 use everview_protocol::wire::AUDIT_STREAM;
 
+pub(crate) use folder_permissions::close_to_others;
 pub(crate) use memory::MemoryLog;
-pub(crate) use private::close_to_others;
 pub(crate) use readers::{BlockingReader, Readers};
 pub(crate) use sqlite::definitions::{CHOSEN, LAST_READ, PROPOSED, REPLACED, StoredDefinitions};
-pub(crate) use sqlite::{Arrival, MovedAnswer, MovedEvent, MovedRows, SourceLog};
-pub(crate) use sqlite::{DefinitionsMismatch, ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
-pub(crate) use sqlite::{Locations, Moment, Salvage, Tombstones, restore};
+pub(crate) use sqlite::{
+    Arrival, DefinitionsMismatch, ERASED_SECRET, ErasedStreams, GroupRows, Locations, Moment,
+    MovedAnswer, MovedEvent, MovedRows, SLOT_BYTES, Salvage, SourceLog, Tombstones, restore,
+};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The folder in a data folder that has the copy of the shared log.

@@ -1,18 +1,18 @@
 //! A running node: connects the log, the writer, the views and the followers.
 
-mod ahead;
-mod app;
+mod app_module;
 mod audit;
+mod clock_skew;
 mod definitions;
+mod definitions_versions;
 mod erasure;
 mod health;
+mod health_monitor;
 mod membership;
 mod memory_pool;
 mod paging;
-mod releases;
 mod setup;
 mod supervisor;
-mod vitals;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,26 +29,28 @@ use tokio::sync::watch;
 use crate::cluster::Cluster;
 use crate::feed::{Feed, Hold, LogChange, Publisher};
 use crate::log::{EventLog, Histories, LogError, LogKeys, Readers};
-use crate::metrics::Metrics;
-use crate::reactions::Reactions;
+use crate::platform::metrics::Metrics;
 use crate::reads::SharedLists;
-use crate::sources::SourceWatch;
-use crate::status::Status;
+use crate::reads::slice::replay::ReplayBudget;
+use crate::reads::slice::snapshot::SnapshotTurns;
+use crate::services::reactions::Reactions;
+use crate::services::sources::SourceWatch;
+use crate::services::status::Status;
 use crate::views::{Archive, LogStreams, MemoryBudget, Views};
 use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
-pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
+pub use clock_skew::TimeAhead;
 pub(crate) use definitions::{
     DefinitionsFileError, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
     hides_parts,
 };
+pub(crate) use definitions_versions::{KEPT_BYTES, Publication};
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use health::NodeTrouble;
 pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
 use paging::ResponseMemory;
 pub(crate) use paging::{PAGE_BYTES, Pager, ResponseReservation};
-pub(crate) use releases::{KEPT_BYTES, Publication};
 pub(crate) use setup::NodeSetup;
 pub(crate) use supervisor::EndedPart;
 use supervisor::Supervisor;
@@ -65,6 +67,8 @@ pub(crate) struct Node {
     pub(crate) writer: Writer,
     pub(crate) views: Views,
     pub(crate) lists: SharedLists,
+    pub(crate) replay_budget: ReplayBudget,
+    pub(crate) snapshot_turns: SnapshotTurns,
     /// Locked while a board is computed, so that only one takes memory.
     pub(crate) computing_tiles: tokio::sync::Mutex<()>,
     pub(crate) readers: Readers,
@@ -170,6 +174,8 @@ impl Node {
             views,
             computing_tiles: tokio::sync::Mutex::default(),
             lists: SharedLists::default(),
+            replay_budget: ReplayBudget::default(),
+            snapshot_turns: SnapshotTurns::default(),
             readers,
             response_memory: ResponseMemory::new(budget),
             metrics,

@@ -4,17 +4,18 @@
 //! past, lets long queries take turns, and conceals what tells of the rows of other groups.
 
 mod keyed;
-mod rights;
-mod shared;
+mod permissions;
+mod shared_lists;
+pub(crate) mod slice;
 
 use everview_core::{AtTime, CursorError, Engine, Found, ReadError, Selection};
 
 use crate::slices::Slice;
 use crate::views::{PastEngine, PastError, PointInTime, Stopped, Views};
 pub(crate) use keyed::{KeyedChanges, KeyedFollower};
-pub(crate) use rights::group_column;
-use rights::narrow;
-pub(crate) use shared::{ListChange, ListFollower, SharedLists};
+pub(crate) use permissions::group_column;
+use permissions::narrow;
+pub(crate) use shared_lists::{ListChange, ListFollower, SharedLists};
 
 /// The reason why a caller gets no rows.
 #[derive(Debug, thiserror::Error)]

@@ -10,10 +10,10 @@ mod console;
 mod decider;
 mod description;
 pub(crate) mod development;
-mod kept;
 mod module;
 mod quickjs;
 mod sandbox;
+mod state_cache;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -35,11 +35,11 @@ pub(crate) use compatibility::CommandChange;
 use decider::{AppDecider, Loaded, key_of};
 pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
 pub(crate) use description::AppDescription;
-pub(crate) use kept::Folded;
-use kept::KeptStates;
 pub(crate) use module::AppModule;
 use sandbox::Sandbox;
 pub(crate) use sandbox::{Abandoned, RulesError};
+pub(crate) use state_cache::Folded;
+use state_cache::KeptStates;
 
 /// The time in rules after which a group is written, and a leader renews its lease.
 pub(crate) const GROUP_TIME: Duration = Duration::from_millis(50);

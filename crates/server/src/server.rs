@@ -5,6 +5,7 @@ mod app_file;
 mod check;
 mod engine;
 mod error;
+pub(crate) mod everview;
 mod keys;
 mod running;
 mod runtime;
@@ -23,26 +24,28 @@ use everview_core::{Domain, Engine};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::access::Access;
+use crate::auth::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
-use crate::everview::Everview;
-use crate::example::ExamplePast;
 use crate::http::{Allowed, Forwarder};
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
-use crate::logging;
 use crate::node::{DefinitionsText, NodeSetup};
-use crate::reactions::{ReactionCall, ReactionError, ReactionFunctions, ReactionSettings};
-use crate::region::{self, Exchange, Region};
-use crate::sources::Source;
-use crate::tls::{Acceptor, Certificate, CertificateError};
+use crate::platform::tls::{Acceptor, Certificate, CertificateError};
+use crate::platform::{logging, os};
+use crate::services::example;
+use crate::services::example::ExamplePast;
+use crate::services::reactions::{
+    ReactionCall, ReactionError, ReactionFunctions, ReactionSettings,
+};
+use crate::services::region::{self, Exchange, Region};
+use crate::services::sources::Source;
 use crate::writer::NodeLog;
-use crate::{example, machine};
 use app_file::AppFile;
 #[cfg(not(feature = "demo"))]
 pub(crate) use check::Checked;
 pub(crate) use engine::new_engine;
 use engine::{RegisterViews, add_views, checking_reactions};
 pub use error::ServeError;
+use everview::Everview;
 pub use running::Running;
 use running::{Entrance, ServiceScope};
 pub(crate) use runtime::{in_blocking_pool, outside_runtime};
@@ -481,7 +484,7 @@ impl Server {
     /// Returns the keys of the log, and warns if they or the data are in a bad place.
     fn open_keys(&self) -> Result<Option<Arc<LogKeys>>, ServeError> {
         let (keys, warning) = keys::open(self)?.unzip();
-        for warning in warning.flatten().into_iter().chain(machine::network_warning(&self.folder)) {
+        for warning in warning.flatten().into_iter().chain(os::network_warning(&self.folder)) {
             logging::warn!("{warning}");
         }
         Ok(keys)
@@ -494,7 +497,7 @@ impl Server {
         }
         source.is_unguarded = self.is_unguarded;
         #[cfg(not(feature = "demo"))]
-        crate::sources::postgres::check_settings(&source)
+        crate::services::sources::postgres::check_settings(&source)
             .map_err(|error| ServeError::Source(error.to_string()))?;
         Ok(Some(source))
     }
@@ -554,7 +557,7 @@ pub(crate) fn open_log(
     has_first_definitions: bool,
 ) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
-    crate::machine::create_folder_for_owner(folder).map_err(failed)?;
+    crate::platform::os::create_folder_for_owner(folder).map_err(failed)?;
     check_not_in_cluster(folder)?;
     let log = SqliteLog::open_with(folder, keys)?;
     // With `--data . --views views.toml`, every change of the stored file is meant.

@@ -5,14 +5,10 @@
 //! of its definitions have folded it. A node has no index until it has slices.
 
 pub(crate) mod closing;
-mod comparison;
-mod index;
+pub(crate) mod index;
 mod lists;
-mod preview;
-mod relations;
-mod replay;
-mod sampling;
-mod snapshot;
+mod logins;
+mod samples;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,25 +18,17 @@ use std::time::Duration;
 use everview_core::Position;
 use tokio::sync::Notify;
 
-use crate::views::Views;
-use closing::name_of;
-pub(crate) use closing::{ClosingCause, values_of};
+pub(crate) use closing::{ClosingCause, name_of, values_of};
 use index::Index;
 pub(crate) use index::{
     ENTRY_BYTES, GainedRight, Held, Missing, PatternError, PatternLease, SliceChange,
 };
-use preview::Logins;
-pub(crate) use preview::preview;
-pub(crate) use relations::Relations;
-use replay::ReplayBudget;
-use sampling::Samples;
-pub(crate) use sampling::sample_slices;
-pub(crate) use snapshot::NoSnapshot;
-use snapshot::SnapshotTurns;
+use logins::Logins;
+use samples::Samples;
 
 /// The group that reads the streams of `slices.everyone`. No value of a view and no claim can name it,
 /// since an empty text is no name there.
-const ALL_USERS: &str = "";
+pub(crate) const ALL_USERS: &str = "";
 
 /// How long the writer waits for the index. It also renews the lease, so it cannot wait long.
 const WRITER_PATIENCE: Duration = Duration::from_millis(100);
@@ -72,36 +60,34 @@ pub(crate) fn matches(patterns: &[String], name: &str) -> bool {
 pub(crate) struct Slices {
     state: Mutex<State>,
     /// Notified when the index has moved on.
-    moved: Condvar,
+    pub(crate) moved: Condvar,
     /// Notified when a user begins to follow.
-    joined: Notify,
+    pub(crate) joined: Notify,
     /// True once somebody has asked for a slice.
-    is_wanted: AtomicBool,
-    snapshot_turns: SnapshotTurns,
-    replay_budget: ReplayBudget,
+    pub(crate) is_wanted: AtomicBool,
 }
 
 #[derive(Debug, Default)]
-struct State {
-    index: Option<Index>,
-    samples: Samples,
+pub(crate) struct State {
+    pub(crate) index: Option<Index>,
+    pub(crate) samples: Samples,
     logins: Logins,
     /// The number of the latest follower. Those of an earlier index never return.
     followers: usize,
     /// The position that the writer has last waited for in vain.
     missed: Option<Position>,
     /// For the types of events that the relations have folded, which of the two read them.
-    effects: BTreeMap<String, TypeEffect>,
+    pub(crate) effects: BTreeMap<String, TypeEffect>,
 }
 
 #[derive(Debug)]
-struct TypeEffect {
-    on_members: bool,
-    on_streams: bool,
+pub(crate) struct TypeEffect {
+    pub(crate) on_members: bool,
+    pub(crate) on_streams: bool,
 }
 
 impl Slices {
-    fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -125,7 +111,7 @@ impl Slices {
 /// The streams that one key or token may read. Without an index, these are none.
 #[derive(Debug, Clone)]
 pub(crate) struct Slice {
-    slices: Arc<Slices>,
+    pub(crate) slices: Arc<Slices>,
     pub(crate) reach: Arc<Reach>,
 }
 
@@ -201,28 +187,6 @@ impl Slice {
             || own.any(|it| effect(it).is_none_or(|effect| effect.on_streams))
     }
 
-    /// Makes the index have the streams of its patterns, until the lease is dropped. Only following and
-    /// counting a slice need that; questions about one stream do not.
-    pub(crate) async fn load_patterns(&self, views: &Views) -> Result<PatternLease, PatternError> {
-        self.load(self.reach.streams.clone(), views).await
-    }
-
-    async fn load(
-        &self,
-        patterns: Vec<String>,
-        views: &Views,
-    ) -> Result<PatternLease, PatternError> {
-        let loaded = self.slices.state().index.as_mut().and_then(|it| it.lease_loaded(&patterns));
-        if let Some(lease) = loaded {
-            return Ok(lease);
-        }
-        // The task wakes the thread of the views, which then loads them.
-        let slices = Arc::clone(&self.slices);
-        let begin = move |_: &mut _| slices.state().index.as_mut().map(|it| it.lease(&patterns));
-        let lease = views.run_on_latest(begin).await.ok().flatten();
-        lease.ok_or(PatternError::NotReady)?.loaded().await
-    }
-
     /// Begins to follow the slice. Returns the first change, or none without an index that has
     /// [loaded](Self::load_patterns) its patterns.
     pub(crate) fn follow(&self, held: &Held) -> Option<(Following, SliceChange)> {
@@ -233,7 +197,7 @@ impl Slice {
         self.add_follower(held)
     }
 
-    fn add_follower(&self, held: &Held) -> Option<(Following, SliceChange)> {
+    pub(crate) fn add_follower(&self, held: &Held) -> Option<(Following, SliceChange)> {
         let (mut state, signal) = (self.slices.state(), Arc::<Signal>::default());
         state.followers += 1;
         let number = state.followers;

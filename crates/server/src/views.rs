@@ -5,25 +5,26 @@
 
 mod admission;
 mod archive;
+mod bounded_engine;
 mod budget;
 mod cache;
 mod dry_run;
 mod erasure;
+mod event_index;
 mod far_past;
-mod folding;
 mod log_engine;
-mod notices;
-mod outline;
+pub(crate) mod notices;
 mod past;
-mod point;
+mod point_in_time;
 mod ranges;
+mod replay_engine;
 mod scans;
-mod second;
+pub(crate) mod slice_relations;
 mod snapshot;
 mod spill;
 mod streams;
 mod usage;
-mod windowed;
+mod views_thread;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, mpsc};
@@ -37,10 +38,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 
 use crate::feed::Commit;
 use crate::log::LogError;
-use crate::slices::{ClosingCause, Relations, Slices};
+use crate::slices::{ClosingCause, Slices};
 pub use admission::FullBudget;
 pub(crate) use admission::{AdmissionRequest, AdmissionTicket, LimitedWrite};
 pub(crate) use archive::Archive;
+use bounded_engine::MemoryPressure;
 pub(crate) use budget::{MemoryBudget, ReactionMemory, WORK_BYTES};
 use dry_run::DryRunRequest;
 pub(crate) use dry_run::{DryRunError, ReactionForecast};
@@ -49,16 +51,16 @@ pub(crate) use erasure::effects::ErasureEffect;
 pub(crate) use erasure::{ErasurePlan, Objection, Preparation};
 use far_past::PastQuestion;
 pub(crate) use far_past::{PastEngine, PastError};
-use folding::Folding;
 pub(crate) use log_engine::LogEngine;
 pub(crate) use notices::notices;
 pub(crate) use past::Past;
-pub(crate) use point::{NotInLog, PointInTime};
+pub(crate) use point_in_time::{NotInLog, PointInTime};
 pub(crate) use ranges::RangeScans;
 use scans::LatestQuery;
+use slice_relations::Relations;
 use spill::Spilling;
 pub(crate) use streams::LogStreams;
-use windowed::MemoryPressure;
+use views_thread::Folding;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);
@@ -299,7 +301,7 @@ impl Views {
 
     /// Waits until the views have folded the commits so far, and returns freed memory to the system.
     pub(crate) async fn release_memory(&self) -> Result<(), Stopped> {
-        self.run_on_latest(|_| folding::give_back_memory()).await
+        self.run_on_latest(|_| views_thread::give_back_memory()).await
     }
 
     /// Queues a commit to be folded.

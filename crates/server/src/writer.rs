@@ -7,18 +7,18 @@
 mod admission;
 mod append;
 mod command;
+mod commit_batch;
 mod erasure;
 mod error;
-mod group;
-mod memo;
-mod own;
+mod local_log;
+mod metadata;
+mod permissions;
 mod precondition;
-mod recent;
+mod recent_commands;
 mod region_clock;
-mod rights;
 mod rows;
 mod rules;
-mod shared;
+mod shared_log;
 mod source;
 mod trial;
 mod upcasters;
@@ -40,23 +40,23 @@ use tokio::sync::{Semaphore, oneshot, watch};
 
 use crate::cluster::{Cluster, Replica};
 use crate::feed::{Hold, Publisher};
-use crate::log::memo::module_of;
+use crate::log::metadata::module_of;
 use crate::log::{EventLog, LogError, LogReader, is_reserved};
-use crate::metrics::{AnswerTimes, Metrics};
+use crate::platform::metrics::{AnswerTimes, Metrics};
 use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn, development};
 use crate::slices::Slice;
 use crate::views::{AdmissionTicket, Views};
 use admission::LimitedAppend;
+use commit_batch::Group;
 use erasure::{Erase, Erased};
 pub use error::WriteError;
-use group::Group;
-use own::OwnLog;
+use local_log::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
-pub(crate) use recent::RecentCommands;
+pub(crate) use recent_commands::RecentCommands;
 use region_clock::RegionClock;
 pub(crate) use rows::NeededRow;
 use rows::WriterViews;
-pub(crate) use shared::ClusterJob;
+pub(crate) use shared_log::ClusterJob;
 pub(crate) use source::{SourceBatch, SourceEvent, SourceReceipt, table_of};
 pub use trial::BrokenView;
 use trial::CriticalViews;
@@ -189,7 +189,7 @@ pub(crate) fn add_deciders<T>(bus: &mut CommandBus, add: impl FnOnce(&mut Comman
     let known = bus.notices();
     let added = add(bus);
     for notice in bus.notices().iter().filter(|notice| !known.contains(notice)) {
-        crate::logging::unpaced!(WARN, "{notice}");
+        crate::platform::logging::unpaced!(WARN, "{notice}");
     }
     added
 }
@@ -425,7 +425,7 @@ impl Writer {
         let decided = self
             .with_admission(dispatch.ticket.as_deref(), || self.decide_with_scans(&dispatch))
             .await;
-        if let Some(entry) = recent::entry(&dispatch.envelope, &decided) {
+        if let Some(entry) = recent_commands::entry(&dispatch.envelope, &decided) {
             self.recent.add(entry, erasures);
         }
         if development::is_on() {

@@ -13,11 +13,10 @@ use everview_core::Epoch;
 use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole, StoreStatus};
 use serde::{Deserialize, Serialize};
 
-use super::Bulletin;
-use super::Mode;
 use super::erasures::{ClusterErasures, ErasureNotice};
+use super::{Bulletin, Mode};
 use crate::log::LogError;
-use crate::metrics::Fact;
+use crate::platform::metrics::Fact;
 pub(crate) use roster::Roster;
 
 /// The longest that a node leaves the next entry to one that was refused before.

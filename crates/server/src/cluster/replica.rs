@@ -3,12 +3,12 @@
 mod apply;
 mod connection;
 mod erasure;
+mod failover;
 mod import;
-mod kept;
-mod lease;
 mod secrets;
+mod secrets_file;
 mod start;
-mod trouble;
+mod write_failure;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -24,20 +24,19 @@ use super::entry::{Change, Entry, EntryHash, Wrapping, hash, read_or_skip};
 use super::members::{Members, Notice, timing};
 use super::store::{Placing, StoreAddress};
 use super::{Cluster, SharedLog, check_has_no_own_log};
-use crate::clock;
 use crate::feed::{Hold, Publisher};
 use crate::log::{
     COPY, Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SECRETS, SqliteLog,
     new_term,
 };
-use crate::logging;
-use crate::tls::Certificate;
-use crate::traces::Spans;
+use crate::platform::tls::Certificate;
+use crate::platform::traces::Spans;
+use crate::platform::{clock, logging};
 use apply::Mark;
 use connection::StoreConnection;
 pub(crate) use start::Copied;
 use start::Patience;
-use trouble::Trouble;
+use write_failure::Trouble;
 
 /// The pause before an unavailable store is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -136,14 +135,14 @@ impl Replica {
         });
         let is_set_up = match reached {
             Err(LogError::Unavailable(_)) if patience == Patience::ToServeCopy => {
-                keys.iter().try_for_each(|keys| kept::load_secrets(folder, keys))?;
+                keys.iter().try_for_each(|keys| secrets_file::load_secrets(folder, keys))?;
                 false
             }
             result => result.map(|()| true)?,
         };
         let mut copy = open_copy(folder, keys)?;
         if !is_set_up {
-            kept::forget_erased(&mut copy)?;
+            secrets_file::forget_erased(&mut copy)?;
         }
         let mut replica = Self {
             highest: copy.history().epoch(),

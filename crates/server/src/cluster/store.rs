@@ -21,7 +21,7 @@ use tokio_rustls::rustls::ClientConfig;
 use super::entry::{Wrapping, read_or_skip};
 use super::{Mode, SharedLog};
 use crate::log::{LogError, LogKeys};
-use crate::tls::{self, Certificate, CertificateError, Check, Trust};
+use crate::platform::tls::{self, Certificate, CertificateError, Check, Trust};
 
 /// The most entries that are read at once. They end with the one that exceeds the bytes.
 const PAGE_ENTRIES: u32 = 256;

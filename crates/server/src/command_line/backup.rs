@@ -7,7 +7,7 @@ use super::serve::usual_folder;
 use super::source;
 use crate::cluster::check_not_in_cluster;
 use crate::log::{CHOSEN, LogError, LogKeys, Moment, REPLACED, SqliteLog, restore};
-use crate::logging::eprint_line;
+use crate::platform::logging::eprint_line;
 use crate::views::PointInTime;
 
 /// The options of `everview backup`.

@@ -1,8 +1,8 @@
 //! `everview source drop`: removes the slot and the publications from a database.
 
-use crate::logging::eprint_line;
-use crate::sources::Source;
-use crate::sources::postgres::{self, SourceError};
+use crate::platform::logging::eprint_line;
+use crate::services::sources::Source;
+use crate::services::sources::postgres::{self, SourceError};
 
 /// The options of `everview source`.
 #[derive(Debug, clap::Args)]

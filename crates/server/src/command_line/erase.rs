@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use crate::client::{self, Route};
-use crate::logging::{eprint_line, printable};
-use crate::tls::CertificateError;
+use crate::platform::http_client::{self, Route};
+use crate::platform::logging::{eprint_line, printable};
+use crate::platform::tls::CertificateError;
 
 /// Destroy the keys of subjects, so that nobody can read their events again. This cannot be undone
 #[derive(Debug, clap::Args)]
@@ -61,11 +61,11 @@ impl EraseOptions {
         let node = self.node.trim_end_matches('/');
         let unreachable = |error: reqwest::Error| EraseError::Unreachable {
             node: self.node.clone(),
-            error: client::reason(&error),
+            error: http_client::reason(&error),
         };
-        let tls = client::tls(self.trust.as_deref(), self.tls.as_deref())?;
-        let builder = client::builder(tls, Route::to(node));
-        let client = client::blocking(builder, None).map_err(unreachable)?;
+        let tls = http_client::tls(self.trust.as_deref(), self.tls.as_deref())?;
+        let builder = http_client::builder(tls, Route::to(node));
+        let client = http_client::blocking(builder, None).map_err(unreachable)?;
         let request = match &self.subject[..] {
             // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.
             [subject] if !self.dry_run && !matches!(&**subject, "" | "." | "..") => {
@@ -77,7 +77,7 @@ impl EraseOptions {
                 .header("content-type", "application/json")
                 .body(json!({ "streams": subjects }).to_string()),
         };
-        let response = request.headers(client::key()).send().map_err(unreachable)?;
+        let response = request.headers(http_client::key()).send().map_err(unreachable)?;
         let status = response.status().as_u16();
         let body = response.bytes().map_err(unreachable)?;
         let answer: Value = serde_json::from_slice(&body).unwrap_or_default();

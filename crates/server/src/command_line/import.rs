@@ -22,11 +22,11 @@ use super::replay::{FileOptions, ReplayError, ReplayOutcome};
 use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
+use crate::log::transaction::may_end_batch;
 use crate::log::{Arrival, LogError, LogKeys, MovedEvent, SourceLog};
-use crate::logging::printable;
-use crate::reactions::{ImportReceipt, ImportStep};
-use crate::tls::CertificateError;
-use crate::transaction::may_end_batch;
+use crate::platform::logging::printable;
+use crate::platform::tls::CertificateError;
+use crate::services::reactions::{ImportReceipt, ImportStep};
 use crate::views::PointInTime;
 
 /// The most bytes that are written at once, apart from the rest of a transaction. Stores and proxies

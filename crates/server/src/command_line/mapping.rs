@@ -3,7 +3,7 @@
 use everview_core::json::Json;
 use everview_core::{Format, Mapping, sample};
 
-use crate::logging::printable;
+use crate::platform::logging::printable;
 
 /// How many records at the start of a file are used to recognise its fields.
 const SAMPLED_RECORDS: usize = 1_000;

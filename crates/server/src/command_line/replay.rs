@@ -16,10 +16,10 @@ use everview_protocol::definitions::{self, DefinitionsError};
 use super::budget::BudgetOption;
 use super::input::{self, Input, InputError};
 use super::mapping::{self, FieldAssignment, MappingNeeded};
+use super::output::{self, Listing};
 use super::report::Report;
 use super::selection::{Selection, query_problem};
 use crate::log::{CHOSEN, SqliteLog};
-use crate::output::{self, Listing};
 use crate::views::{LogEngine, NotInLog, PointInTime};
 
 const MAP_HELP: &str = "\

@@ -4,7 +4,7 @@ use everview_core::{Concern, Engine, OverBudget, RefuseReason, Value};
 
 use super::progress::{Progress, counted};
 use super::replay::ReplayOutcome;
-use crate::logging::{eprint_line, printable};
+use crate::platform::logging::{eprint_line, printable};
 
 /// How many problems of each kind are listed one by one.
 const MAX_LISTED: usize = 20;

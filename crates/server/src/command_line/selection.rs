@@ -2,9 +2,9 @@
 
 use everview_core::{Engine, Read, ReadError};
 
+use super::output::Listing;
 use super::replay::ReplayError;
-use crate::logging::{eprint_line, printable};
-use crate::output::Listing;
+use crate::platform::logging::{eprint_line, printable};
 
 /// A query over the one view that is written.
 #[derive(Debug, clap::Args)]

@@ -15,15 +15,15 @@ use super::budget::BudgetOption;
 use super::settings::{self, ServeSettings};
 use super::{Arguments, Command};
 use crate::cluster::SharedLog;
-use crate::example::ExamplePast;
-use crate::logging;
-use crate::logging::stderr::{LineFormat, LineLevel, Lines};
-use crate::logging::{eprint_line, printable};
-use crate::region::Region;
+use crate::platform::logging;
+use crate::platform::logging::stderr::{LineFormat, LineLevel, Lines};
+use crate::platform::logging::{eprint_line, printable};
+use crate::platform::traces::Export;
 use crate::rules::development;
 use crate::server::{Checked, ServeError, Server};
-use crate::sources::Source;
-use crate::traces::Export;
+use crate::services::example::ExamplePast;
+use crate::services::region::Region;
+use crate::services::sources::Source;
 use signals::Signals;
 
 /// The options of `everview serve`.
@@ -225,7 +225,7 @@ fn exit_with_input() -> io::Result<()> {
         for line in io::stdin().lines().map_while(Result::ok) {
             match line.parse() {
                 Ok(time) => {
-                    crate::clock::stop_at(time);
+                    crate::platform::clock::stop_at(time);
                     logging::unpaced!(INFO, "the clock is set");
                 }
                 Err(error) => logging::warn!("the clock is not set: {error}"),

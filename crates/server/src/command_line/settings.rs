@@ -12,7 +12,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatc
 use toml::{Table, Value};
 
 use super::Arguments;
-use crate::access::without_source;
+use crate::auth::without_source;
 
 const PREFIX: &str = "EVERVIEW_";
 

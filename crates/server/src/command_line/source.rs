@@ -6,7 +6,7 @@ use everview_protocol::wire::transaction::is_marked;
 
 use super::progress::counted;
 use crate::log::{COPY, Locations, LogError, LogKeys, Moment, SECRETS, SourceLog, SqliteLog};
-use crate::logging::{eprint_line, printable};
+use crate::platform::logging::{eprint_line, printable};
 use crate::views::PointInTime;
 
 /// The option that names the secrets of an encrypted log.

@@ -1,16 +1,15 @@
 //! Opens a shared log for a command that is no node.
 
-use std::env;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::{env, fs};
 
 use tempfile::TempDir;
 
 use crate::cluster::{Replica, SharedLog};
 use crate::log::{COPY, LogError, LogKeys};
-use crate::machine::FileLock;
-use crate::tls;
+use crate::platform::os::FileLock;
+use crate::platform::tls;
 
 /// The beginning of the names of temporary folders.
 const TEMPORARY: &str = "everview-copy-";

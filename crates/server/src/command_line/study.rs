@@ -13,7 +13,7 @@ use everview_cluster::study::{
 };
 
 use super::progress::Progress;
-use crate::logging::eprint_line;
+use crate::platform::logging::eprint_line;
 use rate::RateAssignment;
 
 /// The options of `everview study`.

@@ -10,7 +10,7 @@ use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
 use crate::log::{DefinitionsMismatch, LogError, LogKeys, SourceLog, SqliteLog};
-use crate::logging::eprint_line;
+use crate::platform::logging::eprint_line;
 
 /// The options of `everview verify`.
 #[derive(Debug, clap::Args)]

@@ -11,10 +11,10 @@ use everview_core::Position;
 use tokio::sync::watch;
 
 use super::Commit;
-use crate::log::memo::{PARTS, memo_key};
+use crate::log::metadata::{PARTS, memo_key};
 use crate::log::{Draft, EventLog, Histories, LogError};
-use crate::logging;
-use crate::traces::Spans;
+use crate::platform::logging;
+use crate::platform::traces::Spans;
 
 /// A change of the log.
 pub(crate) enum LogChange {

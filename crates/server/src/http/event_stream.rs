@@ -8,7 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 use everview_protocol::wire::ACCEPT_PIECES;
 
 use super::Problem;
-use super::guard::Limited;
+use super::middleware::authorization::Limited;
 
 /// The header with which an `EventSource` comes back.
 pub(super) const LAST_EVENT_ID: &str = "last-event-id";

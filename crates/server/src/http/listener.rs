@@ -17,8 +17,8 @@ use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 use tokio_io_timeout::TimeoutStream;
 
-use crate::logging;
-use crate::tls::Acceptor;
+use crate::platform::logging;
+use crate::platform::tls::Acceptor;
 
 /// The most bytes in the headers of a request.
 const MAX_HEADER_BYTES: u16 = 32 << 10;

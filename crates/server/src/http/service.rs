@@ -24,7 +24,8 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tower_service::Service;
 
 use super::listener::{STOP_TIMEOUT, WRITE_TIMEOUT};
-use super::{Allowed, Problem, event_stream, origin};
+use super::middleware::cors;
+use super::{Allowed, Problem, event_stream};
 use crate::views::Stopped;
 
 /// The most requests at once, event streams included. Further ones wait.
@@ -56,7 +57,7 @@ impl ServiceOwner {
             .fold(Router::new(), |routes, path| routes.route(path, any(refuse)))
             .fallback(refuse)
             .layer(from_fn(event_stream::refuse_by_event))
-            .layer(from_fn_with_state((Arc::new(allowed), None), origin::check));
+            .layer(from_fn_with_state((Arc::new(allowed), None), cors::check));
         let routes = Arc::new(routes);
         let permits = Arc::new(Semaphore::new(MAX_REQUESTS.into()));
         let service =
@@ -70,7 +71,7 @@ impl ServiceOwner {
         let finished = self.service.permits.acquire_many(MAX_REQUESTS.into());
         // The rest is cut off when the runtime ends.
         if tokio::time::timeout(STOP_TIMEOUT, finished).await.is_err() {
-            crate::logging::warn!(
+            crate::platform::logging::warn!(
                 "requests were cut off, since they did not finish in time for the stop"
             );
         }

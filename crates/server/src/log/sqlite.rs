@@ -11,39 +11,39 @@
 //! disk. Events are found by position, or by an index of our own (`index.rs`): an index of SQLite
 //! would write 8 KB for an event of 250 bytes.
 
-mod answer;
 mod backup;
+mod bloom;
 mod checkpointer;
 mod copy;
 pub(super) mod definitions;
+mod definitions_mismatch;
+mod disk_full;
+mod encryption;
 mod erased;
 mod erasing;
 mod event;
 mod file;
-mod filter;
 mod fingerprint;
-mod full;
+mod import;
 mod index;
 mod indexer;
 mod insert;
-mod keys;
+mod key_usage;
 mod locations;
 mod lookups;
-mod mismatch;
-mod moment;
-mod moved;
 mod owner;
+mod point_in_time;
 mod reader;
+mod receipts;
+mod recovery;
 mod rows;
 mod salvage;
 mod source;
-mod start;
-mod subjects;
+mod subject_secrets;
 mod terms;
 mod tombstones;
-mod torn;
+mod torn_write;
 mod watermark;
-mod wear;
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -54,30 +54,30 @@ use everview_core::Position;
 use rusqlite::{Connection, TransactionBehavior};
 
 use self::checkpointer::Checkpointer;
+use self::disk_full::FullDisk;
 use self::erasing::Erasing;
 use self::fingerprint::Fingerprint;
-use self::full::FullDisk;
 use self::index::Column;
 use self::indexer::Indexer;
+use self::key_usage::KeyWear;
 use self::lookups::Lookups;
-use self::moment::Memos;
+use self::point_in_time::Memos;
 use self::reader::{Shared, SqliteReader};
 use self::terms::End;
 use self::watermark::Watermark;
-use self::wear::KeyWear;
 use super::{Draft, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
-use crate::machine::{FileLock, create_folder_for_owner};
+use crate::platform::os::{FileLock, create_folder_for_owner};
 pub(crate) use backup::restore;
 pub use backup::{RestoreOptions, Restored};
+pub(crate) use definitions_mismatch::DefinitionsMismatch;
+pub use encryption::LogKeys;
 pub(crate) use erased::ErasedStreams;
-pub use keys::LogKeys;
+pub(crate) use import::{Arrival, MovedAnswer, MovedEvent, MovedRows};
 pub(crate) use locations::Locations;
-pub(crate) use mismatch::DefinitionsMismatch;
-pub(crate) use moment::Moment;
-pub(crate) use moved::{Arrival, MovedAnswer, MovedEvent, MovedRows};
+pub(crate) use point_in_time::Moment;
 pub(crate) use rows::GroupRows;
 pub(crate) use source::{Salvage, SourceLog};
-pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};
+pub(crate) use subject_secrets::{ERASED_SECRET, SLOT_BYTES};
 pub(crate) use tombstones::Tombstones;
 
 /// A log in a folder. Only one process can open it for writing.
@@ -144,7 +144,7 @@ impl SqliteLog {
         if let Some(keys) = log.keys() {
             log.resume_erasures(&keys)?;
             log.with_connection(|_, log| {
-                moment::complete_restore(Memos { log, keys: Some(&keys) }, folder)
+                point_in_time::complete_restore(Memos { log, keys: Some(&keys) }, folder)
             })?;
         }
         Ok(log)
@@ -163,12 +163,12 @@ impl SqliteLog {
             file::sync_folder_of(folder)?;
         }
         let file = log.join(file::NAME);
-        let cut = torn::unfinished_bytes(&file)?;
+        let cut = torn_write::unfinished_bytes(&file)?;
         let seal = keys.as_deref().map(LogKeys::seal_of_log);
         if !file.try_exists()? {
             file::create(&file, seal)?;
         }
-        let full_disk = full::is_full(&file).then(FullDisk::default);
+        let full_disk = disk_full::is_full(&file).then(FullDisk::default);
         let connection = if full_disk.is_some() {
             let connection = file::open_to_read(&file)?;
             file::check_seal(&file, file::seal_of(&connection)?, seal)?;
@@ -178,9 +178,9 @@ impl SqliteLog {
         };
         let (history, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, keys);
-        let indexer = start::read_latest((&file, &connection), &shared)?;
-        start::check_answers(&connection)?;
-        start::check_index(&connection, &shared, indexer.indexed)?;
+        let indexer = recovery::read_latest((&file, &connection), &shared)?;
+        recovery::check_answers(&connection)?;
+        recovery::check_index(&connection, &shared, indexer.indexed)?;
         Ok(Self {
             checkpointer: Checkpointer::new(&file),
             file,
@@ -307,7 +307,7 @@ impl SqliteLog {
                 connection.prepare_cached("ROLLBACK")?.execute([])?;
             }
             task(log, connection)
-                .map_err(|error| if is_full { full::with_cause(error) } else { error })
+                .map_err(|error| if is_full { disk_full::with_cause(error) } else { error })
         })
     }
 
@@ -493,7 +493,7 @@ impl EventLog for SqliteLog {
     }
 
     fn answer(&mut self, key: &str) -> Result<Option<String>, LogError> {
-        self.look_up(|log, connection| answer::find(connection, key, log.shared.keys.as_deref()))
+        self.look_up(|log, connection| receipts::find(connection, key, log.shared.keys.as_deref()))
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {

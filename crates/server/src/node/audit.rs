@@ -11,8 +11,8 @@ use everview_protocol::wire::{AUDIT_STREAM, AUDIT_TYPE};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::clock;
 use crate::log::OWN_SOURCE;
+use crate::platform::clock;
 use crate::views::ErasureEffect;
 use crate::writer::{Append, Writer};
 

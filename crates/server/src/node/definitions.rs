@@ -2,10 +2,9 @@
 //!
 //! Until somebody chooses definitions, the node proposes them from its events.
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::{fs, io};
 
 use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_of};
 use everview_protocol::definitions::slices::is_about_rights;
@@ -17,9 +16,9 @@ use everview_protocol::release::{HiddenPart, Release, check_keeps_hidden, remove
 
 use super::{Action, Node, Publication};
 use crate::cluster::Cluster;
-use crate::log::memo::module_of;
+use crate::log::metadata::module_of;
 use crate::log::{CHOSEN, LogError, LogKeys, PROPOSED};
-use crate::logging;
+use crate::platform::logging;
 use crate::rules::RulesError;
 use crate::views::Stopped;
 use crate::writer::{ClusterJob, WriteError};
@@ -245,7 +244,7 @@ impl Node {
         }
         let tables = sources::parse(text)?;
         #[cfg(not(feature = "demo"))]
-        crate::sources::postgres::check_draft(self, tables).await?;
+        crate::services::sources::postgres::check_draft(self, tables).await?;
         check_keeps_hidden(current, text)?;
         self.check_module(current, text).await?;
         Ok(self.check_reactions(text).await??)
@@ -469,7 +468,7 @@ impl Node {
         let sealed = self.keys.as_ref().map(|keys| keys.seal_whole(0, text.as_bytes()));
         let sealed = sealed.transpose().map_err(io::Error::other)?;
         let bytes = sealed.as_deref().unwrap_or(text.as_bytes());
-        crate::machine::replace_for_owner(&folder.join(name), bytes)
+        crate::platform::os::replace_for_owner(&folder.join(name), bytes)
     }
 }
 

@@ -3,7 +3,7 @@
 //! Every node first folds the log as it will be afterwards. That takes as long for one stream as for
 //! many, so the requests that come meanwhile are erased together.
 
-mod turn;
+mod coordination;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,7 +16,7 @@ use crate::log::Erasure;
 use crate::slices::GainedRight;
 use crate::views::{ErasureEffect, ErasurePlan, Objection, Preparation};
 use crate::writer::{ClusterJob, WriteError, check_unreserved};
-use turn::ErasureTurn;
+use coordination::ErasureTurn;
 
 /// The most streams that are erased together. Other writes wait while their secrets are overwritten.
 pub(crate) const MAX_ERASED_STREAMS: usize = 1_000;
@@ -130,7 +130,7 @@ impl Node {
         let _running = self.erasures.running.lock().await;
         loop {
             // The views prepare one erasure at a time, and a real one comes first.
-            turn::until(|| !self.is_erasing_elsewhere()).await;
+            coordination::until(|| !self.is_erasing_elsewhere()).await;
             let plan = self.plan_erasure(streams).await?;
             if plan.slots.is_empty() {
                 return Ok(Vec::new());

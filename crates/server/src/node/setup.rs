@@ -8,9 +8,9 @@ use everview_core::command::CommandBus;
 
 use super::DefinitionsText;
 use crate::log::LogKeys;
-use crate::reactions::ReactionSettings;
 use crate::rules::AppModule;
-use crate::sources::Source;
+use crate::services::reactions::ReactionSettings;
+use crate::services::sources::Source;
 
 /// The deciders of commands and the views in Rust that a program adds to a node.
 pub(crate) struct NodeSetup<E> {

@@ -6,8 +6,8 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-use crate::logging;
-use crate::logging::printable;
+use crate::platform::logging;
+use crate::platform::logging::printable;
 
 /// The most lines that wait, and the pause after each. Further ones are only counted.
 const WAITING_LINES: usize = 100;

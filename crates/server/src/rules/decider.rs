@@ -13,9 +13,9 @@ use everview_core::json::{Json, quote};
 use everview_core::{Event, Position};
 
 use super::description::AppDescription;
-use super::kept::{Folded, KeptStates};
 use super::quickjs::HostCall;
 use super::sandbox::{CallTerms, RulesError, Sandbox};
+use super::state_cache::{Folded, KeptStates};
 
 /// The most events that are folded in the time of a command. More get calls of their own.
 pub(crate) const FEW_EVENTS: u64 = 32;

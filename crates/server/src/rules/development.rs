@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use everview_core::command::Envelope;
 
 use super::console::shortened;
-use crate::logging;
+use crate::platform::logging;
 
 /// It belongs to the process, as the level of the log does.
 static IS_ON: AtomicBool = AtomicBool::new(false);

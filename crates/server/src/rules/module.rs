@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 
 use crate::log::LogError;
-use crate::log::memo::head_memo;
+use crate::log::metadata::head_memo;
 
 /// The most bytes of a memo. NATS takes 1 MiB at once, unless it is set to less.
 const PART_BYTES: usize = 60 << 10;

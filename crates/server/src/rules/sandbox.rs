@@ -124,7 +124,7 @@ impl Sandbox {
                 own_times.get_or_init(|| file);
             }
             if let Err(error) = quickjs::run(&own, line) {
-                crate::logging::error!("QuickJS did not start: {error}");
+                crate::platform::logging::error!("QuickJS did not start: {error}");
             }
         })?;
         Ok(Self {

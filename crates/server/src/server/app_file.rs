@@ -7,9 +7,9 @@ use std::{fs, io};
 
 use super::{ServeError, views_file};
 use crate::log::LogError;
-use crate::logging;
-use crate::logging::printable;
 use crate::node::{Node, ReplaceError};
+use crate::platform::logging;
+use crate::platform::logging::printable;
 use crate::rules::{Abandoned, AppDescription, AppModule, RulesError};
 use crate::writer::WriteError;
 

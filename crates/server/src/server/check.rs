@@ -13,10 +13,10 @@ use super::{ServeError, Server, checking_reactions, keys, new_engine};
 use crate::cluster::{SharedLog, check_has_no_own_log, check_not_in_cluster, store};
 use crate::log::{LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, check_for_regions};
-use crate::region::Exchange;
-use crate::sources::{Source, postgres};
-use crate::tls::Certificate;
-use crate::{clock, machine};
+use crate::platform::tls::Certificate;
+use crate::platform::{clock, os};
+use crate::services::region::Exchange;
+use crate::services::sources::{Source, postgres};
 
 /// The seconds before its end from which a certificate gets a note: two weeks.
 const SOON: u64 = 14 * 86_400;
@@ -130,16 +130,16 @@ impl Server {
     }
 
     fn check_folder(&self, report: &mut CheckReport) {
-        let (folder, nearest) = (self.folder.display(), machine::nearest(&self.folder));
+        let (folder, nearest) = (self.folder.display(), os::nearest(&self.folder));
         let failed = |error| {
             format!("{folder} cannot be written: {error}. Choose another folder with --data")
         };
-        if report.unless_failed(machine::check_writable(nearest).map_err(failed)).is_some() {
-            let free = machine::disk_bytes(nearest)
-                .map(|[free, _]| format!(", with {} MiB free", free >> 20));
+        if report.unless_failed(os::check_writable(nearest).map_err(failed)).is_some() {
+            let free =
+                os::disk_bytes(nearest).map(|[free, _]| format!(", with {} MiB free", free >> 20));
             report.pass(format!("{folder} can be written{}", free.unwrap_or_default()));
         }
-        if let Some(warning) = machine::network_warning(&self.folder) {
+        if let Some(warning) = os::network_warning(&self.folder) {
             report.note(warning);
         }
     }

@@ -6,7 +6,7 @@ use everview_core::{Definitions, Domain, Engine, Limits};
 
 use super::ServeError;
 use crate::node::DefinitionsText;
-use crate::reactions::{self, ReactionSettings};
+use crate::services::reactions::{self, ReactionSettings};
 
 /// Creates the engine on the thread of the views.
 pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;

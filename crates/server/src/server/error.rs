@@ -6,12 +6,12 @@ use std::net::SocketAddr;
 use everview_core::DefineError;
 use everview_protocol::definitions::DefinitionsError;
 
-use crate::access::AccessError;
+use crate::auth::AccessError;
 use crate::http::InvalidAllowed;
 use crate::log::LogError;
 use crate::node::DefinitionsFileError;
-use crate::reactions::InvalidSetting;
-use crate::tls::CertificateError;
+use crate::platform::tls::CertificateError;
+use crate::services::reactions::InvalidSetting;
 
 /// Why a node did not start.
 #[derive(Debug, thiserror::Error)]

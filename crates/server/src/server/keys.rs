@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use super::Server;
 use crate::log::{LogError, LogKeys};
-use crate::machine;
-use crate::machine::for_owner;
+use crate::platform::os;
+use crate::platform::os::for_owner;
 
 /// The keys of a log, and a warning about their place.
 type Opened = (Arc<LogKeys>, Option<String>);
@@ -18,7 +18,7 @@ pub(super) fn open(server: &Server) -> Result<Option<Opened>, LogError> {
     let failed =
         |file: &Path, problem| LogError::Keys { file: file.display().to_string(), problem };
     let is_with_data = |path: &Path| {
-        let (data, place) = (server.folder.canonicalize(), machine::nearest(path).canonicalize());
+        let (data, place) = (server.folder.canonicalize(), os::nearest(path).canonicalize());
         data.is_ok_and(|data| place.is_ok_and(|place| place.starts_with(data)))
     };
     if is_with_data(file) {
@@ -33,7 +33,7 @@ pub(super) fn open(server: &Server) -> Result<Option<Opened>, LogError> {
     let written = match subjects.parent() {
         // The node has yet to create its data folder.
         Some(folder) if folder == server.folder && !folder.exists() => Ok(()),
-        Some(folder) if !subjects.exists() => machine::check_writable(folder),
+        Some(folder) if !subjects.exists() => os::check_writable(folder),
         _ => for_owner().write(true).open(subjects).map(drop),
     };
     written.map_err(|error| {

@@ -9,17 +9,18 @@ use axum::Router;
 use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
+use super::everview::Everview;
 use super::runtime::{NodeRuntime, in_blocking_pool, outside_runtime};
-use crate::access::Access;
+use crate::auth::Access;
 use crate::cluster::Copied;
-use crate::everview::Everview;
+use crate::http::routes::starting;
 use crate::http::{self, Allowed, Forwarder, Guard, Listener, NodeService, ServiceOwner};
-use crate::logging;
-use crate::machine::stop_signal;
 use crate::node::{Action, EndedPart, Node};
-use crate::reactions::{ReactionFunctions, Working};
-use crate::tls::{Acceptor, Certificate};
-use crate::watched::CHECK_PAUSE;
+use crate::platform::file_watch::CHECK_PAUSE;
+use crate::platform::logging;
+use crate::platform::os::stop_signal;
+use crate::platform::tls::{Acceptor, Certificate};
+use crate::services::reactions::{ReactionFunctions, Working};
 use crate::writer::ClusterJob;
 
 /// The most connections at once, and the number of files that the log and the rest need.
@@ -87,8 +88,7 @@ impl Entrance {
         let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
             runtime.spawn(print_progress(copied.clone()));
             let (progress, routes) = ((copied, self.access.clone()), Arc::clone(&routes));
-            let starting =
-                http::starting::routes(progress, self.allowed.clone(), Arc::clone(&routes));
+            let starting = starting::routes(progress, self.allowed.clone(), Arc::clone(&routes));
             drop(begin.send(starting));
             Box::new(move |own| drop(routes.set(own)))
         } else {
@@ -144,7 +144,7 @@ impl Entrance {
         let reloading = read_again((access, tls), Arc::clone(node), reloaded);
         runtime.spawn(supervisor.watch("access file", reloading));
         let working = Working::start(&runtime, Arc::clone(node));
-        let routes = http::routes(Arc::clone(node), allowed.clone(), guard, forwarder);
+        let routes = http::router(Arc::clone(node), allowed.clone(), guard, forwarder);
         let mounted = ServiceOwner::new(routes.clone(), allowed, runtime.clone());
         ready(routes);
         // The listener is older than the node and its supervisor.
@@ -181,11 +181,14 @@ fn spawn_regular_tasks(runtime: &NodeRuntime, node: &Arc<Node>) {
     }));
     runtime.spawn(supervisor.watch("status", Arc::clone(node).observe()));
     #[cfg(not(feature = "demo"))]
-    runtime.spawn(supervisor.watch("source", crate::sources::postgres::run(Arc::clone(node))));
+    runtime.spawn(
+        supervisor.watch("source", crate::services::sources::postgres::run(Arc::clone(node))),
+    );
     let views = node.views.clone();
     let rules = node.writer.rules.clone();
     runtime.spawn(supervisor.watch("notices", async move { views.print_notices(rules).await }));
-    let sampling = crate::slices::sample_slices(node.views.clone(), node.readers.clone());
+    let sampling =
+        crate::reads::slice::sampling::sample_slices(node.views.clone(), node.readers.clone());
     runtime.spawn(supervisor.watch("slice sampling", sampling));
 }
 

@@ -14,12 +14,12 @@ use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
 use super::app_file::AppFile;
-use crate::log::memo::{memo_key, module_of, text_memo};
+use crate::log::metadata::{memo_key, module_of, text_memo};
 use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys};
-use crate::logging;
-use crate::logging::printable;
-use crate::machine::replace_for_owner;
 use crate::node::{Action, DefinitionsText, Node, Publication};
+use crate::platform::logging;
+use crate::platform::logging::printable;
+use crate::platform::os::replace_for_owner;
 use crate::rules::AppModule;
 use crate::writer::{ClusterJob, NodeLog, WriteError};
 

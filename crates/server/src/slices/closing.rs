@@ -109,7 +109,7 @@ impl Closed {
     }
 
     /// Returns why all rights are closed, if they are.
-    pub(super) fn cause(&self) -> Option<ClosingCause> {
+    pub(crate) fn cause(&self) -> Option<ClosingCause> {
         let cause =
             if self.is_own_fault { ClosingCause::Resources } else { ClosingCause::Definitions };
         self.is_all.then_some(cause)
@@ -137,14 +137,14 @@ impl Closed {
     }
 
     /// Returns true if a row of a relation does not count.
-    pub(super) fn has(&self, relation: &'static str, name: &str, group: &str) -> bool {
+    pub(crate) fn has(&self, relation: &'static str, name: &str, group: &str) -> bool {
         let has =
             |name| self.groups(relation, false, name).any(|it| it.is_none_or(|it| it == group));
         self.is_all || has(Some(name)) || has(None)
     }
 
     /// Returns the groups that a stream or user may lack in a relation.
-    pub(super) fn missing(
+    pub(crate) fn missing(
         &self,
         relation: &'static str,
         name: &str,

@@ -28,8 +28,7 @@ use super::lists::Lists;
 use super::{Reach, Signal, matches};
 use crate::log::is_reserved;
 use catalogue::Catalogue;
-pub(crate) use erasure::GainedRight;
-pub(super) use erasure::RightsAfter;
+pub(crate) use erasure::{GainedRight, RightsAfter};
 use patterns::Patterns;
 pub(crate) use patterns::{PatternError, PatternLease};
 use table::StreamTable;
@@ -74,10 +73,10 @@ pub(crate) struct Missing {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Index {
-    pub(super) position: Position,
+pub(crate) struct Index {
+    pub(crate) position: Position,
     /// True if the definitions say which group a stream has.
-    pub(super) has_groups: bool,
+    pub(crate) has_groups: bool,
     streams: StreamTable,
     /// The place of each stream in that table, in the order in which patterns find them.
     numbers: BTreeMap<Arc<str>, usize>,
@@ -88,7 +87,7 @@ pub(super) struct Index {
     removed: usize,
     patterns: Patterns,
     /// The memory of the streams without rows, which only patterns need.
-    pub(super) pattern_bytes: u64,
+    pub(crate) pattern_bytes: u64,
     /// The streams whose rows have changed since they were last given their group.
     unsettled: Vec<usize>,
     /// The streams that have several groups.
@@ -227,13 +226,13 @@ fn pattern_followers(by_start: &Lists, name: &str) -> impl Iterator<Item = usize
 /// Changes by the thread of the views.
 impl Index {
     /// Returns the memory that the rows of the relations take here, roughly in bytes.
-    pub(super) fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         (self.streams_with_rows + self.members.len()) as u64 * ENTRY_BYTES
             + self.reader_pairs as u64 * READER_BYTES
     }
 
     /// Adds an event to its stream, if the index has that. [`Index::announce`] must follow.
-    pub(super) fn add_event(&mut self, name: &str, position: Position) {
+    pub(crate) fn add_event(&mut self, name: &str, position: Position) {
         let Some(&number) = self.numbers.get(name) else { return };
         let stream = &mut self.streams[number];
         let groups = stream.group.iter().chain(&stream.readers);
@@ -253,12 +252,12 @@ impl Index {
     }
 
     /// Wakes all users if the streams that they all read have changed.
-    pub(super) fn announce(&mut self) {
+    pub(crate) fn announce(&mut self) {
         self.catalogue.announce(self.followers.values());
     }
 
     /// Adds or removes a row that gives a stream a group. [`Index::settle`] must follow.
-    pub(super) fn count_stream(&mut self, name: &str, group: &str, is_added: bool) {
+    pub(crate) fn count_stream(&mut self, name: &str, group: &str, is_added: bool) {
         if let Some(number) = self.enter_with_row(name) {
             count(&mut self.streams[number].rows, group, is_added);
             self.unsettled.push(number);
@@ -266,7 +265,7 @@ impl Index {
     }
 
     /// Adds or removes a row that gives a user a group. [`Index::settle`] must follow.
-    pub(super) fn count_member(&mut self, user: &str, group: &str, is_added: bool) {
+    pub(crate) fn count_member(&mut self, user: &str, group: &str, is_added: bool) {
         let rows = self.members.entry(user.into()).or_default();
         count(rows, group, is_added);
         if rows.is_empty() {
@@ -276,7 +275,7 @@ impl Index {
     }
 
     /// Removes the rows of the relation of streams. [`Index::settle`] must follow.
-    pub(super) fn clear_streams(&mut self) {
+    pub(crate) fn clear_streams(&mut self) {
         for &number in self.numbers.values() {
             self.streams[number].rows = Rows::new();
             self.unsettled.push(number);
@@ -284,12 +283,12 @@ impl Index {
     }
 
     /// Removes the rows of the relation of members. [`Index::settle`] must follow.
-    pub(super) fn clear_members(&mut self) {
+    pub(crate) fn clear_members(&mut self) {
         self.moved_users.extend(take(&mut self.members).into_keys());
     }
 
     /// Gives streams and followers the groups that the rows say, apart from what is closed.
-    pub(super) fn settle(&mut self, closed: Closed) {
+    pub(crate) fn settle(&mut self, closed: Closed) {
         let users = take(&mut self.moved_users);
         let mut followers: Vec<_> = users.iter().flat_map(|user| self.by_user.get(user)).collect();
         if closed != self.closed {
@@ -368,7 +367,7 @@ impl Index {
 /// Questions about rights.
 impl Index {
     /// Returns the groups of a user that are not closed.
-    pub(super) fn groups_of(&self, reach: &Reach) -> BTreeSet<String> {
+    pub(crate) fn groups_of(&self, reach: &Reach) -> BTreeSet<String> {
         let Some(user) = reach.user.as_ref().filter(|_| !self.closed.is_all) else {
             return BTreeSet::new();
         };
@@ -381,7 +380,7 @@ impl Index {
         self.numbers.get(name).map(|number| &self.streams[*number])
     }
 
-    pub(super) fn group_of(&self, stream: &str) -> Option<Arc<str>> {
+    pub(crate) fn group_of(&self, stream: &str) -> Option<Arc<str>> {
         self.stream(stream)?.group.clone()
     }
 
@@ -402,7 +401,7 @@ impl Index {
     }
 
     /// Returns true if a slice may have more than a number of events.
-    pub(super) fn exceeds(&self, reach: &Reach, events: u64) -> bool {
+    pub(crate) fn exceeds(&self, reach: &Reach, events: u64) -> bool {
         let take = |left: u64, number: usize| left.checked_sub(self.streams[number].version);
         self.streams_of(reach, &self.groups_of(reach), Position::START)
             .try_fold(events, take)
@@ -426,7 +425,7 @@ impl Index {
         self.has_groups && reach.streams.is_empty() && is_free && !self.closed.may_lack_row(name)
     }
 
-    pub(super) fn notices(&self) -> Vec<(String, String)> {
+    pub(crate) fn notices(&self) -> Vec<(String, String)> {
         let ambiguous = self.ambiguous.first().map(|first| {
             let (Stream { name, rows, .. }, count) = (&self.streams[*first], self.ambiguous.len());
             let text = format!(

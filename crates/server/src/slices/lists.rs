@@ -7,15 +7,15 @@ use std::collections::{BTreeSet, HashMap};
 pub(super) struct Lists(HashMap<String, BTreeSet<usize>>);
 
 impl Lists {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn get(&self, name: &str) -> impl Iterator<Item = usize> + use<'_> {
+    pub(crate) fn get(&self, name: &str) -> impl Iterator<Item = usize> + use<'_> {
         self.0.get(name).into_iter().flatten().copied()
     }
 
-    pub(super) fn add(&mut self, name: &str, number: usize) {
+    pub(crate) fn add(&mut self, name: &str, number: usize) {
         self.0.entry(name.into()).or_default().insert(number);
     }
 

@@ -20,8 +20,8 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 
-use super::folding::give_back_memory;
-use super::windowed::Windowed;
+use super::bounded_engine::Windowed;
+use super::views_thread::give_back_memory;
 use super::{Archive, Message, Views};
 use crate::log::Record;
 pub(super) use fork::TrialFork;

@@ -10,7 +10,7 @@ use everview_core::{AtTime, Engine, Log, Position, Rng};
 use everview_protocol::wire::Merger;
 
 use super::cache::CacheFolder;
-use super::outline::{self, Outline, StreamBlock};
+use super::event_index::{self, Outline, StreamBlock};
 use super::{MemoryBudget, PastError, PointInTime, ReactionMemory, Spilling};
 use crate::log::{LogError, LogKeys, LogReader};
 
@@ -67,7 +67,7 @@ impl Archive {
             remove_folder(&folder.join(ERASURES));
         }
         let (snapshots, outline) = (cache(SNAPSHOTS), Outline::new(cache(OUTLINE)));
-        outline.folder.retain(&[outline::LABEL], head);
+        outline.folder.retain(&[event_index::LABEL], head);
         let spilling = Spilling { folder: snapshots.path.clone(), bytes: budget.whole() };
         let keeps_all = folder.is_none();
         let reaction_memory = ReactionMemory::new();
@@ -102,7 +102,7 @@ impl Archive {
     pub(super) fn take_over(&mut self, mut other: Self, label: &str) {
         if let Some(aside) = other.folder().map(|folder| folder.join("replaced")) {
             self.snapshots.replace_files(&other.snapshots, label, &aside);
-            self.outline.folder.replace_files(&other.outline.folder, outline::LABEL, &aside);
+            self.outline.folder.replace_files(&other.outline.folder, event_index::LABEL, &aside);
         }
         other.outline.folder = self.outline.folder.clone();
         self.outline = other.outline;
@@ -262,6 +262,6 @@ pub(super) fn remove_folder(folder: &Path) {
     if let Err(error) = fs::remove_dir_all(folder)
         && error.kind() != std::io::ErrorKind::NotFound
     {
-        crate::logging::warn!("cannot remove {}: {error}", folder.display());
+        crate::platform::logging::warn!("cannot remove {}: {error}", folder.display());
     }
 }

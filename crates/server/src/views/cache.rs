@@ -14,7 +14,7 @@ use everview_core::{Digest, ImageWriter, Position};
 
 use crate::feed::cursor_at;
 use crate::log::LogKeys;
-use crate::machine::{create_folder_for_owner, for_owner};
+use crate::platform::os::{create_folder_for_owner, for_owner};
 
 /// The folder, and the log that it belongs to.
 #[derive(Debug, Clone)]
@@ -68,7 +68,10 @@ impl CacheFolder {
             if !labels.iter().any(fits)
                 && let Err(error) = fs::remove_file(entry.path())
             {
-                crate::logging::warn!("cannot remove {}: {error}", entry.path().display());
+                crate::platform::logging::warn!(
+                    "cannot remove {}: {error}",
+                    entry.path().display()
+                );
             }
         }
     }

@@ -10,7 +10,7 @@ use everview_protocol::release::{Comparison, DryRun, Mistake, ReactionChange, ch
 use tokio::sync::oneshot;
 
 use super::Archive;
-use super::second::{Purpose, STEP_EVENTS, SecondEngine, has_more_failures, no_room};
+use super::replay_engine::{Purpose, STEP_EVENTS, SecondEngine, has_more_failures, no_room};
 
 /// The most rows that are compared in a step.
 const STEP_ROWS: usize = 10_000;

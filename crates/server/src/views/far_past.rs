@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use everview_core::{AtTime, Engine, Position, View};
 
-use super::second::{Purpose, SecondEngine, has_more_failures};
+use super::replay_engine::{Purpose, SecondEngine, has_more_failures};
 use super::{Archive, NotInLog, PointInTime, Stopped, snapshot};
 
 /// How long an engine with more of the past stays after it was last needed.

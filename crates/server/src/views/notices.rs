@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::{Concern, Engine, View, Warning};
-use everview_protocol::definitions::slices;
-use everview_protocol::definitions::sources;
+use everview_protocol::definitions::{slices, sources};
 use tokio::sync::watch;
 
 use super::Views;
-use crate::logging;
-use crate::logging::printable;
+use crate::platform::logging;
+use crate::platform::logging::printable;
 use crate::rules::{RulesStatus, VersionAmbiguity};
 use crate::slices::Slices;
 

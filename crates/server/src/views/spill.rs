@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use everview_core::{ColdFile, ColdStorage, Engine};
 
-use crate::machine::{create_folder_for_owner, for_owner};
+use crate::platform::os::{create_folder_for_owner, for_owner};
 
 /// Where engines spill, and how much of their past they keep in memory.
 #[derive(Debug, Clone)]

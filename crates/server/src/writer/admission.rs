@@ -6,11 +6,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::group::Group;
+use super::commit_batch::Group;
 use super::trial::UntriedWrite;
 use super::{Append, Appended, Job, VIEWS_PATIENCE, WriteError, Writer, WriterThread};
 use crate::log::{Draft, EventLog, Record};
-use crate::logging::{self, printable};
+use crate::platform::logging::{self, printable};
 use crate::views::{AdmissionRequest, AdmissionTicket, LimitedWrite};
 
 impl Writer {

@@ -19,12 +19,12 @@ use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Up
 use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
-use super::group::Group;
-use super::rights::{WriteRight, remember_refusal};
+use super::commit_batch::Group;
+use super::permissions::{WriteRight, remember_refusal};
 use super::rows::{NotYet, WriterViews};
 use super::{Dispatch, WriteError, WriterThread, as_line, with_user};
-use crate::clock;
 use crate::log::{EventLog, LogError, LogReader, Record};
+use crate::platform::clock;
 
 /// Why a command has no outcome.
 pub(super) enum Halt {

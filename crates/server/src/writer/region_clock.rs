@@ -3,8 +3,8 @@
 use everview_core::Position;
 use everview_protocol::wire::EventStamp;
 
-use crate::clock;
 use crate::log::{Draft, LogError, LogReader};
+use crate::platform::clock;
 
 /// The hybrid clock of a region. It follows the log, since any node of the region may write.
 pub(super) struct RegionClock {

@@ -12,7 +12,7 @@ use everview_core::command::{FoundRow, LookupError, RowAnswer, RowRange};
 use everview_core::{Definitions, Engine, Key, Stale, Value};
 use everview_protocol::definitions;
 
-use super::group::Group;
+use super::commit_batch::Group;
 use super::upcasters::UpcasterProxies;
 use crate::views::{AdmissionRequest, RangeScans, Views};
 

@@ -6,12 +6,12 @@ use std::time::Instant;
 use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome, RejectionReason};
 
 use super::command::StreamEvent;
-use super::group::Group;
+use super::commit_batch::Group;
 use super::trial::UntriedWrite;
-use super::{CommandJob, Dispatch, WriteError, WriterThread, memo};
+use super::{CommandJob, Dispatch, WriteError, WriterThread, metadata};
 use crate::log::EventLog;
+use crate::platform::{clock, logging};
 use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesStatus, development};
-use crate::{clock, logging};
 
 /// Tells a developer of a command that was not accepted.
 pub(super) fn log_outcome(
@@ -41,7 +41,7 @@ pub(super) fn log_outcome(
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Loads the module of the definitions, as far as that needs no waiting.
     pub(super) fn advance_rules(&mut self) {
-        self.rules.advance(&mut self.bus, |name| memo::read(self.log.as_mut(), name));
+        self.rules.advance(&mut self.bus, |name| metadata::read(self.log.as_mut(), name));
     }
 
     /// Returns an empty group that follows the log.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use everview_core::{NewEvent, Position};
 use everview_protocol::definitions::sources::SourceTable;
 
-use super::group::{Group, Savepoint};
-use super::{Job, VIEWS_PATIENCE, WriteError, Writer, WriterThread, memo};
-use crate::log::memo::memo_key;
+use super::commit_batch::{Group, Savepoint};
+use super::{Job, VIEWS_PATIENCE, WriteError, Writer, WriterThread, metadata};
+use crate::log::metadata::memo_key;
 use crate::log::{EventLog, LogError, LogReader, OWN_SOURCE, Record};
 
 /// An event of a source.
@@ -176,7 +176,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 return Ok(());
             }
             if group.remembered(&memo_key(alias)).is_some()
-                || memo::read(self.log.as_mut(), alias)?.is_some()
+                || metadata::read(self.log.as_mut(), alias)?.is_some()
             {
                 return Ok(());
             }

@@ -14,7 +14,7 @@ use everview_core::Definitions;
 use everview_core::command::CommandBus;
 use everview_protocol::definitions::{self, reactions};
 
-use super::group::{Group, Savepoint};
+use super::commit_batch::{Group, Savepoint};
 use super::{Dispatch, Job, WriteError, WriterThread};
 use crate::log::EventLog;
 use crate::slices::closing::RELATIONS;
@@ -127,7 +127,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         for (index, write) in writes.iter().enumerate().skip(first) {
             let error = refusals.remove(&index).unwrap_or(WriteError::ViewsLate);
             if let (WriteError::ForeignGroup { .. }, Some(dispatch)) = (&error, &write.dispatch) {
-                super::rights::remember_refusal(group, &dispatch.envelope.command);
+                super::permissions::remember_refusal(group, &dispatch.envelope.command);
             }
             errors.insert(write.request, error);
         }

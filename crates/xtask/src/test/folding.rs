@@ -17,7 +17,7 @@ const SOURCES: [&str; 8] = [
     "crates/server/src/slices/closing.rs",
     "crates/server/src/views/cache.rs",
     "crates/server/src/views/log_engine.rs",
-    "crates/server/src/views/outline.rs",
+    "crates/server/src/views/event_index.rs",
     "crates/server/src/views/snapshot.rs",
 ];
 

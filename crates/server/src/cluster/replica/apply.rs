@@ -10,12 +10,11 @@ use everview_protocol::wire::IncidentReport;
 use serde::{Deserialize, Serialize};
 
 use super::{Patience, Replica, of_other_log};
-use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
 use crate::log::{EventLog as _, GroupRows, LogError};
-use crate::logging;
-use crate::metrics::Fact;
-use crate::traces::Spans;
+use crate::platform::metrics::Fact;
+use crate::platform::traces::Spans;
+use crate::platform::{clock, logging};
 
 /// The names of the notes in the copy.
 const MARK: &str = "mark";

@@ -6,7 +6,7 @@
 use super::Replica;
 use crate::cluster::entry::Change;
 use crate::log::{GroupRows, LogError, erased_name};
-use crate::logging;
+use crate::platform::logging;
 
 impl Replica {
     /// Reads the erasures that the copy has seen. They apply to the next secrets that are loaded.

@@ -8,7 +8,7 @@ use everview_core::{Epoch, Position};
 use super::{Patience, Replica};
 use crate::cluster::entry::Change;
 use crate::log::{EventLog as _, LogError, MovedAnswer, MovedEvent, MovedRows};
-use crate::traces::Spans;
+use crate::platform::traces::Spans;
 
 /// How long it may take to find out whether an entry has arrived.
 const PATIENCE: Duration = Duration::from_secs(30);

@@ -13,7 +13,7 @@ use super::connection::Pages;
 use super::{RETRY_PAUSE, Replica};
 use crate::cluster::entry::{Change, Entry, hash};
 use crate::log::{EventLog as _, GroupRows, LogError};
-use crate::logging;
+use crate::platform::logging;
 
 /// The bytes of entries that are written in one transaction, and that are read meanwhile.
 const BATCH_BYTES: u32 = 8 << 20;

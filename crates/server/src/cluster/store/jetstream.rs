@@ -2,8 +2,8 @@
 //!
 //! Entries are read by direct get, since consumers may stall after a server is lost.
 
-mod address;
 mod login;
+mod server_urls;
 mod streams;
 
 use std::sync::atomic::Ordering;
@@ -24,9 +24,9 @@ use super::{
     Examination, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress, unavailable,
 };
 use crate::log::LogError;
-use address::Address;
-pub(super) use address::is_of_nats;
 use login::{Denial, is_lasting};
+use server_urls::Address;
+pub(super) use server_urls::is_of_nats;
 
 /// The error codes of `JetStream` for a missing message, and for another last message.
 const NO_MESSAGE: &[u64] = &[10_037];

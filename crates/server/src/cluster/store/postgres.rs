@@ -2,7 +2,7 @@
 //!
 //! Every write is a single statement, so a frozen node holds no lock.
 
-mod address;
+mod connection_string;
 mod hosts;
 mod login;
 mod pooler;

@@ -5,7 +5,7 @@ use everview_core::NewEvent;
 use super::{EventTarget, ImportError};
 use crate::command_line::progress::counted;
 use crate::log::MovedEvent;
-use crate::reactions::{ImportReceipt, ImportStage, ImportStep};
+use crate::services::reactions::{ImportReceipt, ImportStage, ImportStep};
 
 pub(super) struct Announcer {
     /// True if overdue rows are work.

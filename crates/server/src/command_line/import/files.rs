@@ -13,7 +13,7 @@ use crate::command_line::input::Input;
 use crate::command_line::replay::{FileOptions, ReplayError};
 use crate::command_line::report::Report;
 use crate::log::MovedEvent;
-use crate::transaction::may_end_batch;
+use crate::log::transaction::may_end_batch;
 use crate::writer::{check_unreserved, with_event};
 
 /// The attributes that every event is given. The stamp of a region holds only in that region's log.

@@ -14,12 +14,12 @@ use super::tally::ImportTally;
 use super::target::LogTarget;
 use super::{BATCH_BYTES, EventTarget, ImportError, batches};
 use crate::command_line::progress::counted;
-use crate::log::memo::SEED;
+use crate::log::metadata::SEED;
+use crate::log::transaction::MAX_BATCH_BYTES;
 use crate::log::{
     Arrival, EventLog as _, LogError, MovedAnswer, MovedEvent, Salvage, SourceLog, Tombstones,
     epoch_of_clock,
 };
-use crate::transaction::MAX_BATCH_BYTES;
 
 /// The new position and version of each event that has left its own position.
 type NewPlaces = HashMap<u64, (Position, u64)>;

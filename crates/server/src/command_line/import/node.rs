@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 use tokio_rustls::rustls::ClientConfig;
 
 use super::{EventTarget, ImportError};
-use crate::client::{self, Route};
+use crate::log::transaction::halves;
 use crate::log::{Arrival, MovedEvent};
-use crate::logging::printable;
-use crate::reactions::{ImportReceipt, ImportStep};
-use crate::transaction::halves;
+use crate::platform::http_client::{self, Route};
+use crate::platform::logging::printable;
+use crate::services::reactions::{ImportReceipt, ImportStep};
 
 /// How long a request may take, and for how long one that fails is repeated.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -42,11 +42,11 @@ impl RunningNode {
         own: Option<&[PathBuf]>,
     ) -> Result<Self, ImportError> {
         let name = address.trim_end_matches('/').to_owned();
-        let tls = client::tls(trust, own)?;
+        let tls = http_client::tls(trust, own)?;
         let client = client_for(&name, &tls)?;
         let mut node = Self { tls, client, leader: name.clone(), name, head: 0 };
         let answer =
-            node.client.head(format!("{}/events", node.name)).headers(client::key()).send();
+            node.client.head(format!("{}/events", node.name)).headers(http_client::key()).send();
         let answer = answer.map_err(|error| unreachable(&node.name, &error))?;
         let cursor = header(answer.headers(), "everview-cursor").and_then(|it| it.split_once('.'));
         let head = cursor.and_then(|(_, position)| position.parse().ok());
@@ -64,7 +64,7 @@ impl RunningNode {
 
     fn has_reactions(&self) -> Result<bool, ImportError> {
         let client = client_for(&self.name, &self.tls)?;
-        let request = client.get(format!("{}/status", self.name)).headers(client::key());
+        let request = client.get(format!("{}/status", self.name)).headers(http_client::key());
         let body =
             request.send().and_then(Response::bytes).map_err(|it| unreachable(&self.name, &it))?;
         let status: Value = serde_json::from_slice(&body).unwrap_or_default();
@@ -89,7 +89,7 @@ impl RunningNode {
     fn post(&mut self, route: &str, lines: &str) -> Result<(u16, Value), ImportError> {
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let key = client::key();
+            let key = http_client::key();
             let has_key = !key.is_empty();
             let request = self
                 .client
@@ -167,14 +167,14 @@ impl EventTarget for RunningNode {
 }
 
 fn client_for(node: &str, tls: &ClientConfig) -> Result<Client, ImportError> {
-    let builder = client::builder(tls.clone(), Route::to(node));
-    client::blocking(builder, Some(PATIENCE)).map_err(|error| unreachable(node, &error))
+    let builder = http_client::builder(tls.clone(), Route::to(node));
+    http_client::blocking(builder, Some(PATIENCE)).map_err(|error| unreachable(node, &error))
 }
 
 fn unreachable(node: &str, error: &reqwest::Error) -> ImportError {
     let problem = format!(
         "did not answer: {}. Name the running node with --node, and its certificate with --trust",
-        client::reason(error)
+        http_client::reason(error)
     );
     ImportError::Node { node: node.to_owned(), problem }
 }

@@ -7,8 +7,8 @@ use super::{EventTarget, ImportError};
 use crate::command_line::progress::{Bar, counted};
 use crate::command_line::replay::ReplayOutcome;
 use crate::log::{Arrival, MovedEvent};
-use crate::logging::{eprint_line, printable};
-use crate::reactions::ImportStage;
+use crate::platform::logging::{eprint_line, printable};
+use crate::services::reactions::ImportStage;
 
 /// How many refused events are listed one by one.
 const MAX_LISTED: u64 = 20;

@@ -8,16 +8,16 @@ use everview_core::{Epoch, Position};
 use everview_protocol::definitions::sources;
 
 use super::{EventTarget, ImportError};
-use crate::clock;
 use crate::cluster::check_not_in_cluster;
 use crate::command_line::store::OpenStore;
-use crate::log::memo::{IMPORTS, JOURNAL, memo_key};
+use crate::log::metadata::{IMPORTS, JOURNAL, memo_key};
+use crate::log::transaction::halves;
 use crate::log::{
     Arrival, EventLog as _, LogError, LogKeys, MovedAnswer, MovedEvent, MovedRows, SourceLog,
     SqliteLog, StoredDefinitions, Tombstones, new_term,
 };
-use crate::reactions::{ImportReceipt, ImportRecord, ImportStep};
-use crate::transaction::halves;
+use crate::platform::clock;
+use crate::services::reactions::{ImportReceipt, ImportRecord, ImportStep};
 use crate::writer::{WriteError, table_of};
 
 pub(super) enum LogTarget {

@@ -6,7 +6,7 @@ use tokio::runtime::{Builder, Runtime};
 #[cfg(unix)]
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::machine::stop_signal;
+use crate::platform::os::stop_signal;
 
 pub(super) struct Signals {
     #[cfg(unix)]

@@ -11,21 +11,21 @@ use std::path::{Path, PathBuf};
 use everview_cluster::History;
 use everview_core::Position;
 
-use super::answer::{self, StoredAnswer};
 use super::definitions::StoredDefinitions;
+use super::encryption::LogKeys;
 use super::event::{self, StoredEvent};
 use super::file;
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
 use super::indexer::{Indexer, LONGEST_PERIOD};
-use super::keys::LogKeys;
 use super::locations::Locations;
-use super::moment::{self, Memos, Moment, Rewind};
+use super::point_in_time::{self, Memos, Moment, Rewind};
 use super::reader::{PAGE, SqliteReader};
+use super::receipts::{self, StoredAnswer};
 use super::terms::{self, End};
 use super::tombstones::Tombstones;
 use crate::log::{LogError, epoch_of_clock, new_term};
-use crate::machine::{create_folder_for_owner, for_owner, naming};
+use crate::platform::os::{create_folder_for_owner, for_owner, naming};
 
 /// Options for [`SqliteLog::restore`](super::SqliteLog::restore).
 #[derive(Debug, Clone, Default)]
@@ -95,7 +95,7 @@ impl Contents {
         match read {
             Ok(Some(later)) => self.tombstones.get_or_insert_default().extend(later),
             Ok(None) => {}
-            Err(error) => crate::logging::warn!(
+            Err(error) => crate::platform::logging::warn!(
                 "only the latest secrets have the erasures since the backup, since the old log cannot be read: {error}"
             ),
         }
@@ -161,7 +161,7 @@ pub(crate) fn restore(
     let moment = moment.filter(|moment| moment.position <= from.shared.head());
     let mut contents = Contents::at(moment, &from, own_keys)?;
     if known_seal.is_some() && contents.tombstones.is_none() && contents.head < from.shared.head() {
-        crate::logging::warn!(
+        crate::platform::logging::warn!(
             "the later erasures of this backup can be read only with --log-keys. Restore it with them, \
              or start the node with the latest secrets: older ones would show erased subjects"
         );
@@ -191,7 +191,7 @@ pub(crate) fn restore(
         Some(definitions) => definitions.install(folder)?,
         None if known_seal.is_none() || own_keys.is_some() => {
             let restored = file::open_to_read(&new_file)?;
-            moment::drop_foreign_module(Memos { log: &restored, keys }, folder)?;
+            point_in_time::drop_foreign_module(Memos { log: &restored, keys }, folder)?;
         }
         None => {}
     }
@@ -276,7 +276,7 @@ fn copy(
         }
         Ok(())
     };
-    answer::for_each(&from.connection, head, insert)?;
+    receipts::for_each(&from.connection, head, insert)?;
     contents.rewind.needed.iter().try_for_each(insert)?;
     if seal.is_some() {
         if contents.tombstones.is_some() {

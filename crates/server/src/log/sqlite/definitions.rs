@@ -7,11 +7,11 @@ use std::{fs, io};
 use everview_core::text_of;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
+use super::encryption::LogKeys;
 use super::file;
 use super::fingerprint::{Fingerprint, Kind};
-use super::keys::LogKeys;
 use crate::log::LogError;
-use crate::machine::{replace_for_owner, write_for_owner};
+use crate::platform::os::{replace_for_owner, write_for_owner};
 
 /// The files in the data folder with chosen and with proposed definitions.
 pub(crate) const CHOSEN: &str = "views.toml";

@@ -14,7 +14,7 @@ use super::owner::Ownership;
 use super::tombstones::Tombstones;
 use super::{LogKeys, SqliteLog, StreamEnd, event, salvage};
 use crate::log::{ERASED_STREAM, Erasure, LogError};
-use crate::logging;
+use crate::platform::logging;
 
 /// The state of an open log's erasures, besides their slots.
 #[derive(Debug, Default)]

@@ -4,10 +4,10 @@ use everview_core::{Epoch, Position};
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, Row, Rows, Statement};
 
+use super::encryption::{LogKeys, Sealed};
 use super::fingerprint::{Fingerprint, Kind};
 use super::index::IndexEntry;
 use super::insert::{insert_rows, statements};
-use super::keys::{LogKeys, Sealed};
 use super::terms::End;
 use crate::log::{LogError, PAGE_BYTES, Record, UNDECRYPTABLE};
 

@@ -12,7 +12,7 @@ use super::checkpointer::MOST_PAGES;
 use super::fingerprint::Fingerprint;
 use super::watermark;
 use crate::log::LogError;
-use crate::machine::{FileLock, create_folder_for_owner, for_owner, naming, write_for_owner};
+use crate::platform::os::{FileLock, create_folder_for_owner, for_owner, naming, write_for_owner};
 
 /// The folder of the log in the data folder, and the name of its file.
 pub(super) const FOLDER: &str = "log";

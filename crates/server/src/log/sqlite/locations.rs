@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf, absolute};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::keys::LogKeys;
+use super::encryption::LogKeys;
 use crate::log::SECRETS;
 
 /// The absolute paths of a log's file, of its keys and of its secrets.

@@ -8,9 +8,9 @@ use everview_core::Position;
 use rusqlite::Connection;
 
 use super::StreamEnd;
+use super::bloom::Filter;
 use super::event::StoredEvent;
 use super::file::open_to_read;
-use super::filter::Filter;
 use super::fingerprint::Fingerprint;
 use super::index::{Column, IndexEntry, RecentEntries};
 use crate::log::LogError;

@@ -14,7 +14,7 @@ use rusqlite::{Connection, OptionalExtension as _};
 use super::file;
 use super::locations::Locations;
 use crate::log::LogError;
-use crate::machine::{FileLock, for_owner};
+use crate::platform::os::{FileLock, for_owner};
 
 /// The right to destroy the secrets of a log.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ impl Ownership {
         let path = format!("{}.owner-{}", own.secrets, slot.unwrap_or_default());
         // Secrets on a read-only volume must not keep a node from starting.
         let warn = |error: &io::Error| {
-            crate::logging::warn!(
+            crate::platform::logging::warn!(
                 "{path} cannot be locked, so a running copy of this log is not noticed, and may \
                  destroy its secrets: {error}. Let the node create and lock that file"
             );
@@ -57,7 +57,7 @@ impl Ownership {
         let noting = if noted.as_ref() == Some(own) { Ok(()) } else { own.write(log) };
         // A full disk must keep neither a start nor an erasure from happening.
         if let Err(error) = naming.map_err(LogError::from).and(noting.map_err(LogError::from)) {
-            crate::logging::warn!("the owner of {} is not noted: {error}", own.secrets);
+            crate::platform::logging::warn!("the owner of {} is not noted: {error}", own.secrets);
         }
         Ok(Self { _lock: lock })
     }

@@ -8,12 +8,12 @@ use everview_cluster::History;
 use everview_core::Position;
 use rusqlite::Connection;
 
+use super::encryption::LogKeys;
 use super::event::{self, StoredEvent, stream_of};
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
-use super::keys::LogKeys;
 use super::tombstones::Tombstones;
-use super::{answer, backup, copy, file, index, start, terms};
+use super::{backup, copy, file, index, receipts, recovery, terms};
 use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
 
 /// How many events are read at a time from a whole log.
@@ -107,7 +107,7 @@ impl SqliteReader {
         let connection = file::open_to_read(file)?;
         let (_, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, None);
-        start::read_latest((file, &connection), &shared)?;
+        recovery::read_latest((file, &connection), &shared)?;
         Ok(Self { connection, shared: Arc::new(shared) })
     }
 
@@ -149,7 +149,7 @@ impl SqliteReader {
         }
         terms::verify(connection)?;
         copy::check_notes(connection)?;
-        answer::for_each(connection, head, |_| Ok(()))?;
+        receipts::for_each(connection, head, |_| Ok(()))?;
         Tombstones::read(connection)?;
         let found: String = connection.pragma_query_value(None, "quick_check", |row| row.get(0))?;
         if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: found }) }

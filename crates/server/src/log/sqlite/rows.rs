@@ -7,12 +7,12 @@ use everview_core::{EventParser, NewEvent, Position};
 use rusqlite::{Connection, TransactionBehavior};
 use serde::{Deserialize, Serialize};
 
-use super::answer::{AnswerRow, StoredAnswer};
+use super::encryption::{LogKeys, Sealed};
 use super::event::{self, StoredEvent};
 use super::fingerprint::Fingerprint;
 use super::index::Column;
 use super::indexer::Step;
-use super::keys::{LogKeys, Sealed};
+use super::receipts::{AnswerRow, StoredAnswer};
 use super::{End, SqliteLog, StreamEnd, terms};
 use crate::log::{Draft, LogError, Record, Remembered};
 
@@ -149,7 +149,7 @@ impl SqliteLog {
         if let Some(connection) = &self.connection {
             self.checkpointer.after_commit(connection);
             if let Some(events) = self.wear.check(connection, end.position) {
-                crate::logging::warn!(
+                crate::platform::logging::warn!(
                     events,
                     "the latest log key is worn: add one with `everview log-key`"
                 );

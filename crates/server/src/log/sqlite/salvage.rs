@@ -3,11 +3,11 @@
 use everview_core::Position;
 use rusqlite::Connection;
 
-use super::answer::StoredAnswer;
+use super::encryption::LogKeys;
 use super::event::{self, StoredEvent};
 use super::fingerprint::Fingerprint;
-use super::keys::LogKeys;
 use super::reader::PAGE;
+use super::receipts::StoredAnswer;
 use super::terms;
 use crate::log::LogError;
 

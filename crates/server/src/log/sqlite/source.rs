@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use everview_cluster::History;
 use everview_core::{EventParser, Position};
 
-use super::answer::{self, StoredAnswer};
 use super::definitions::StoredDefinitions;
+use super::encryption::LogKeys;
 use super::event::{self, StoredEvent};
-use super::keys::LogKeys;
-use super::moment::{Memos, Moment, Rewind};
-use super::moved::{MovedAnswer, MovedEvent, MovedFrom};
+use super::import::{MovedAnswer, MovedEvent, MovedFrom};
+use super::point_in_time::{Memos, Moment, Rewind};
 use super::reader::{PAGE, SqliteReader};
+use super::receipts::{self, StoredAnswer};
 use super::salvage::{self, Salvaged, unless_damaged};
 use super::terms::{self, End};
 use super::{Locations, SqliteLog, Tombstones, file};
@@ -272,7 +272,7 @@ impl SourceLog {
             Ok(())
         })?;
         let Some(keys) = &self.keys else { return Ok(()) };
-        answer::for_each(&self.reader.connection, self.head, |it| it.text(Some(keys)).map(drop))
+        receipts::for_each(&self.reader.connection, self.head, |it| it.text(Some(keys)).map(drop))
     }
 
     /// Copies the log to a new file.

@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{Connection, params};
 
+use super::encryption::LogKeys;
 use super::fingerprint::{Fingerprint, Kind};
-use super::keys::LogKeys;
 use super::reader::Shared;
 use super::{erased, salvage};
 use crate::log::LogError;

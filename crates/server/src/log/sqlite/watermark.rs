@@ -16,9 +16,9 @@ use serde::{Deserialize, Serialize};
 
 use super::fingerprint::Fingerprint;
 use super::terms::{self, End};
-use super::{file, torn};
+use super::{file, torn_write};
 use crate::log::LogError;
-use crate::machine::for_owner;
+use crate::platform::os::for_owner;
 
 /// The name of the file. It is outside of the log's folder, which may be lost as a whole.
 const NAME: &str = "watermark";
@@ -79,7 +79,7 @@ impl Watermark {
         if let Err(error) = &written
             && !self.has_failed
         {
-            crate::logging::warn!("{} cannot be written: {error}", self.path.display());
+            crate::platform::logging::warn!("{} cannot be written: {error}", self.path.display());
         }
         self.has_failed = written.is_err();
     }
@@ -139,7 +139,7 @@ pub(super) fn check(folder: &Path) -> Result<Option<Reached>, LogError> {
     let reached = read(&folder.join(NAME))?;
     let file = folder.join(file::FOLDER).join(file::NAME);
     if !file.try_exists()? {
-        let was_used = reached.is_some() || torn::wal_of(&file).exists();
+        let was_used = reached.is_some() || torn_write::wal_of(&file).exists();
         return if was_used { Err(gone(folder, reached, "no file")) } else { Ok(None) };
     }
     if file::is_empty(&file) {
@@ -148,7 +148,7 @@ pub(super) fn check(folder: &Path) -> Result<Option<Reached>, LogError> {
     let Some(reached) = reached else {
         // Earlier releases kept no watermark, and left their write-ahead log also at a clean stop.
         let loss = "its write-ahead log is damaged before the last finished write";
-        return if torn::is_damaged(&file)? { Err(shorter(folder, loss)) } else { Ok(None) };
+        return if torn_write::is_damaged(&file)? { Err(shorter(folder, loss)) } else { Ok(None) };
     };
     let connection = match file::open_to_read(&file) {
         Err(LogError::Foreign { .. }) => return Err(gone(folder, Some(reached), "other content")),

@@ -23,16 +23,16 @@ pub(crate) enum GainedRight {
 }
 
 /// The rights after an erasure, as changes of the relations.
-pub(in crate::slices) struct RightsAfter<'a> {
-    pub(in crate::slices) streams: Vec<&'a Delta>,
-    pub(in crate::slices) members: Vec<&'a Delta>,
-    pub(in crate::slices) readers: Vec<&'a Delta>,
-    pub(in crate::slices) closed: &'a Closed,
+pub(crate) struct RightsAfter<'a> {
+    pub(crate) streams: Vec<&'a Delta>,
+    pub(crate) members: Vec<&'a Delta>,
+    pub(crate) readers: Vec<&'a Delta>,
+    pub(crate) closed: &'a Closed,
 }
 
 impl Index {
     /// Takes an erased stream from the followers that have it. [`Index::settle`] must follow.
-    pub(in crate::slices) fn erase(&mut self, name: &str) {
+    pub(crate) fn erase(&mut self, name: &str) {
         self.patterns.restart_scan();
         let Some(&number) = self.numbers.get(name) else { return };
         let stream = &mut self.streams[number];
@@ -47,7 +47,7 @@ impl Index {
 
     /// Returns a right that is new, or that is closed now and open afterwards. A new one counts also
     /// while it is closed, since it would show when the data is mended.
-    pub(in crate::slices) fn gained_right(
+    pub(crate) fn gained_right(
         &self,
         after: &RightsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,

@@ -48,7 +48,7 @@ pub(crate) struct PatternLease(Vec<watch::Receiver<LoadResult>>);
 
 impl PatternLease {
     /// Waits until the index has all streams of the patterns.
-    pub(in crate::slices) async fn loaded(mut self) -> Result<Self, PatternError> {
+    pub(crate) async fn loaded(mut self) -> Result<Self, PatternError> {
         for pattern in &mut self.0 {
             let result = pattern.wait_for(Option::is_some).await.ok().and_then(|it| it.clone());
             result.unwrap_or(Err(PatternError::NotReady))?;
@@ -123,32 +123,32 @@ impl Patterns {
 /// Loading.
 impl Index {
     /// Begins to load those of some patterns that the index lacks.
-    pub(in crate::slices) fn lease(&mut self, patterns: &[String]) -> PatternLease {
+    pub(crate) fn lease(&mut self, patterns: &[String]) -> PatternLease {
         PatternLease(patterns.iter().map(|text| self.patterns.subscribe(text)).collect())
     }
 
     /// Returns a lease only if all patterns are loaded.
-    pub(in crate::slices) fn lease_loaded(&mut self, patterns: &[String]) -> Option<PatternLease> {
+    pub(crate) fn lease_loaded(&mut self, patterns: &[String]) -> Option<PatternLease> {
         let is_loaded =
             |text| self.patterns.all.get(text).is_some_and(|it| it.result.borrow().is_some());
         patterns.iter().all(is_loaded).then(|| self.lease(patterns))
     }
 
-    pub(in crate::slices) fn has_patterns(&self) -> bool {
+    pub(crate) fn has_patterns(&self) -> bool {
         !self.patterns.all.is_empty()
     }
 
-    pub(in crate::slices) fn is_loading(&self) -> bool {
+    pub(crate) fn is_loading(&self) -> bool {
         !self.patterns.waiting.is_empty() || !self.patterns.scanned.is_empty()
     }
 
     /// Returns the waiting patterns without `*`. [`Index::load_name`] must follow for each.
-    pub(in crate::slices) fn waiting_names(&self) -> Vec<Arc<str>> {
+    pub(crate) fn waiting_names(&self) -> Vec<Arc<str>> {
         let names = self.patterns.waiting.iter().filter(|text| !text.ends_with('*'));
         names.map(|name| name.as_str().into()).collect()
     }
 
-    pub(in crate::slices) fn load_name(&mut self, name: &str, version: u64, last: Position) {
+    pub(crate) fn load_name(&mut self, name: &str, version: u64, last: Position) {
         if 0 < version {
             self.set_version(name, version, last);
         }
@@ -157,7 +157,7 @@ impl Index {
 
     /// Returns the block of the outline that is needed next. If no scan is under way, one begins for
     /// the waiting patterns with `*`.
-    pub(in crate::slices) fn next_block(&mut self) -> Option<usize> {
+    pub(crate) fn next_block(&mut self) -> Option<usize> {
         if self.patterns.scanned.is_empty() {
             let waiting = take(&mut self.patterns.waiting).into_iter();
             (self.patterns.scanned, self.patterns.waiting) =
@@ -172,7 +172,7 @@ impl Index {
     }
 
     /// Counts the events that streams have in that block, which ends at `last`.
-    pub(in crate::slices) fn scan_block(&mut self, streams: &[(String, u64)], last: Position) {
+    pub(crate) fn scan_block(&mut self, streams: &[(String, u64)], last: Position) {
         for (name, events) in streams {
             if self.patterns.has_match(name)
                 && let Some(stream) = self.stream_without_version(name)
@@ -185,7 +185,7 @@ impl Index {
     }
 
     /// Ends the scan after its last block.
-    pub(in crate::slices) fn finish_scan(&mut self) {
+    pub(crate) fn finish_scan(&mut self) {
         for number in self.scanned_streams() {
             self.streams[number].lacks_version = false;
         }
@@ -201,7 +201,7 @@ impl Index {
     }
 
     /// Refuses all patterns that are not loaded yet.
-    pub(in crate::slices) fn cancel_loading(&mut self, error: &PatternError) {
+    pub(crate) fn cancel_loading(&mut self, error: &PatternError) {
         self.patterns.restart_scan();
         for text in take(&mut self.patterns.waiting) {
             self.unload(&text, error.clone());
@@ -212,7 +212,7 @@ impl Index {
 /// Unloading.
 impl Index {
     /// Unloads the patterns that have had no lease for a while.
-    pub(in crate::slices) fn unload_unused(&mut self, now: Instant) {
+    pub(crate) fn unload_unused(&mut self, now: Instant) {
         let mut expired = Vec::new();
         for (text, pattern) in &mut self.patterns.all {
             let since = pattern.unused_since.unwrap_or(now);
@@ -228,7 +228,7 @@ impl Index {
 
     /// Unloads patterns until their streams fit into so many bytes: those without a lease first, and
     /// then the largest. Returns the number of those that had a lease.
-    pub(in crate::slices) fn limit_patterns(&mut self, free_bytes: u64) -> usize {
+    pub(crate) fn limit_patterns(&mut self, free_bytes: u64) -> usize {
         if self.pattern_bytes <= free_bytes {
             return 0;
         }

@@ -42,7 +42,7 @@ impl Index {
     }
 
     /// Adds or removes a row that lets a group read a stream. [`Index::settle`] must follow.
-    pub(in crate::slices) fn count_reader(&mut self, name: &str, group: &str, is_added: bool) {
+    pub(crate) fn count_reader(&mut self, name: &str, group: &str, is_added: bool) {
         let Some(number) = self.enter_with_row(name) else { return };
         let rows = self.reader_rows.entry(number).or_default();
         self.reader_pairs -= rows.len();
@@ -55,7 +55,7 @@ impl Index {
     }
 
     /// Removes the rows of readers with some groups. [`Index::settle`] must follow.
-    pub(in crate::slices) fn clear_readers(&mut self, is_gone: fn(&str) -> bool) {
+    pub(crate) fn clear_readers(&mut self, is_gone: fn(&str) -> bool) {
         self.unsettled_readers.extend(self.reader_rows.keys());
         self.reader_rows.retain(|_, rows| {
             rows.retain(|(group, _)| !is_gone(group));

@@ -20,13 +20,13 @@ fn listed<'a>(groups: impl ExactSizeIterator<Item = &'a Arc<str>>) -> String {
 
 impl Index {
     /// Returns the number of streams with events in a slice.
-    pub(in crate::slices) fn count_streams(&self, reach: &Reach) -> u64 {
+    pub(crate) fn count_streams(&self, reach: &Reach) -> u64 {
         let groups = self.groups_of(reach);
         let streams = self.streams_of(reach, &groups, Position::START);
         streams.filter(|it| 0 < self.streams[*it].version).collect::<BTreeSet<_>>().len() as u64
     }
 
-    pub(in crate::slices) fn reasons(&self, reach: &Reach, name: &str) -> Vec<String> {
+    pub(crate) fn reasons(&self, reach: &Reach, name: &str) -> Vec<String> {
         if is_reserved(name) {
             return vec!["The node's own streams are in no slice.".into()];
         }

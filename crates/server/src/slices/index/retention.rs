@@ -61,13 +61,13 @@ impl Index {
     }
 
     /// Returns true if [`Index::set_version`] may have an effect.
-    pub(in crate::slices) fn wants_versions(&self) -> bool {
+    pub(crate) fn wants_versions(&self) -> bool {
         !self.entering.is_empty() || self.has_patterns()
     }
 
     /// Gives a stream its version at the position of the index, if it needs one and has none yet.
     /// `last` is the position of its last event, or a later one.
-    pub(in crate::slices) fn set_version(&mut self, name: &str, version: u64, last: Position) {
+    pub(crate) fn set_version(&mut self, name: &str, version: u64, last: Position) {
         let Some(stream) = self.stream_without_version(name) else { return };
         stream.version = version;
         stream.last = last;
@@ -85,7 +85,7 @@ impl Index {
     }
 
     /// Returns the streams that have got rows and still lack their versions.
-    pub(in crate::slices) fn take_entering(&mut self) -> Vec<Arc<str>> {
+    pub(crate) fn take_entering(&mut self) -> Vec<Arc<str>> {
         let streams = take(&mut self.entering).into_iter().map(|number| &self.streams[number]);
         streams.filter(|it| it.lacks_version).map(|it| Arc::clone(&it.name)).collect()
     }

@@ -11,8 +11,8 @@ use crate::feed::uniform;
 use crate::log::{LogReader, Record};
 use crate::slices::ENTRY_BYTES;
 use crate::slices::closing::RELATIONS;
+use crate::views::bounded_engine::Windowed;
 use crate::views::usage::ViewsUsage;
-use crate::views::windowed::Windowed;
 use crate::views::{LogEngine, WORK_BYTES};
 
 /// The most events that a fork lives for, and the most [weight](WriteEffect::weight) of those.

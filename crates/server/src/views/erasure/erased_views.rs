@@ -10,8 +10,8 @@ use super::effects::{ErasureEffect, effects};
 use crate::log::{LogError, LogReader, Record, erased_json};
 use crate::slices::closing::{Closed, has_rights};
 use crate::views::Archive;
-use crate::views::second::{CATCHING_UP, has_more_failures, no_room};
-use crate::views::windowed::Windowed;
+use crate::views::bounded_engine::Windowed;
+use crate::views::replay_engine::{CATCHING_UP, has_more_failures, no_room};
 
 /// The most events that a step folds, and the most rows that it compares. Each request waits for one step.
 pub(in crate::views) const STEP_EVENTS: usize = 512;

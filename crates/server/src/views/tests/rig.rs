@@ -18,7 +18,7 @@ use crate::feed::Commit;
 use crate::log::{
     Draft, EventLog as _, LogError, LogKeys, LogReader, MemoryLog, Record, erased_json,
 };
-use crate::traces::Spans;
+use crate::platform::traces::Spans;
 use crate::views::{Archive, ErasurePlan, LogEngine, MemoryBudget, Preparation, Views};
 
 pub(super) const VIEWS: &str = r#"

@@ -8,7 +8,7 @@ use everview_core::{Definitions, Engine, NewEvent, Position, Trial};
 use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
 use super::BrokenView;
-use crate::logging;
+use crate::platform::logging;
 use crate::slices::Slice;
 use crate::slices::closing::{StaleRight, pair_of};
 use crate::writer::{Dispatch, WriteError};

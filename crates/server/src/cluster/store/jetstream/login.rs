@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::rustls::ClientConfig;
 
-use super::address::Address;
+use super::server_urls::Address;
 use crate::cluster::store::{
     CONNECT_TIMEOUT, Encryption, StoreAddress, TLS_OPTIONS, not_connected, reason,
 };

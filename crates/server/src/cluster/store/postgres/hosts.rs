@@ -17,7 +17,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::AsyncMessage;
 
-use super::address::Parameters;
+use super::connection_string::Parameters;
 use super::login::HostLogin;
 use super::tables::Schema;
 use super::{Postgres, pooler};

@@ -11,11 +11,11 @@ use tokio_postgres::{Client, Config, Connection, Error, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls::ClientConfig;
 
-use super::address::{Host, Parameters, unsuitable};
+use super::connection_string::{Host, Parameters, unsuitable};
 use crate::cluster::SharedLog;
 use crate::cluster::store::{CONNECT_TIMEOUT, Encryption, StoreAddress, not_connected, reason};
 use crate::log::LogError;
-use crate::tls::Check;
+use crate::platform::tls::Check;
 
 const MODES: [&str; 6] = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"];
 

@@ -9,7 +9,7 @@ use futures_util::future::{join, select_ok, try_join_all};
 use tokio::time::{Instant, timeout};
 use tokio_postgres::Client;
 
-use super::address::unsuitable;
+use super::connection_string::unsuitable;
 use super::login::HostLogin;
 use crate::cluster::store::unavailable;
 use crate::log::LogError;

@@ -5,7 +5,7 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{FromSql, Type};
 use tokio_postgres::{Client, Row};
 
-use super::address::unsuitable;
+use super::connection_string::unsuitable;
 use crate::cluster::store::unavailable;
 use crate::log::LogError;
 

@@ -8,7 +8,7 @@ use rusqlite::Connection;
 use tempfile::TempDir;
 
 use super::{append, filled, open};
-use crate::log::sqlite::{RestoreOptions, SqliteLog, answer};
+use crate::log::sqlite::{RestoreOptions, SqliteLog, receipts};
 use crate::log::{EventLog as _, LogError, Remembered};
 
 const FILE: &str = "log/log.sqlite";
@@ -125,7 +125,7 @@ fn a_damaged_key_hides_no_answer() {
 
         for Remembered { key, .. } in &answers {
             assert!(matches!(
-                answer::find(&damaged, key, None),
+                receipts::find(&damaged, key, None),
                 Ok(Some(_)) | Err(LogError::Corrupt { .. })
             ));
         }

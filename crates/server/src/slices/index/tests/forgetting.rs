@@ -15,9 +15,8 @@ use super::whole::WholeIndex;
 use super::{GROUPS, USERS, pick, reach};
 use crate::log::{Draft, EventLog as _, LogReader as _, MemoryLog};
 use crate::slices::closing::Closed;
-use crate::slices::{
-    ALL_USERS, Following, Held, PatternLease, Reach, Relations, SliceChange, Slices,
-};
+use crate::slices::{ALL_USERS, Following, Held, PatternLease, Reach, SliceChange, Slices};
+use crate::views::slice_relations::Relations;
 use crate::views::{Archive, LogEngine, MemoryBudget};
 
 /// An event gives or takes a right, which may be that of another stream than its own.

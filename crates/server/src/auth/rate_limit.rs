@@ -1,0 +1,104 @@
+//! Limits how many requests an identity sends, with a token bucket each.
+
+#[cfg(feature = "redis")]
+mod redis_buckets;
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
+
+use super::permission::Permission;
+#[cfg(feature = "redis")]
+pub(super) use redis_buckets::SharedBuckets;
+
+/// After a pause, an identity may send the requests of this many seconds at once.
+const BURST_SECONDS: f64 = 10.0;
+
+/// The most buckets. Beyond that, full ones are dropped, which changes nothing for their owners.
+const MAX_BUCKETS: usize = 10_000;
+
+/// The buckets of all identities.
+#[derive(Debug, Default)]
+pub(super) struct Buckets(Mutex<BTreeMap<(String, Permission), Bucket>>);
+
+/// The requests that are left at a moment.
+#[derive(Debug, Clone, Copy)]
+struct Bucket {
+    left: f64,
+    at: Instant,
+}
+
+/// The state of a bucket after a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Taken {
+    pub(crate) is_allowed: bool,
+    /// The requests in a second.
+    pub(crate) rate: u32,
+    /// The requests that are left now.
+    pub(crate) left: u64,
+    /// The seconds until there is another one, if none is left.
+    pub(crate) wait: u64,
+}
+
+impl Buckets {
+    pub(super) fn take(&self, key: (String, Permission), rate: u32) -> Taken {
+        self.take_at(Instant::now(), key, rate)
+    }
+
+    fn take_at(&self, now: Instant, key: (String, Permission), rate: u32) -> Taken {
+        let (speed, size) = (f64::from(rate), f64::from(rate) * BURST_SECONDS);
+        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if buckets.len() >= MAX_BUCKETS {
+            buckets.retain(|_, bucket| bucket.left_at(now, speed, size) < size);
+        }
+        let bucket = buckets.entry(key).or_insert(Bucket { left: size, at: now });
+        bucket.left = bucket.left_at(now, speed, size);
+        bucket.at = now;
+        let is_allowed = 1.0 <= bucket.left;
+        if is_allowed {
+            bucket.left -= 1.0;
+        }
+        let missing = (1.0 - bucket.left).max(0.0);
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "both are small and not negative"
+        )]
+        let (left, wait) = (bucket.left as u64, (missing / speed).ceil() as u64);
+        Taken { is_allowed, rate, left, wait }
+    }
+}
+
+impl Bucket {
+    fn left_at(&self, now: Instant, speed: f64, size: f64) -> f64 {
+        let passed = now.saturating_duration_since(self.at).as_secs_f64();
+        (self.left + passed * speed).min(size)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn a_bucket_gives_its_rate_and_a_burst_after_a_pause() {
+        let (buckets, start) = (Buckets::default(), Instant::now());
+        let take = |seconds: u64, name: &str| {
+            let now = start + Duration::from_secs(seconds);
+            buckets.take_at(now, (name.into(), Permission::Read), 2)
+        };
+        for left in (0..20).rev() {
+            assert_eq!(
+                take(0, "a"),
+                Taken { is_allowed: true, rate: 2, left, wait: u64::from(left == 0) }
+            );
+        }
+        assert!(!take(0, "a").is_allowed);
+        assert!(take(0, "b").is_allowed, "others have their own");
+        assert_eq!(take(1, "a").left, 1);
+        assert!(take(1, "a").is_allowed && !take(1, "a").is_allowed);
+        assert_eq!(take(1_000, "a").left, 19);
+    }
+}

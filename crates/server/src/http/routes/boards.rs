@@ -1,0 +1,213 @@
+//! The routes of the dashboard's boards.
+//!
+//! Each save is a numbered memo with all boards. The log takes each number once, so of two saves
+//! from one version only the first counts, on whichever node it is made.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::Json;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use bytes::Bytes;
+use everview_core::{Engine, Position};
+use everview_protocol::board::{
+    BoardAnswer, BoardSpec, Question, SavedSpecs, TileAnswer, TileQuestion, TileReader,
+};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+use utoipa::IntoParams;
+
+use crate::http::middleware::authorization::Caller;
+use crate::http::{Problem, to_its_end};
+use crate::log::LogError;
+use crate::log::metadata::BOARDS;
+use crate::node::Node;
+use crate::platform::clock;
+use crate::reads;
+use crate::views::{PastEngine, PointInTime};
+use crate::writer::Writer;
+
+/// The most bytes of all boards, and of a question. Every save stays in the log.
+const MOST_BYTES: usize = 128 << 10;
+
+/// The most saves within a minute.
+const SAVES_A_MINUTE: u64 = 60;
+
+/// The time for which the views work on an answer before they do other work.
+const TURN: Duration = Duration::from_millis(20);
+
+/// The time after which an answer is sent as it is.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Returns the text of a version, if it was saved.
+async fn text_of(writer: &Writer, version: u64) -> Result<Option<String>, Problem> {
+    Ok(writer.memos(vec![BOARDS.name(version)]).await?.pop().flatten())
+}
+
+async fn saved(writer: &Writer, version: u64) -> Result<SavedSpecs, Problem> {
+    let Some(text) = text_of(writer, version).await? else { return Ok(SavedSpecs::default()) };
+    serde_json::from_str(&text).map_err(|error| {
+        let detail = format!("the memo `{}` cannot be read: {error}", BOARDS.name(version));
+        LogError::Corrupt { detail }.into()
+    })
+}
+
+fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
+    if MOST_BYTES < body.len() {
+        let detail = format!("expected at most {MOST_BYTES} bytes, found {}", body.len());
+        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "boards-too-large", detail));
+    }
+    serde_json::from_slice(body)
+        .map_err(|error| Problem::bad_request("boards-invalid", error.to_string()))
+}
+
+/// Returns the boards, with their version, and who saved them when.
+#[utoipa::path(
+    get,
+    path = "/boards",
+    operation_id = "read_boards",
+    responses((status = 200, description = "The boards; none, and version 0, before the first save", body = SavedSpecs))
+)]
+pub(crate) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedSpecs>, Problem> {
+    let version = node.writer.last_memo(BOARDS).await?.map_or(0, |(version, _)| version);
+    Ok(Json(saved(&node.writer, version).await?))
+}
+
+/// Replaces all boards, unless somebody else has saved since `version`.
+#[utoipa::path(
+    post,
+    path = "/boards",
+    request_body(
+        content = SavedSpecs,
+        content_type = "application/json",
+        example = json!({ "version": 0, "boards": [{ "name": "Shop", "tiles": [
+            { "kind": "bars", "measure": { "view": "orders", "by": "region" }, "size": "wide" },
+        ] }] }),
+    ),
+    responses(
+        (status = 200, description = "The boards with their new version", body = SavedSpecs),
+        (status = 409, description = "`version` is not the last one; nothing was saved"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn save(
+    State(node): State<Arc<Node>>,
+    Caller(by): Caller,
+    body: Bytes,
+) -> Result<Json<SavedSpecs>, Problem> {
+    let mut next: SavedSpecs = parse(&body)?;
+    BoardSpec::check(&next.boards)
+        .map_err(|error| Problem::bad_request("boards-invalid", error.to_string()))?;
+    let now = clock::now().millis();
+    let version = next.version;
+    next.version = version.saturating_add(1);
+    next.by = by;
+    next.time_ms = Some(now);
+    let earlier = saved(&node.writer, next.version.saturating_sub(SAVES_A_MINUTE)).await?;
+    if earlier.time_ms.is_some_and(|time| time.abs_diff(now) < 60_000) {
+        let detail = format!("expected at most {SAVES_A_MINUTE} saves a minute; try again later");
+        return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "boards-too-often", detail));
+    }
+    let memo = (BOARDS.name(next.version), json!(next).to_string());
+    let follows = version == 0 || text_of(&node.writer, version).await?.is_some();
+    let add = async move { Ok::<_, Problem>(follows && node.writer.add_memos(vec![memo]).await?) };
+    if to_its_end(add).await?? {
+        return Ok(Json(next));
+    }
+    let detail =
+        format!("expected the last version of the boards, found {version}; read them again");
+    Err(Problem::new(StatusCode::CONFLICT, "boards-changed", detail))
+}
+
+/// The query of the routes that compute tiles.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct AnswerQuery {
+    /// The position; the head by default.
+    at: Option<u64>,
+}
+
+/// Computes what tiles show, for a dashboard that lacks the log.
+#[utoipa::path(
+    post,
+    path = "/boards/tiles",
+    params(AnswerQuery),
+    request_body(
+        content = TileQuestion,
+        content_type = "application/json",
+        example = json!({ "read": { "tiles": [{ "measure": { "view": "orders" }, "filter": "items > 1" }] } }),
+    ),
+    responses((status = 200, description = "The answer", body = TileAnswer))
+)]
+pub(crate) async fn tiles(
+    State(node): State<Arc<Node>>,
+    Query(AnswerQuery { at }): Query<AnswerQuery>,
+    body: Bytes,
+) -> Result<Json<TileAnswer>, Problem> {
+    let question: TileQuestion = parse(&body)?;
+    let tiles = if let TileQuestion::Read { tiles, .. } = &question { tiles.len() } else { 1 };
+    let mut reader = reader_for(&node, tiles);
+    let turn = move |engine: &mut Engine| reader.answer(engine, &question, &mut end_of_turn());
+    in_turns(&node, at, turn, TileAnswer::is_complete).await
+}
+
+/// The earlier form of `/boards/tiles`, without filters, medians and time zones. At the head, now is the node's clock.
+#[utoipa::path(
+    post,
+    path = "/boards/answer",
+    params(AnswerQuery),
+    request_body(
+        content = Question,
+        content_type = "application/json",
+        example = json!({ "read": { "tiles": [{ "measure": { "view": "orders" } }] } }),
+    ),
+    responses((status = 200, description = "The answer", body = BoardAnswer))
+)]
+pub(crate) async fn answer(
+    State(node): State<Arc<Node>>,
+    Query(AnswerQuery { at }): Query<AnswerQuery>,
+    body: Bytes,
+) -> Result<Json<BoardAnswer>, Problem> {
+    let question: Question = parse(&body)?;
+    let tiles = if let Question::Read(query) = &question { query.tiles.len() } else { 1 };
+    let mut reader = reader_for(&node, tiles);
+    let clock_ms = at.is_none().then(|| clock::now().millis());
+    let turn = move |engine: &mut Engine| {
+        reader.answer_earlier_form(engine, &question, clock_ms, &mut end_of_turn())
+    };
+    in_turns(&node, at, turn, BoardAnswer::is_complete).await
+}
+
+/// Returns a reader whose tiles share an eighth of the node's memory.
+fn reader_for(node: &Node, tiles: usize) -> TileReader {
+    TileReader::with_budget((node.memory.bytes / 8).min(256 << 20) / tiles.max(1) as u64)
+}
+
+fn end_of_turn() -> impl FnMut() -> bool {
+    let begun = Instant::now();
+    move || TURN < begun.elapsed()
+}
+
+/// Repeats a turn until its answer is complete. Each turn brings all tiles to one position.
+async fn in_turns<A: Send + 'static>(
+    node: &Node,
+    at: Option<u64>,
+    mut turn: impl FnMut(&mut Engine) -> A + Send + 'static,
+    is_complete: fn(&A) -> bool,
+) -> Result<Json<A>, Problem> {
+    let begun = Instant::now();
+    let _alone = node.computing_tiles.lock().await;
+    loop {
+        let at = at.map(|at| PointInTime::Position(Position::new(at)));
+        let (answer, next) =
+            reads::run(&node.views, at, PastEngine::Shared, move |engine| (turn(engine), turn))
+                .await?;
+        if is_complete(&answer) || TIMEOUT < begun.elapsed() {
+            return Ok(Json(answer));
+        }
+        turn = next;
+    }
+}

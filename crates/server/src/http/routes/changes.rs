@@ -1,0 +1,220 @@
+//! The address that sends the rows of a view, and then their changes.
+
+mod events;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::{Path, Query, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use bytes::Bytes;
+use everview_core::{Position, Read};
+use futures_util::{StreamExt as _, stream};
+use serde::Deserialize;
+use tokio::time::{Instant, sleep_until};
+use utoipa::IntoParams;
+
+use super::views::paged;
+use crate::http::middleware::authorization::{Limited, Within};
+use crate::http::{Problem, event_stream};
+use crate::log::LogError;
+use crate::node::{Node, NodeTrouble};
+use crate::reads::{KeyedFollower, ListChange, ListFollower};
+use crate::services::status::{Connected, Visitor};
+use crate::views::Stopped;
+use crate::writer::ClusterJob;
+
+/// How often a response checks that the views still follow the log.
+const CHECK_PAUSE: Duration = Duration::from_secs(1);
+
+/// The query of an address that follows a view.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ChangesQuery {
+    /// A condition, in SQL over the view's columns.
+    #[serde(rename = "where")]
+    #[param(example = "region = 'north'")]
+    filter: Option<String>,
+    /// The columns to sort by, as in `ORDER BY`. The events are then `rows`.
+    #[param(example = "region DESC")]
+    order: Option<String>,
+    /// The most rows. The events are then `rows`.
+    #[param(example = 10)]
+    limit: Option<usize>,
+    /// The number of rows to leave out before the first one. The events are then `rows`.
+    #[param(example = 0)]
+    offset: Option<usize>,
+    /// True for the number of all rows that meet the condition, as `count`. The events are then `rows`.
+    #[param(example = true)]
+    count: Option<bool>,
+    /// True for `rows` events also without any of these.
+    #[param(example = true)]
+    list: Option<bool>,
+    /// The time between two comments that keep the connection alive, in milliseconds.
+    #[param(example = 15_000)]
+    heartbeat: Option<u64>,
+}
+
+/// Returns all rows of a view, and then each change, as server-sent events. An event with all rows
+/// has `reset` and the `columns`. A slow client gets the net changes since its last event, or all rows again.
+/// Events with the name `changes` have rows by their keys, and those named `rows` a list in order.
+#[utoipa::path(
+    get,
+    path = "/views/{view}/changes",
+    params(("view" = String, Path, example = "orders"), ChangesQuery),
+    responses(
+        (status = 200, description = "The changes as they happen", body = String, content_type = "text/event-stream"),
+        (status = 404, description = "There is no such view"),
+        (status = 409, description = "The key has a slice, and the node is one of two regions"),
+    )
+)]
+pub(crate) async fn changes(
+    State(node): State<Arc<Node>>,
+    Path(view): Path<String>,
+    Query(query): Query<ChangesQuery>,
+    (visitor, headers, limited, within): (Visitor, HeaderMap, Limited, Within),
+) -> Result<Response, Problem> {
+    if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
+        // The client has rows, maybe from another node. Older ones must not replace them.
+        check_current(&node)?;
+        let known = id.to_str().ok().and_then(|id| id.parse().ok()).map(Position::new);
+        if Some(node.feed.head()) < known {
+            node.writer.in_cluster(ClusterJob::CatchUp).await?;
+        }
+    }
+    let ChangesQuery { filter, order, limit, offset, count, list, heartbeat } = query;
+    let is_list =
+        [list, count].contains(&Some(true)) || order.is_some() || limit.or(offset).is_some();
+    if is_list {
+        // Clients take the first list as current.
+        let mut states = node.views.states();
+        let folded = states.wait_for(|state| state.is_current || state.failure.is_some());
+        folded.await.map(drop).map_err(|_| Stopped)?;
+        check_current(&node)?;
+    }
+    let reads = format!("the view {view}");
+    let selection = paged(Read { view, filter, order, limit, after: None }, offset, count, limited);
+    let slice = within.slice(&node)?;
+    let (follower, rows) = if is_list {
+        let (follower, rows) = node.lists.follow(&node.views, selection, slice).await?;
+        (ViewFollower::List(follower), events::rows(&rows))
+    } else {
+        let (follower, rows) = KeyedFollower::open(&node.views, selection, slice).await?;
+        (ViewFollower::Keyed(follower), events::changes(&rows))
+    };
+    let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
+    let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
+    let connected = node.connect(visitor, &reads, node.views.state().position);
+    let mut changes = ChangeStream {
+        node,
+        connected,
+        follower,
+        check,
+        heartbeat,
+        pause,
+        is_source_current: true,
+    };
+    let source = changes.news_of_source().unwrap_or_default();
+    let later = stream::unfold(Some(changes), move |changes| async move {
+        let mut changes = changes?;
+        changes.connected.wait();
+        let next = changes.next().await;
+        changes.connected.reach(changes.node.views.state().position);
+        Some(match next.transpose()? {
+            Ok(text) => (text, Some(changes)),
+            Err(problem) => (event_stream::problem(problem, limited).into(), None),
+        })
+    });
+    let events =
+        stream::iter([[event_stream::retry(1).as_bytes(), &source, &rows].concat().into()])
+            .chain(later);
+    Ok(event_stream::response(Body::from_stream(events.map(Ok::<_, Infallible>))))
+}
+
+/// Returns an error if the views of the node may lack events, and cannot get them now.
+fn check_current(node: &Node) -> Result<(), Problem> {
+    match node.health().of_rows() {
+        None => Ok(()),
+        Some(NodeTrouble::OutOfTouch) => {
+            Err(LogError::Unavailable("follow another node".into()).into())
+        }
+        Some(other) => {
+            Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", other.to_string()))
+        }
+    }
+}
+
+/// The state of a client's connection.
+struct ChangeStream {
+    node: Arc<Node>,
+    connected: Connected,
+    follower: ViewFollower,
+    /// The times of the next check and of the next comment, which changes of other rows do not move.
+    check: Instant,
+    heartbeat: Instant,
+    pause: Duration,
+    /// The state of the source as the client was told it.
+    is_source_current: bool,
+}
+
+impl ChangeStream {
+    /// Returns an event if the source has fallen behind or has caught up.
+    fn news_of_source(&mut self) -> Option<Bytes> {
+        let is_current = self.node.is_source_current() != Some(false);
+        let is_news = std::mem::replace(&mut self.is_source_current, is_current) != is_current;
+        is_news.then(|| format!("event: source\ndata: {is_current}\n\n").into())
+    }
+
+    /// Returns the next text to send, or none if the node is stopping.
+    async fn next(&mut self) -> Result<Option<Bytes>, Problem> {
+        loop {
+            tokio::select! {
+                change = self.follower.wait() => {
+                    if let Some(event) = self.follower.event(change?).await? {
+                        return Ok(Some(event));
+                    }
+                }
+                () = sleep_until(self.check) => {
+                    self.check = Instant::now() + CHECK_PAUSE;
+                    check_current(&self.node)?;
+                    if let Some(event) = self.news_of_source() {
+                        return Ok(Some(event));
+                    }
+                }
+                () = sleep_until(self.heartbeat) => {
+                    self.heartbeat = Instant::now() + self.pause;
+                    return Ok(Some(": alive\n\n".into()));
+                }
+                () = self.node.stopping() => return Ok(None),
+            }
+        }
+    }
+}
+
+enum ViewFollower {
+    List(ListFollower),
+    Keyed(KeyedFollower),
+}
+
+impl ViewFollower {
+    /// Waits for news. Returns the change of a list, unless the rows have to be asked for.
+    async fn wait(&mut self) -> Result<Option<Arc<ListChange>>, Stopped> {
+        match self {
+            Self::List(list) => Ok(list.wait().await),
+            Self::Keyed(keyed) => keyed.wait().await.map(|()| None),
+        }
+    }
+
+    /// Returns the event for the news, if the client needs one.
+    async fn event(&mut self, change: Option<Arc<ListChange>>) -> Result<Option<Bytes>, Problem> {
+        Ok(match (self, change) {
+            (Self::List(_), Some(change)) => Some(events::rows(&change)),
+            (Self::List(list), None) => Some(events::rows(&*list.join_again().await?)),
+            (Self::Keyed(keyed), _) => keyed.poll().await?.as_ref().map(events::changes),
+        })
+    }
+}

@@ -1,0 +1,388 @@
+//! The addresses for reading and appending events.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{Path, Query, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use everview_cluster::History;
+use everview_core::{NewEvent, Position};
+use everview_protocol::wire::{Frame, Resume, ResumeError};
+use futures_util::stream;
+use http_body_util::StreamBody;
+use hyper::body::Frame as Piece;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use super::following::FollowerStream;
+use super::slice;
+use crate::feed::{EventFilter, Followed, cursor_at};
+use crate::http::middleware::authorization::{Caller, Limited, Within};
+use crate::http::middleware::preconditions::precondition;
+use crate::http::{Problem, cloudevents, event_stream};
+use crate::log::LogError;
+use crate::node::{Node, Pager};
+use crate::services::status::Visitor;
+use crate::slices::Slice;
+use crate::writer::{Append, Appended, ClusterJob, Precondition};
+
+/// The query of an address that reads events.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct EventsQuery {
+    /// The position or cursor to begin after.
+    #[param(example = "0")]
+    after: Option<String>,
+    /// Only events of this stream.
+    stream: Option<String>,
+    /// Only events of these types, separated by commas.
+    #[serde(rename = "type")]
+    #[param(example = "OrderPlaced,ItemAdded")]
+    types: Option<String>,
+    /// The time between two heartbeats, in milliseconds.
+    #[param(example = 500)]
+    heartbeat: Option<u64>,
+}
+
+/// Returns the events after a cursor. NDJSON ends with the last event. Server-sent events continue
+/// with new ones.
+#[utoipa::path(
+    get,
+    path = "/events",
+    params(EventsQuery),
+    responses(
+        (status = 200, description = "The events in the order of the log", content((String = "application/x-ndjson"), (String = "text/event-stream"))),
+        (status = 410, description = "The cursor belongs to another history. Continue after `shared`"),
+    )
+)]
+pub(crate) async fn follow(
+    State(node): State<Arc<Node>>,
+    Query(query): Query<EventsQuery>,
+    (visitor, headers, limited): (Visitor, HeaderMap, Limited),
+) -> Result<Response, Problem> {
+    answer(node, query, (visitor, &headers, limited, None), None).await
+}
+
+/// Returns the events of one stream after a cursor. The `ETag` of NDJSON is the version of the stream.
+#[utoipa::path(
+    get,
+    path = "/streams/{stream}/events",
+    params(("stream" = String, Path, example = "order-1"), EventsQuery),
+    responses(
+        (status = 200, description = "The events in the order of the log", content((String = "application/x-ndjson"), (String = "text/event-stream"))),
+        (status = 410, description = "The cursor belongs to another history. Continue after `shared`"),
+        (status = 304, description = "The stream has a version in `If-None-Match`"),
+        (status = 409, description = "The key has a slice, and the node is one of two regions"),
+        (status = 412, description = "The stream has no version in `If-Match`"),
+    )
+)]
+pub(crate) async fn follow_stream(
+    State(node): State<Arc<Node>>,
+    Path(stream): Path<String>,
+    Query(query): Query<EventsQuery>,
+    (visitor, headers, limited, within): (Visitor, HeaderMap, Limited, Within),
+) -> Result<Response, Problem> {
+    let query = EventsQuery { stream: Some(stream.clone()), ..query };
+    let slice = within.slice(&node)?;
+    let expected = Some((stream, precondition(&headers)?));
+    answer(node, query, (visitor, &headers, limited, slice), expected).await
+}
+
+/// `expected` is the stream of the address, and what the request expects of it.
+async fn answer(
+    node: Arc<Node>,
+    query: EventsQuery,
+    (visitor, headers, limited, slice): (Visitor, &HeaderMap, Limited, Option<Slice>),
+    expected: Option<(String, Precondition)>,
+) -> Result<Response, Problem> {
+    let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
+    let after = resumed.or(query.after.as_deref()).filter(|after| !after.is_empty());
+    let resume = resume(after)?;
+    let wanted = EventFilter {
+        stream: query.stream,
+        types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
+    };
+    let (history, head, shared) = place_of(&node, &resume, Followed::Log).await?;
+    if let (Some(slice), Some(stream)) = (&slice, &wanted.stream) {
+        slice::check(&node, slice, stream).await?;
+    }
+    let follows = event_stream::is_accepted(headers);
+    let mut tag = None;
+    if let Some((stream, expected)) =
+        expected.filter(|(_, expected)| !follows || !expected.is_empty())
+    {
+        match node.readers.version(stream.clone(), head).await {
+            Ok(version) => {
+                tag = Some(entity_tag(version));
+                let Precondition { one_of, none_of } = expected;
+                Precondition { one_of, none_of: None }.check(&stream, version)?;
+                if none_of.is_some_and(|versions| versions.has(version)) {
+                    return Ok((StatusCode::NOT_MODIFIED, tag, ()).into_response());
+                }
+            }
+            // The events before the damage can still be read.
+            Err(LogError::Damaged { .. }) if expected.is_empty() => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    if !follows {
+        if shared < resume.position() {
+            let detail = format!(
+                "expected a position of this log up to {shared}, found {}: continue after {shared}",
+                resume.position()
+            );
+            return Err(
+                Problem::new(StatusCode::GONE, "cursor-gone", detail).with("shared", shared.get())
+            );
+        }
+        return Ok((tag, listing(node, &history, (shared, head), wanted)).into_response());
+    }
+    let epoch = history.epoch();
+    // By this header, clients know a node before its first message.
+    let cursor = [("everview-cursor", cursor_at(&history, shared))];
+    let answer = if shared < resume.position() {
+        Frame::Rewind { epoch, history: history.clone(), position: shared }
+    } else {
+        let event_id = id_at(&node, shared, &wanted).await?;
+        Frame::Continue { epoch, history: history.clone(), event_id }
+    };
+    let mut fields = event_stream::retry(1);
+    if resumed.is_none() && after.is_some_and(|after| after.contains('.')) {
+        // An `EventSource` then comes back with an id, and is not taken for the npm package.
+        fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
+    }
+    let (pause, start) = (heartbeat_pause(query.heartbeat), (history, shared, wanted));
+    let reader = (visitor, limited, slice);
+    let mut events = FollowerStream::new(node, start, (fields, &answer), pause, reader);
+    events.takes_pieces = event_stream::takes_pieces(headers);
+    Ok((cursor, event_stream::response(events.body())).into_response())
+}
+
+/// Reads the cursor of a request.
+pub(crate) fn resume(after: Option<&str>) -> Result<Resume, Problem> {
+    let invalid = |error: ResumeError| Problem::bad_request("cursor-invalid", error.to_string());
+    after.map_or_else(|| Ok(Resume::default()), |after| after.parse().map_err(invalid))
+}
+
+/// Returns the time between two heartbeats for the milliseconds that a request asks for.
+pub(super) fn heartbeat_pause(millis: Option<u64>) -> Duration {
+    Duration::from_millis(millis.unwrap_or(500).clamp(100, 60_000))
+}
+
+/// Returns the history and the head of the log, and the last position that a client shares with it.
+pub(super) async fn place_of(
+    node: &Node,
+    resume: &Resume,
+    followed: Followed,
+) -> Result<(History, Position, Position), Problem> {
+    // The client may come from a node that is ahead of this one.
+    if resume.shared(&node.feed.history_of(followed), node.feed.head()) < resume.position() {
+        node.writer.in_cluster(ClusterJob::CatchUp).await?;
+    }
+    let history = node.feed.history_of(followed);
+    let head = node.feed.head();
+    let shared = resume.shared(&history, head);
+    if shared == head && !node.is_in_touch() {
+        return Err(LogError::Unavailable("follow another node".into()).into());
+    }
+    Ok((history, head, shared))
+}
+
+/// Returns the id of the event at a position, if the filter lets it through. The reader may have no
+/// right to others.
+async fn id_at(
+    node: &Node,
+    position: Position,
+    wanted: &EventFilter,
+) -> Result<Option<String>, LogError> {
+    if position == Position::START {
+        return Ok(None);
+    }
+    let record = node.readers.read(position.previous(), 1).await?.pop();
+    let event = record.and_then(|record| record.event().ok());
+    Ok(event.filter(|event| wanted.has(&event.subject, &event.event_type)).map(|event| event.id))
+}
+
+/// Returns the events up to the head as NDJSON.
+fn listing(
+    node: Arc<Node>,
+    history: &History,
+    (after, head): (Position, Position),
+    wanted: EventFilter,
+) -> Response {
+    let (cursor, region) = (cursor_at(history, head), node.region);
+    let chunks = stream::unfold((Pager::new(node), after), move |(mut pager, after)| {
+        let wanted = wanted.clone();
+        async move {
+            if head <= after {
+                return None;
+            }
+            pager.wait_for_memory().await;
+            let (records, last) = match pager.page(&wanted, (after, head)).await {
+                Ok(page) => page.unwrap_or((Vec::new(), after)),
+                Err(error) => return Some((Err(error), (pager, head))),
+            };
+            let mut lines = String::new();
+            for record in records {
+                if wanted.has_record(&record) {
+                    lines.reserve(record.json.len() + 1);
+                    lines.push_str(&record.json);
+                    lines.push('\n');
+                }
+            }
+            Some((Ok(Piece::data(Bytes::from(lines))), (pager, last)))
+        }
+    });
+    // After a restore or an erasure, the same version stands for other events.
+    let kind =
+        [(header::CONTENT_TYPE, "application/x-ndjson"), (header::CACHE_CONTROL, "no-store")];
+    let mut response = (kind, Body::new(StreamBody::new(chunks))).into_response();
+    if let Ok(cursor) = HeaderValue::from_str(&cursor) {
+        response.headers_mut().insert("everview-cursor", cursor);
+    }
+    if let Some(region) = region {
+        response.headers_mut().insert("everview-region", u16::from(region).into());
+    }
+    response
+}
+
+/// Events that are on disk.
+#[derive(Default, Serialize, ToSchema)]
+struct AppendedEvents {
+    /// The position of each event in the log.
+    positions: Vec<u64>,
+    /// The number of events in the stream right after them. An empty batch may have no stream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version: Option<u64>,
+}
+
+/// Appends events of any streams, all of them or none. The body is a `CloudEvent`, a JSON array of
+/// them, or NDJSON.
+#[utoipa::path(
+    post,
+    path = "/events",
+    request_body(
+        content = Value,
+        content_type = "application/cloudevents+json",
+        example = json!({
+            "specversion": "1.0", "id": "e-1", "source": "/shop", "type": "OrderPlaced",
+            "subject": "order-1", "data": { "region": "north" },
+        }),
+    ),
+    responses(
+        (status = 201, description = "The events are on disk", body = AppendedEvents, example = json!({ "positions": [1], "version": 1 })),
+        (status = 200, description = "The log already has all of the events", body = AppendedEvents),
+        (status = 409, description = "Another event has the same source and id"),
+        (status = 410, description = "A stream is erased"),
+        (status = 413, description = "The body is too large"),
+        (status = 415, description = "The type of the body is not supported"),
+        (status = 422, description = "An event is invalid: `event` is its number in the request"),
+        (status = 307, description = "Another node takes the writes: see `Location`"),
+        (status = 503, description = "The log is unavailable: send the same again"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn append(
+    State(node): State<Arc<Node>>,
+    (headers, Caller(user)): (HeaderMap, Caller),
+    body: Bytes,
+) -> Result<Response, Problem> {
+    let events = cloudevents::events(&headers, &body, None, user.as_deref())?;
+    drop(body);
+    if events.is_empty() {
+        // There is no stream whose version could be told.
+        return Ok(axum::Json(AppendedEvents::default()).into_response());
+    }
+    node.check_times(&events)?;
+    Ok(done(&node.writer.append(Append { events, expected: None }).await?))
+}
+
+/// Appends events to one stream. `If-Match` and `If-None-Match` can set the versions that the stream
+/// may have.
+#[utoipa::path(
+    post,
+    path = "/streams/{stream}/events",
+    params(
+        ("stream" = String, Path, example = "order-2"),
+        ("If-Match" = Option<String>, Header, description = "The numbers of events that the stream may have, or `*` for any but 0", example = "\"0\""),
+        ("If-None-Match" = Option<String>, Header, description = "The numbers of events that the stream must not have, or `*` for a new stream"),
+    ),
+    request_body(
+        content = Value,
+        content_type = "application/cloudevents+json",
+        example = json!({
+            "specversion": "1.0", "id": "e-2", "source": "/shop", "type": "OrderPlaced",
+            "data": { "region": "south" },
+        }),
+    ),
+    responses(
+        (status = 201, description = "The events are on disk", body = AppendedEvents, example = json!({ "positions": [2], "version": 1 })),
+        (status = 200, description = "The log already has all of the events", body = AppendedEvents),
+        (status = 409, description = "Another event has the same source and id"),
+        (status = 410, description = "The stream is erased"),
+        (status = 412, description = "The stream has another version: see `expected` and `found`"),
+        (status = 413, description = "The body is too large"),
+        (status = 415, description = "The type of the body is not supported"),
+        (status = 422, description = "An event is invalid: `event` is its number in the request. Or the views have no room for the events of a limited key"),
+        (status = 307, description = "Another node takes the writes: see `Location`"),
+        (status = 503, description = "The log is unavailable: send the same again"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn append_to(
+    State(node): State<Arc<Node>>,
+    Path(stream): Path<String>,
+    (headers, Caller(user), Limited(is_limited)): (HeaderMap, Caller, Limited),
+    body: Bytes,
+) -> Result<Response, Problem> {
+    let precondition = precondition(&headers)?;
+    let events = cloudevents::events(&headers, &body, Some(&stream), user.as_deref())?;
+    drop(body);
+    if is_limited {
+        check_ids(&node, &events).await?;
+    }
+    node.check_times(&events)?;
+    let append = Append { events, expected: Some((stream, precondition)) };
+    let appended = if is_limited {
+        node.writer.append_limited(append, user.as_deref()).await
+    } else {
+        node.writer.append(append).await
+    };
+    Ok(done(&appended?))
+}
+
+/// Refuses the ids that the node gives to the events of commands, which may be those of others.
+async fn check_ids(node: &Node, events: &[(NewEvent, String)]) -> Result<(), Problem> {
+    let is_such = |id: &str| id.starts_with("command/") || id.starts_with("stream/");
+    let such = (1_usize..).zip(events).filter(|(_, (event, _))| is_such(&event.id));
+    let such: Vec<_> = such.map(|(number, (event, _))| (number, event.source.clone())).collect();
+    if such.is_empty() {
+        return Ok(());
+    }
+    let reserved = node.writer.with_bus(|bus| {
+        such.into_iter().find(|(_, source)| bus.sources().any(|known| known == source))
+    });
+    let Some((number, source)) = reserved.await? else { return Ok(()) };
+    let detail = format!(
+        "ids of `{source}` that begin with `command/` or `stream/` are those of commands: choose \
+         another id"
+    );
+    Err(Problem::new(StatusCode::FORBIDDEN, "name-reserved", detail).with("event", number))
+}
+
+fn done(appended: &Appended) -> Response {
+    let positions: Vec<u64> = appended.positions.iter().map(|position| position.get()).collect();
+    let status = if appended.is_repeated { StatusCode::OK } else { StatusCode::CREATED };
+    // A tree of JSON would take 32 bytes for each position. Numbers can always be written.
+    let body = AppendedEvents { positions, version: Some(appended.version) };
+    let body = serde_json::to_string(&body).unwrap_or_default();
+    let kind = [(header::CONTENT_TYPE, "application/json")];
+    (status, kind, entity_tag(appended.version), format!("{body}\n")).into_response()
+}
+
+fn entity_tag(version: u64) -> [(header::HeaderName, String); 1] {
+    [(header::ETAG, format!("\"{version}\""))]
+}

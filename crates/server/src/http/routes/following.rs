@@ -1,0 +1,276 @@
+//! The server-sent events of one follower, sent as fast as its connection takes them.
+
+use std::convert::Infallible;
+use std::iter;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use bytes::Bytes;
+use everview_cluster::History;
+use everview_core::{Digest, Position};
+use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
+use everview_protocol::wire::{Frame, PulseNotes, transaction};
+use futures_util::{Stream, StreamExt as _, stream};
+use http_body_util::StreamBody;
+use hyper::body::Frame as Piece;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep_until, timeout_at};
+
+use super::slice;
+use crate::feed::{EventFilter, Followed, Next, frames, pieces};
+use crate::http::event_stream;
+use crate::http::middleware::authorization::Limited;
+use crate::log::LogError;
+use crate::node::{Node, Pager};
+use crate::platform::metrics::FollowerGuard;
+use crate::services::status::{Connected, Visitor};
+use crate::slices::Slice;
+
+/// The state of a follower's connection.
+pub(super) struct FollowerStream {
+    node: Arc<Node>,
+    /// The history that the follower was told. The connection ends with it.
+    history: History,
+    wanted: EventFilter,
+    pager: Pager,
+    /// True if the follower reads pieces.
+    pub(crate) takes_pieces: bool,
+    limited: Limited,
+    /// The slice of an end user. The stream that is followed may leave it at any time.
+    slice: Option<Slice>,
+    position: Position,
+    /// True if the follower may wait for the end of a transaction that its filter leaves out.
+    lacks_end: bool,
+    /// The first event of the response, until it is sent.
+    answer: Option<Bytes>,
+    heads: watch::Receiver<Position>,
+    /// Notifies of new events in the stream that is followed, if it is only one.
+    stream: Arc<Notify>,
+    pause: Duration,
+    heartbeat: Instant,
+    /// True after the reason was sent why no more events come.
+    has_failed: bool,
+    /// Counts this follower while it is connected.
+    #[expect(dead_code, reason = "it is kept to be dropped")]
+    followed: FollowerGuard,
+    connected: Connected,
+}
+
+impl FollowerStream {
+    /// Creates the events for a follower that is at a position. `answer` is sent first, with the
+    /// fields in `text`.
+    pub(crate) fn new(
+        node: Arc<Node>,
+        (history, position, wanted): (History, Position, EventFilter),
+        (mut text, answer): (String, &Frame),
+        pause: Duration,
+        (visitor, limited, slice): (Visitor, Limited, Option<Slice>),
+    ) -> Self {
+        answer.write(&mut text);
+        let heads = node.feed.heads();
+        let stream = wanted.stream.as_deref();
+        let stream = stream.map_or_else(Arc::default, |stream| node.feed.follow(stream));
+        let heartbeat = Instant::now();
+        let answer = Some(text.into());
+        let followed = node.metrics.follow();
+        let reads = match (&wanted.stream, wanted.is_all()) {
+            (Some(_), _) => "one stream",
+            (None, false) => "some types",
+            (None, true) => "everything",
+        };
+        let connected = node.connect(visitor, reads, position);
+        let has_failed = false;
+        Self {
+            pager: Pager::new(Arc::clone(&node)),
+            node,
+            history,
+            wanted,
+            takes_pieces: false,
+            limited,
+            slice,
+            position,
+            lacks_end: Position::START < position,
+            answer,
+            heads,
+            stream,
+            pause,
+            heartbeat,
+            has_failed,
+            followed,
+            connected,
+        }
+    }
+
+    /// Returns the body of the response.
+    pub(crate) fn body(self) -> Body {
+        let (node, history, limited) = (Arc::clone(&self.node), self.history.clone(), self.limited);
+        let pieces = stream::unfold(self, |mut following| async {
+            let mut bytes = following.next().await?;
+            following.connected.reach(following.position);
+            if let (Some(slice), Some(stream)) = (&following.slice, &following.wanted.stream)
+                && let Err(problem) = slice::check(&following.node, slice, stream).await
+            {
+                bytes = event_stream::problem(problem, following.limited).into();
+                following.has_failed = true;
+            }
+            Some((bytes, following))
+        });
+        until_next_history(node, Followed::Log, &history, limited, pieces)
+    }
+
+    /// Returns the next bytes to send, or None to end the connection.
+    async fn next(&mut self) -> Option<Bytes> {
+        if self.has_failed {
+            return None;
+        }
+        if let Some(answer) = self.answer.take() {
+            return Some(answer);
+        }
+        loop {
+            self.pager.release();
+            if self.heartbeat <= Instant::now() {
+                if self.node.feed.head() <= self.position && !self.node.is_in_touch() {
+                    return None;
+                }
+                self.heartbeat = Instant::now() + spread(self.pause);
+                let mut own = PulseNotes::default();
+                own.sent = (!self.wanted.is_all()).then_some(self.position);
+                return Some(heartbeat(&self.node, Followed::Log, self.limited, own));
+            }
+            let stream = Arc::clone(&self.stream);
+            let mut news = pin!(stream.notified());
+            // Subscribed before the feed is read, so no event in between is missed.
+            news.as_mut().enable();
+            let (feed, takes_all) = (&self.node.feed, self.takes_pieces && self.wanted.is_all());
+            let piece = takes_all.then(|| feed.piece_after(self.position)).flatten();
+            match piece.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
+                Next::Frames(bytes, last) => {
+                    self.position = last;
+                    // With a filter, these are whole commits.
+                    let bytes = self.tell_end(bytes, true);
+                    if !bytes.is_empty() {
+                        return Some(bytes);
+                    }
+                    continue;
+                }
+                Next::Older => {
+                    // Without heartbeats, the follower would take the node for dead.
+                    if timeout_at(self.heartbeat, self.pager.wait_for_memory()).await.is_err() {
+                        continue;
+                    }
+                    let bytes = self.read().await.unwrap_or_else(|error| {
+                        self.has_failed = true;
+                        event_stream::problem(error.into(), self.limited).into()
+                    });
+                    if !bytes.is_empty() {
+                        return Some(bytes);
+                    }
+                    continue;
+                }
+                Next::Nothing => {}
+            }
+            self.connected.wait();
+            let is_woken = self.wanted.stream.is_some();
+            tokio::select! {
+                () = news => {}
+                changed = self.heads.changed(), if !is_woken => changed.ok()?,
+                () = sleep_until(self.heartbeat) => {}
+                () = self.node.stopping() => return None,
+            }
+        }
+    }
+
+    /// Returns the next events, and tells a follower with a filter if a transaction ends after them.
+    fn tell_end(&mut self, events: Bytes, is_end: bool) -> Bytes {
+        if !self.takes_pieces || self.wanted.is_all() {
+            return events;
+        }
+        self.lacks_end |= !events.is_empty();
+        if is_end && std::mem::take(&mut self.lacks_end) {
+            return [&events, transaction::END.as_bytes()].concat().into();
+        }
+        events
+    }
+
+    /// Reads the next events from the log, because the feed no longer has them.
+    async fn read(&mut self) -> Result<Bytes, LogError> {
+        let range = (self.position, self.node.feed.head());
+        let Some((mut records, mut last)) = self.pager.page(&self.wanted, range).await? else {
+            return Ok(Bytes::new());
+        };
+        let mut is_end = last == range.1;
+        // Otherwise the follower might wait for an end through all pages.
+        if !is_end
+            && !self.wanted.is_all()
+            && let Some(at) = records.iter().rposition(|it| transaction::is_end(&it.json))
+        {
+            last = records[at].position;
+            records.truncate(at + 1);
+            is_end = true;
+        }
+        // A term may have begun meanwhile, which this follower was not told.
+        if self.node.feed.lineage(Followed::Log) == self.history.lineage() {
+            self.position = last;
+        } else {
+            return Ok(Bytes::new());
+        }
+        Ok(if self.takes_pieces {
+            self.tell_end(pieces(&records, (&self.history, range.1), &self.wanted), is_end)
+        } else {
+            frames(&records, &self.history, &self.wanted)
+        })
+    }
+}
+
+/// Returns a body that ends with a history.
+pub(super) fn until_next_history(
+    node: Arc<Node>,
+    followed: Followed,
+    history: &History,
+    limited: Limited,
+    pieces: impl Stream<Item = Bytes> + Send + 'static,
+) -> Body {
+    let lineage = history.lineage();
+    let ended = node.feed.until_other_than(followed, lineage);
+    // A heartbeat of the next history makes a follower ask this node again, instead of another one.
+    let last = move || {
+        (node.feed.lineage(followed) != lineage)
+            .then(|| heartbeat(&node, followed, limited, PulseNotes::default()))
+    };
+    let pieces = pieces.take_until(ended).chain(stream::iter(iter::once_with(last).flatten()));
+    Body::new(StreamBody::new(pieces.map(|bytes| Ok::<_, Infallible>(Piece::data(bytes)))))
+}
+
+/// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
+/// it could try guesses about the data of others. `own` tells one follower how far it has got.
+pub(super) fn heartbeat(
+    node: &Node,
+    followed: Followed,
+    Limited(is_limited): Limited,
+    own: PulseNotes,
+) -> Bytes {
+    if !is_limited && own.sent.is_none() {
+        return node.heartbeat();
+    }
+    let (mut pulse, mut text) = (node.pulse(), String::new());
+    pulse.lineage = node.feed.lineage(followed);
+    let mut notes = node.pulse_notes(is_limited);
+    if is_limited {
+        (pulse.position, pulse.digest) = (Position::START, Digest::default());
+    }
+    notes.is_closed = own.is_closed;
+    (notes.sent, notes.sum) = (own.sent, own.sum);
+    // An empty list lets the follower of a slice know that `/slice/check` has something to compare.
+    let digests = node.has_projectors().then(ViewDigests::default);
+    write_heartbeat(&pulse, &notes, digests.as_ref(), &mut text);
+    text.into()
+}
+
+/// Shortens a pause by up to a fifth, at random. Otherwise followers that reconnected together
+/// after a restart would get their heartbeats at the same moment for ever.
+pub(super) fn spread(pause: Duration) -> Duration {
+    let chance = getrandom::u32().unwrap_or_default();
+    pause.mul_f64(1.0 - f64::from(chance) / f64::from(u32::MAX) / 5.0)
+}

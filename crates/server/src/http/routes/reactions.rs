@@ -1,0 +1,238 @@
+//! The routes by which operators and imports see and steer the work of reactions.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Query, State};
+use axum::http::{StatusCode, header};
+use axum::response::IntoResponse;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use crate::http::middleware::authorization::{Caller, NoOperator};
+use crate::http::{Problem, to_its_end};
+use crate::node::{Action, Node};
+use crate::services::reactions::{
+    Decision, ImportReceipt, ImportStage, ImportStep, ReactionList, WorkSelection,
+};
+
+/// The pieces of work that are listed for each reaction without `limit`.
+const DEFAULT_WORK: usize = 100;
+
+/// The query of the address that lists reactions.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ListQuery {
+    /// The most pieces of work to list for each reaction; 100 by default.
+    #[param(example = 10)]
+    limit: Option<usize>,
+}
+
+/// Returns each reaction with the numbers of its work, and the work that has failed or waits.
+#[utoipa::path(
+    get,
+    path = "/reactions",
+    operation_id = "list_reactions",
+    params(ListQuery),
+    responses((status = 200, description = "The reactions, and the node that works", body = ReactionList))
+)]
+pub(crate) async fn list(
+    State(node): State<Arc<Node>>,
+    Query(ListQuery { limit }): Query<ListQuery>,
+) -> Result<Json<ReactionList>, Problem> {
+    Ok(Json(node.reactions_report(limit.unwrap_or(DEFAULT_WORK)).await?))
+}
+
+/// The work that is tried again or given up.
+#[derive(Serialize, ToSchema)]
+pub(super) struct ResolvedWork {
+    /// The number of pieces.
+    work: u64,
+}
+
+/// Tries work that has failed again at once, or makes work of skipped rows.
+#[utoipa::path(
+    post,
+    path = "/reactions/retry",
+    params(WorkSelection),
+    responses(
+        (status = 200, description = "The number of pieces that are tried again", body = ResolvedWork, example = json!({ "work": 2 })),
+        (status = 404, description = "There is no such reaction"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn retry(
+    State(node): State<Arc<Node>>,
+    Query(selection): Query<WorkSelection>,
+    Caller(by): Caller,
+) -> Result<Json<ResolvedWork>, Problem> {
+    to_its_end(resolve(node, selection, by, Decision::Retry)).await?
+}
+
+/// Gives up the work that waits for an operator, one piece in any state, skipped rows, or all work
+/// of a reaction that is no longer defined.
+#[utoipa::path(
+    post,
+    path = "/reactions/discard",
+    params(WorkSelection),
+    responses(
+        (status = 200, description = "The number of pieces that are given up", body = ResolvedWork, example = json!({ "work": 2 })),
+        (status = 404, description = "There is no such reaction"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn discard(
+    State(node): State<Arc<Node>>,
+    Query(selection): Query<WorkSelection>,
+    Caller(by): Caller,
+) -> Result<Json<ResolvedWork>, Problem> {
+    to_its_end(resolve(node, selection, by, Decision::Discard)).await?
+}
+
+async fn resolve(
+    node: Arc<Node>,
+    selection: WorkSelection,
+    by: Option<String>,
+    decision: Decision,
+) -> Result<Json<ResolvedWork>, Problem> {
+    if selection.skipped && (selection.reaction.is_none() || selection.work.is_some()) {
+        let detail = "expected `skipped` with the name of a `reaction`, and without `work`";
+        return Err(Problem::bad_request("query-invalid", detail));
+    }
+    let resolved = node.resolve_work(&selection, decision).await?;
+    let reaction = selection.reaction;
+    let work = resolved.ok_or_else(|| unknown(reaction.as_deref()))?;
+    if 0 < work {
+        let action = match decision {
+            Decision::Retry => Action::WorkRetried { by, reaction, work },
+            Decision::Discard => Action::WorkDiscarded { by, reaction, work },
+        };
+        node.audit.record(&action).await;
+    }
+    Ok(Json(ResolvedWork { work }))
+}
+
+fn unknown(reaction: Option<&str>) -> Problem {
+    Problem::not_found(format!("no reaction `{}`", reaction.unwrap_or_default()))
+}
+
+/// The reactions that a request is about.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ReactionQuery {
+    /// The name of a reaction; without it, all.
+    reaction: Option<String>,
+}
+
+/// The reactions that are paused or resumed.
+#[derive(Serialize, ToSchema)]
+pub(super) struct ChangedReactions {
+    /// The number of those that were not so before.
+    reactions: u64,
+}
+
+/// Lets reactions begin no work. They still note it.
+#[utoipa::path(
+    post,
+    path = "/reactions/pause",
+    params(ReactionQuery),
+    responses(
+        (status = 200, description = "The number of reactions that are paused by this", body = ChangedReactions),
+        (status = 404, description = "There is no such reaction"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn pause(
+    State(node): State<Arc<Node>>,
+    Query(ReactionQuery { reaction }): Query<ReactionQuery>,
+    Caller(by): Caller,
+) -> Result<Json<ChangedReactions>, Problem> {
+    to_its_end(async move {
+        let name = reaction.as_deref();
+        let reactions = node.pause_reactions(name).await?.ok_or_else(|| unknown(name))?;
+        if 0 < reactions {
+            node.audit.record(&Action::ReactionPaused { by, reaction }).await;
+        }
+        Ok(Json(ChangedReactions { reactions }))
+    })
+    .await?
+}
+
+/// Ends the pause of an operator or a receiver, and without `reaction` also that of an import.
+#[utoipa::path(
+    post,
+    path = "/reactions/resume",
+    params(ReactionQuery),
+    responses(
+        (status = 200, description = "The number of reactions that go on by this", body = ChangedReactions),
+        (status = 404, description = "There is no such reaction"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn resume(
+    State(node): State<Arc<Node>>,
+    Query(ReactionQuery { reaction }): Query<ReactionQuery>,
+    Caller(by): Caller,
+) -> Result<Json<ChangedReactions>, Problem> {
+    to_its_end(async move {
+        let name = reaction.as_deref();
+        let reactions = node.resume_reactions(name).await?.ok_or_else(|| unknown(name))?;
+        if 0 < reactions {
+            node.audit.record(&Action::ReactionResumed { by, reaction }).await;
+        }
+        Ok(Json(ChangedReactions { reactions }))
+    })
+    .await?
+}
+
+/// Takes the next step of `everview import`, so that reactions rest and tell its events from news.
+#[utoipa::path(
+    post,
+    path = "/imports",
+    request_body(content = ImportStep, example = json!({ "import": 1, "stage": "end" })),
+    responses(
+        (status = 200, description = "The step is recorded, if there are reactions", body = ImportReceipt),
+        (status = 409, description = "The other region does the work of the reactions"),
+        (status = 413, description = "The body is too large"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(crate) async fn announce_import(
+    State(node): State<Arc<Node>>,
+    NoOperator(is_no_operator): NoOperator,
+    text: String,
+) -> Result<Json<ImportReceipt>, Problem> {
+    let step: ImportStep = serde_json::from_str(&text)
+        .map_err(|error| Problem::bad_request("request-invalid", error.to_string()))?;
+    if step.overdue && is_no_operator {
+        let detail = "only an operator may ask for overdue work";
+        return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
+    }
+    if node.reacts_elsewhere() {
+        let detail =
+            "the reactions of the other region would take these events for news: import there";
+        return Err(Problem::new(StatusCode::CONFLICT, "two-regions", detail));
+    }
+    let has_reactions = node.announce_import(&step).await?;
+    let skipped = if step.stage == ImportStage::End { node.skipped_rows().await? } else { None };
+    Ok(Json(ImportReceipt { has_reactions, skipped }))
+}
+
+/// The secret that signs webhooks.
+#[derive(Serialize, ToSchema)]
+struct WebhookSecret {
+    secret: String,
+}
+
+/// Returns the secret by which a receiver checks the signatures of posts.
+#[utoipa::path(
+    get,
+    path = "/reactions/secret",
+    responses((status = 200, description = "The secret, as Standard Webhooks writes it", body = WebhookSecret))
+)]
+pub(crate) async fn secret(State(node): State<Arc<Node>>) -> Result<impl IntoResponse, Problem> {
+    let secret = node.webhook_secret().await?;
+    Ok(([(header::CACHE_CONTROL, "no-store")], Json(WebhookSecret { secret })))
+}

@@ -1,0 +1,170 @@
+//! The address at which a key or token follows its slice. `everview_protocol::wire` has the messages.
+
+pub(crate) mod check;
+mod sending;
+pub(crate) mod snapshot;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Query, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use everview_protocol::wire::{COMPARE, Frame, SliceSum};
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::events;
+use crate::feed::Followed;
+use crate::http::middleware::authorization::Within;
+use crate::http::middleware::gzip::Dense;
+use crate::http::{Problem, event_stream};
+use crate::node::Node;
+use crate::services::status::Visitor;
+use crate::slices::{Held, PatternError, Reach, Slice};
+use sending::Sending;
+
+/// The query of the address of a slice.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct SliceQuery {
+    /// The cursor to begin after.
+    #[param(example = "0")]
+    after: Option<String>,
+    /// For a `GET`, the sum over the events that the follower has up to there.
+    sum: Option<String>,
+    /// The time between two heartbeats, in milliseconds.
+    #[param(example = 500)]
+    heartbeat: Option<u64>,
+}
+
+/// Returns the events of all streams that the key or token may read, as server-sent events, and
+/// tells when streams enter and leave.
+#[utoipa::path(
+    get,
+    path = "/slice",
+    operation_id = "follow_slice",
+    params(SliceQuery),
+    responses(
+        (status = 200, description = "The events, or `compare` if `sum` is not that of the slice", body = String, content_type = "text/event-stream"),
+        (status = 409, description = "The node is one of two regions"),
+    )
+)]
+pub(crate) async fn follow(
+    State(node): State<Arc<Node>>,
+    Query(query): Query<SliceQuery>,
+    (visitor, headers, within): (Visitor, HeaderMap, Within),
+) -> Result<Response, Problem> {
+    answer(node, query, (visitor, &headers, within), None).await
+}
+
+/// The same for a follower that lists how many events it has of each stream.
+#[utoipa::path(
+    post,
+    path = "/slice",
+    params(SliceQuery),
+    request_body(content = HashMap<String, u64>, example = json!({ "order-1": 1 })),
+    responses(
+        (status = 200, description = "The streams that have left, and the missing events", body = String, content_type = "text/event-stream"),
+        (status = 409, description = "The node is one of two regions"),
+        (status = 413, description = "The body is too large"),
+        (status = 422, description = "The body is not a number for each stream"),
+    )
+)]
+pub(crate) async fn compare(
+    State(node): State<Arc<Node>>,
+    Query(query): Query<SliceQuery>,
+    (visitor, headers, within): (Visitor, HeaderMap, Within),
+    Json(counts): Json<HashMap<String, u64>>,
+) -> Result<Response, Problem> {
+    answer(node, query, (visitor, &headers, within), Some(counts)).await
+}
+
+async fn answer(
+    node: Arc<Node>,
+    query: SliceQuery,
+    (visitor, headers, Within(reach)): (Visitor, &HeaderMap, Within),
+    counts: Option<HashMap<String, u64>>,
+) -> Result<Response, Problem> {
+    let resume = events::resume(query.after.as_deref())?;
+    let sum = query.sum.as_deref().map_or(Some(SliceSum::default()), SliceSum::parse);
+    let sum = sum.ok_or_else(|| {
+        Problem::bad_request("sum-invalid", "expected 32 hexadecimal digits as `sum`")
+    })?;
+    let slice = of(&node, reach.unwrap_or_else(all_streams))?;
+    slice.note_login();
+    // The history is read first. If a term follows, the answer ends with that history.
+    let (history, _, shared) = events::place_of(&node, &resume, Followed::Slice).await?;
+    wait_for_rights(&node).await?;
+    let (epoch, mut first) = (history.epoch(), String::new());
+    let is_rewound = shared < resume.position();
+    if is_rewound {
+        Frame::Rewind { epoch, history: history.clone(), position: shared }.write(&mut first);
+    } else {
+        Frame::Continue { epoch, history: history.clone(), event_id: None }.write(&mut first);
+    }
+    let (held, claim) = match counts {
+        // The list may count events that are void.
+        Some(_) if is_rewound => return Ok(event_stream::response((first + COMPARE).into())),
+        Some(counts) => (Held::Listed(counts), None),
+        None => (Held::UpTo(shared), Some(sum)),
+    };
+    let _lease = slice.load_patterns(&node.views).await?;
+    let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
+    let pause = events::heartbeat_pause(query.heartbeat);
+    let mut sending = Sending::new(node, (history, shared, claim), followed, pause, visitor);
+    sending.takes_pieces = event_stream::takes_pieces(headers);
+    let is_large = sending.is_large();
+    let mut response = event_stream::response(sending.body(first));
+    if !is_large {
+        response.extensions_mut().insert(Dense);
+    }
+    Ok(response)
+}
+
+/// Returns the reach of a key or token that may read everything.
+fn all_streams() -> Reach {
+    Reach { streams: vec!["*".into()], ..Reach::default() }
+}
+
+/// Returns the slice of a key or token.
+pub(crate) fn of(node: &Node, reach: Reach) -> Result<Slice, Problem> {
+    if node.region.is_some() {
+        let detail = "a node of two regions has no slices: their orders of events differ";
+        return Err(Problem::new(StatusCode::CONFLICT, "slices-unavailable", detail));
+    }
+    Ok(node.views.slices.of(reach))
+}
+
+/// Waits until slices have the rights of all events that the node has now.
+pub(super) async fn wait_for_rights(node: &Node) -> Result<(), Problem> {
+    node.views.run_on_latest(|_| ()).await?;
+    node.views.state().failure.map_or(Ok(()), |failure| Err(not_ready(&failure)))
+}
+
+/// Returns an error unless a stream is in a slice, after all events that the node has now.
+pub(crate) async fn check(node: &Node, slice: &Slice, stream: &str) -> Result<(), Problem> {
+    wait_for_rights(node).await?;
+    let outside = || crate::writer::WriteError::OutsideSlice(stream.into()).into();
+    slice.has(stream).then_some(()).ok_or_else(outside)
+}
+
+impl From<PatternError> for Problem {
+    fn from(error: PatternError) -> Self {
+        let detail = error.to_string();
+        match error {
+            PatternError::TooLarge { .. } => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "slice-too-large", detail).for_limited(
+                    Some("the node lacks the memory to list the streams of this login"),
+                )
+            }
+            PatternError::Unreadable(_) | PatternError::NotReady => not_ready(&detail),
+        }
+    }
+}
+
+fn not_ready(reason: &str) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", reason)
+}

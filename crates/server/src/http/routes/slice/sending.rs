@@ -1,0 +1,277 @@
+//! The server-sent events of one follower of a slice, sent as fast as its connection takes them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use bytes::Bytes;
+use everview_cluster::{History, Lineage};
+use everview_core::Position;
+use everview_protocol::wire::{
+    COMPARE, PieceWriter, PulseNotes, SliceSum, transaction, write_event, write_later, write_left,
+};
+use futures_util::{StreamExt as _, stream};
+use tokio::time::{Instant, sleep_until, timeout};
+
+use crate::feed::{Followed, for_followers, lineage_at};
+use crate::http::event_stream;
+use crate::http::middleware::authorization::Limited;
+use crate::http::routes::following::{heartbeat, spread, until_next_history};
+use crate::log::LogError;
+use crate::node::{Node, PAGE_BYTES, Pager};
+use crate::platform::metrics::FollowerGuard;
+use crate::services::status::{Connected, Visitor};
+use crate::slices::{Following, Missing, SliceChange};
+
+/// The most events in a piece. It also ends after [`PAGE_BYTES`].
+const PIECE_EVENTS: usize = 2_000;
+
+/// The number of missing streams from which compressing densely takes longer than it saves.
+const LARGE_STREAMS: usize = 10_000;
+
+/// The state of a follower's connection.
+pub(super) struct Sending {
+    node: Arc<Node>,
+    /// The history that the follower was told. The connection ends with it.
+    history: History,
+    following: Following,
+    pager: Pager,
+    /// True if the follower reads pieces.
+    pub(super) takes_pieces: bool,
+    /// The first change, until it is begun, with the sum that the follower claims to have.
+    first: Option<(SliceChange, Option<SliceSum>)>,
+    /// The position that the follower is at after the present change, and the sum that it has then.
+    position: Position,
+    sum: SliceSum,
+    /// The events of that change that are not sent yet, with their streams, the last one first.
+    unsent: Vec<(Position, Arc<str>)>,
+    /// True if the follower has to be told the end of that change.
+    lacks_end: bool,
+    /// The sum of the JSON that was sent.
+    sent: SliceSum,
+    pause: Duration,
+    heartbeat: Instant,
+    is_ended: bool,
+    /// Counts this follower while it is connected.
+    #[expect(dead_code, reason = "it is kept to be dropped")]
+    followed: FollowerGuard,
+    connected: Connected,
+}
+
+impl Sending {
+    /// Creates the events for a follower that is at a position, and may claim a sum.
+    pub(super) fn new(
+        node: Arc<Node>,
+        (history, position, claim): (History, Position, Option<SliceSum>),
+        (following, change): (Following, SliceChange),
+        pause: Duration,
+        visitor: Visitor,
+    ) -> Self {
+        Self {
+            followed: node.metrics.follow(),
+            connected: node.connect(visitor, "its slice", position),
+            pager: Pager::new(Arc::clone(&node)),
+            node,
+            history,
+            following,
+            takes_pieces: false,
+            first: Some((change, claim)),
+            position,
+            sum: SliceSum::default(),
+            unsent: Vec::new(),
+            lacks_end: false,
+            sent: SliceSum::default(),
+            pause,
+            heartbeat: Instant::now(),
+            is_ended: false,
+        }
+    }
+
+    /// Returns true if the follower lacks very many streams.
+    pub(super) fn is_large(&self) -> bool {
+        self.first.as_ref().is_some_and(|(change, _)| change.missing.len() >= LARGE_STREAMS)
+    }
+
+    /// Returns the body of the response, which begins with a text.
+    pub(super) fn body(self, first: String) -> Body {
+        let (node, history) = (Arc::clone(&self.node), self.history.clone());
+        let patience = self.pause * 3 / 2;
+        let pieces =
+            stream::unfold(self, |mut sending| async { Some((sending.next().await?, sending)) });
+        // A large slice may take long to look up. Its follower must not take the node for dead.
+        let alive =
+            stream::unfold((Box::pin(pieces), Arc::clone(&node)), move |mut state| async move {
+                let piece = timeout(patience, state.0.next()).await;
+                let beat =
+                    || heartbeat(&state.1, Followed::Slice, Limited(true), PulseNotes::default());
+                Some((piece.unwrap_or_else(|_| Some(beat()))?, state))
+            });
+        let pieces = stream::iter([first.into()]).chain(alive);
+        until_next_history(node, Followed::Slice, &history, Limited(true), pieces)
+    }
+
+    /// Returns the next bytes to send, or none to end the connection.
+    async fn next(&mut self) -> Option<Bytes> {
+        let mut text = String::new();
+        while text.is_empty() && !self.is_ended {
+            self.pager.release();
+            if let Err(error) = self.step(&mut text).await {
+                self.is_ended = true;
+                text = event_stream::problem(error.into(), Limited(true));
+            }
+        }
+        self.connected.reach(self.unsent.last().map_or(self.position, |(next, _)| next.previous()));
+        // The events may be those of a term that this follower was not told.
+        (!text.is_empty() && self.node.feed.lineage(Followed::Slice) == self.history.lineage())
+            .then(|| text.into())
+    }
+
+    async fn step(&mut self, text: &mut String) -> Result<(), LogError> {
+        if self.unsent.is_empty() {
+            let Some((change, claim)) = self.wait().await else {
+                self.is_ended = true;
+                return Ok(());
+            };
+            write_left(change.left.iter().map(|stream| &**stream), text);
+            let may_enter =
+                Position::START < self.position && change.missing.iter().any(|it| it.had == 0);
+            if !self.begin(change, claim).await? {
+                self.compare(text);
+                return Ok(());
+            }
+            // The past of a stream must not show before the transaction that lets it enter.
+            self.lacks_end = may_enter && 1 < self.unsent.len();
+            if self.lacks_end && self.takes_pieces {
+                text.push_str(transaction::BEGIN);
+            }
+        }
+        if !self.unsent.is_empty() {
+            let written = self.write_events(text).await;
+            if written.is_err() {
+                // A stream may have been erased, which the index is about to learn.
+                self.node.views.catch_up().await;
+            }
+            if self.following.has_lost() {
+                self.compare(text);
+                return Ok(());
+            }
+            written?;
+        }
+        if self.unsent.is_empty() && self.heartbeat <= Instant::now() {
+            self.heartbeat = Instant::now() + spread(self.pause);
+            let mut notes = PulseNotes::default();
+            notes.is_closed = self.following.is_closed();
+            (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
+            let beat = heartbeat(&self.node, Followed::Slice, Limited(true), notes);
+            text.push_str(&String::from_utf8_lossy(&beat));
+        } else if self.unsent.is_empty() && self.lacks_end && self.takes_pieces {
+            text.push_str(transaction::END);
+        }
+        Ok(())
+    }
+
+    /// Ends the connection, and lets the follower say what it has on the next one.
+    fn compare(&mut self, text: &mut String) {
+        (*text, self.is_ended) = (COMPARE.into(), true);
+    }
+
+    /// Waits for the next change, which is empty if only a heartbeat is due. Returns none if the node
+    /// no longer knows the latest rights.
+    async fn wait(&mut self) -> Option<(SliceChange, Option<SliceSum>)> {
+        if let Some(first) = self.first.take() {
+            return Some(first);
+        }
+        self.connected.wait();
+        tokio::select! {
+            () = self.following.news() => {}
+            () = sleep_until(self.heartbeat) => {}
+            () = self.node.stopping() => return None,
+        }
+        let is_current = || self.node.health().of_rows().is_none();
+        (Instant::now() < self.heartbeat || is_current()).then_some(())?;
+        Some((self.following.next()?, None))
+    }
+
+    /// Finds the events of a change. Returns false if the follower has not the sum that it claims.
+    async fn begin(
+        &mut self,
+        change: SliceChange,
+        claim: Option<SliceSum>,
+    ) -> Result<bool, LogError> {
+        let SliceChange { position, left, missing, sum } = change;
+        let (mut unknown, mut before) = (Vec::new(), sum);
+        for Missing { stream, had, positions } in missing {
+            match positions {
+                Some(all) => {
+                    self.unsent.extend(all.into_iter().map(|it| (it, Arc::clone(&stream))));
+                }
+                None => unknown.push((stream, had)),
+            }
+        }
+        let after = if claim.is_some() { self.position } else { Position::START };
+        let streams = unknown.iter().map(|(stream, _)| Arc::clone(stream)).collect();
+        let found = self.node.readers.positions(streams, (after, position)).await?;
+        for ((stream, had), positions) in unknown.iter().zip(found) {
+            before.remove(stream, positions.len() as u64);
+            let lacking = positions.into_iter().skip(usize::try_from(*had).unwrap_or_default());
+            self.unsent.extend(lacking.map(|position| (position, Arc::clone(stream))));
+        }
+        self.unsent.sort_unstable_by_key(|(position, _)| std::cmp::Reverse(*position));
+        // The follower takes in the past of entering streams only with the next sum.
+        if !left.is_empty() || self.unsent.last().is_some_and(|(first, _)| *first <= self.position)
+        {
+            self.heartbeat = Instant::now();
+        }
+        (self.position, self.sum) = (position, sum);
+        Ok(claim.is_none_or(|claim| claim == before))
+    }
+
+    /// Writes the next events: from memory as long as it has them, or else from the log.
+    async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
+        let (node, mut bytes, mut last) = (Arc::clone(&self.node), 0, None);
+        // A few events take fewer bytes with their distances.
+        let is_behind = self.takes_pieces && self.unsent.len() > PIECE_EVENTS;
+        let mut piece = is_behind.then(|| PieceWriter::new(node.feed.head()));
+        while bytes < PAGE_BYTES
+            && let Some((position, stream)) = self.unsent.last()
+            && let Some(json) = node.feed.json_at(*position, stream)
+        {
+            bytes += json.len();
+            self.write(&String::from_utf8_lossy(&json), (&mut piece, &mut last), text);
+        }
+        if bytes == 0 {
+            let wanted: Vec<_> = self.unsent.iter().rev().take(PIECE_EVENTS).cloned().collect();
+            for record in self.pager.at(&wanted).await? {
+                let json = for_followers(record.position, &record.json);
+                self.write(&json, (&mut piece, &mut last), text);
+            }
+        }
+        text.extend(piece.map(PieceWriter::finish));
+        if self.unsent.is_empty() {
+            // Thousands of followers must not keep the memory of their first change.
+            self.unsent = Vec::new();
+        }
+        Ok(())
+    }
+
+    /// Writes the next unsent event, into the piece if there is one. `last` is the cursor of the one
+    /// before it in this text.
+    fn write(
+        &mut self,
+        json: &str,
+        (piece, last): (&mut Option<PieceWriter>, &mut Option<(Lineage, Position)>),
+        text: &mut String,
+    ) {
+        if let Some((position, _)) = self.unsent.pop() {
+            let lineage = lineage_at(&self.history, position);
+            let before = last.replace((lineage, position)).filter(|(before, _)| *before == lineage);
+            match (piece, before) {
+                (Some(piece), _) => piece.add(lineage, position, json),
+                (_, Some((_, before))) => write_later(position.get() - before.get(), json, text),
+                _ => write_event(lineage, position, json, text),
+            }
+            self.sent.add_json(json);
+            self.lacks_end |= self.unsent.is_empty() && !transaction::is_end(json);
+        }
+    }
+}

@@ -1,0 +1,451 @@
+//! The addresses for views and their rows.
+
+mod body;
+
+use std::fmt::Write as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Path, Query, Request, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use everview_core::{AtTime, Found, LeftOut, Position, Progress, Read, Selection, View};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use utoipa::{IntoParams, ToSchema};
+
+use crate::http::Problem;
+use crate::http::middleware::authorization::{Limited, Within};
+use crate::node::{Node, ResponseReservation};
+use crate::platform::quoting::{csv_header, quoted};
+use crate::reads::{self, RowsError, group_column};
+use crate::slices::matches;
+use crate::views::{NotInLog, PastEngine, PastError, PointInTime, notices};
+use body::{RowsBody, find_within_memory};
+
+/// The number of rows that are returned without `limit`.
+const DEFAULT_ROWS: usize = 1_000;
+
+/// How long a request with `after` waits for the views.
+const POSITION_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The query of an address that reads a view.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct RowsQuery {
+    /// A condition, in SQL over the view's columns.
+    #[serde(rename = "where")]
+    #[param(example = "region = 'north'")]
+    filter: Option<String>,
+    /// The columns to sort by, as in `ORDER BY`.
+    #[param(example = "region DESC")]
+    order: Option<String>,
+    /// The most rows to return; 1,000 by default.
+    #[param(example = 10)]
+    limit: Option<usize>,
+    /// The number of rows to leave out before the first one.
+    #[param(example = 0)]
+    offset: Option<usize>,
+    /// True for the number of all rows that meet the condition, as `count`.
+    #[param(example = true)]
+    count: Option<bool>,
+    /// The `next` of the page before.
+    cursor: Option<String>,
+    /// The position or time to read the view at.
+    #[param(example = "1")]
+    at: Option<String>,
+    /// The position that the views must have reached. The request waits for it.
+    #[param(example = 1)]
+    after: Option<u64>,
+    /// `json`, `ndjson` or `csv`, for clients that cannot set `Accept`.
+    #[param(example = "json")]
+    format: Option<String>,
+}
+
+/// The format of the rows in a response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum RowFormat {
+    Json,
+    Ndjson,
+    Csv,
+}
+
+impl RowFormat {
+    fn requested(query: Option<&str>, headers: &HeaderMap) -> Result<Self, Problem> {
+        match query {
+            Some("json") => return Ok(Self::Json),
+            Some("ndjson") => return Ok(Self::Ndjson),
+            Some("csv") => return Ok(Self::Csv),
+            Some(other) => {
+                let detail = format!("expected the format json, ndjson or csv, found {other}");
+                return Err(Problem::bad_request("format-unknown", detail));
+            }
+            None => {}
+        }
+        let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
+        Ok(match accept {
+            Some(accept) if accept.contains("text/csv") => Self::Csv,
+            Some(accept) if accept.contains("ndjson") => Self::Ndjson,
+            _ => Self::Json,
+        })
+    }
+}
+
+/// The views of a node. A limited key gets only `position` and `views`.
+#[derive(Default, Serialize, ToSchema)]
+pub(super) struct ViewList {
+    /// The position of the last event that the views have.
+    position: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    digest: Option<String>,
+    views: Vec<ListedView>,
+    /// Null unless new definitions are being built.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<BuildProgress>)]
+    #[expect(clippy::option_option, reason = "the field may be absent or null")]
+    building: Option<Option<BuildProgress>>,
+    /// Sentences about what may be wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    notices: Option<Vec<String>>,
+}
+
+/// A view. A limited key gets only `name` and `columns`.
+#[derive(Default, Serialize, ToSchema)]
+struct ListedView {
+    name: String,
+    columns: Vec<String>,
+    /// The number of its rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rows: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    digest: Option<String>,
+    /// The reason why it has failed, or null.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    #[expect(clippy::option_option, reason = "the field may be absent or null")]
+    failure: Option<Option<String>>,
+}
+
+/// The progress of new definitions, in events.
+#[derive(Serialize, ToSchema)]
+pub(super) struct BuildProgress {
+    pub(crate) done: u64,
+    pub(super) total: u64,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ViewListQuery {
+    /// True waits until the views have all that the database of `--source` has committed so far.
+    source: Option<bool>,
+}
+
+/// Returns the names, columns and sizes of all views, the progress of new definitions, and notices
+/// about what may be wrong. A key or token with a slice gets the names and columns of its views.
+#[utoipa::path(get, path = "/views", params(ViewListQuery), responses((status = 200, description = "All views", body = ViewList)))]
+pub(crate) async fn list(
+    State(node): State<Arc<Node>>,
+    Query(query): Query<ViewListQuery>,
+    Within(reach): Within,
+) -> Result<Response, Problem> {
+    if query.source == Some(true) && !node.sync_with_source().await {
+        let detail = "the node lacks the latest changes of its database: /status says why";
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "source-behind", detail)
+            .for_limited(None));
+    }
+    let source = node.source_status().unwrap_or_default();
+    let of_source = source.problem.into_iter().chain(source.notices);
+    let slices = Arc::clone(&node.views.slices);
+    // Asking for a slice makes the node keep an index, which a key for views alone does not need.
+    let with_streams = reach.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
+    let slice = with_streams.filter(|_| node.region.is_none()).map(|reach| slices.of(reach));
+    let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
+    let ambiguities = node.writer.rules.borrow().ambiguities.clone();
+    let views = node.views.run_on_latest(move |engine| {
+        let position = engine.position().get();
+        let named = |view: View<'_>| ListedView {
+            name: view.name().into(),
+            columns: view.columns().to_vec(),
+            ..ListedView::default()
+        };
+        if let Some(reach) = reach {
+            let open = engine.views().filter(|view| {
+                matches(&reach.views, view.name())
+                    || reach.user.is_some() && group_column(engine, view.name()).is_some()
+            });
+            return ViewList { position, views: open.map(named).collect(), ..ViewList::default() };
+        }
+        let describe = |view: View<'_>| ListedView {
+            rows: Some(view.len()),
+            digest: Some(view.digest().to_string()),
+            failure: Some(view.failure().map(|reason| reason.to_string())),
+            ..named(view)
+        };
+        let progress = |Progress { done, total }| BuildProgress { done, total };
+        let of_views = notices(engine, &slices, &ambiguities);
+        ViewList {
+            position,
+            digest: Some(engine.digest().to_string()),
+            views: engine.views().map(describe).collect(),
+            building: Some(engine.building().map(progress)),
+            notices: Some(of_source.chain(of_reactions).chain(of_views).collect()),
+        }
+    });
+    let views = axum::Json(views.await?);
+    let advice = match slice {
+        Some(slice) if slice.gains_from_snapshot(&node.views).await => {
+            Some([("everview-start", "snapshot")])
+        }
+        _ => None,
+    };
+    Ok((advice, views).into_response())
+}
+
+/// Says beside rows whether they have the latest changes of the source.
+pub(crate) async fn tell_source(
+    State(node): State<Arc<Node>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let is_current =
+        request.uri().path().starts_with("/views").then(|| node.is_source_current()).flatten();
+    let header = is_current.map(|it| [("everview-source", if it { "current" } else { "behind" })]);
+    (header, next.run(request).await).into_response()
+}
+
+/// Rows of a view.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "`write` is faster, and the step `openapi` holds it to this type")]
+struct RowsPage {
+    /// The position of the last event that the rows reflect.
+    position: u64,
+    digest: String,
+    /// Each row has its cells under the names of their columns.
+    rows: Vec<Map<String, Value>>,
+    /// The `cursor` of the next page, if there are more rows.
+    next: Option<String>,
+    /// The number of all rows that meet the condition, if it was asked for.
+    count: Option<usize>,
+    /// The number of rows that are missing, since they could not be computed.
+    errors: Option<usize>,
+    /// The reason for one of those.
+    error: Option<String>,
+    /// The number of source rows that quarantined events make stale, if there are any. For a limited key, the
+    /// number of its own rows of the view that are stale.
+    stale: Option<usize>,
+    /// The number of events up to the time in `at` that the rows leave out, since they came late.
+    left_out: Option<u64>,
+    /// A sentence about those events.
+    notice: Option<String>,
+    /// If no row matches: the spellings in `where` that mean something else in `PostgreSQL`. A limited key gets none.
+    warnings: Option<Vec<String>>,
+}
+
+/// Returns rows of a view, either the latest ones or those at an earlier position.
+#[utoipa::path(
+    get,
+    path = "/views/{view}",
+    params(("view" = String, Path, example = "orders"), RowsQuery),
+    responses(
+        (status = 200, description = "The rows, in JSON, NDJSON or CSV", content(
+            (RowsPage = "application/json",
+                example = json!({ "position": 1, "digest": "…", "rows": [{ "subject": "order-1", "region": "north" }] })),
+            (String = "application/x-ndjson"),
+            (String = "text/csv"),
+        )),
+        (status = 404, description = "There is no such view"),
+        (status = 409, description = "The key has a slice, and the node is one of two regions"),
+        (status = 500, description = "The view has outgrown its budget"),
+        (status = 503, description = "The views have stopped before the end of the log, as at a damaged event"),
+        (status = 504, description = "The views did not reach the position within 10 s"),
+    )
+)]
+pub(crate) async fn read(
+    State(node): State<Arc<Node>>,
+    Path(view): Path<String>,
+    Query(query): Query<RowsQuery>,
+    (headers, limited, within): (HeaderMap, Limited, Within),
+) -> Result<Response, Problem> {
+    let slice = within.slice(&node)?;
+    let form = RowFormat::requested(query.format.as_deref(), &headers)?;
+    if let Some(position) = query.after {
+        reach(&node, Position::new(position)).await?;
+    }
+    let read = Read {
+        view,
+        filter: query.filter,
+        order: query.order,
+        limit: Some(query.limit.unwrap_or(DEFAULT_ROWS)),
+        after: query.cursor,
+    };
+    let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
+    let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
+    let past_engine = PastEngine::for_caller(limited.0);
+    // The advice comes from all rows of the view.
+    let advised =
+        (read.filter.is_some() && form == RowFormat::Json && !limited.0).then(|| read.clone());
+    let selection = paged(read, query.offset, query.count, limited);
+    // The previous page may have come from a node that is ahead of this one.
+    if let Some(position) = selection.cursor_position() {
+        reach(&node, position).await?;
+    }
+    let find = |selection| reads::find(&node.views, selection, at, slice.clone(), past_engine);
+    let found = find_within_memory(&node, &selection, find).await;
+    // These would pass for the latest rows.
+    if let Some(failure) = node.views.state().failure.filter(|_| at.is_none()) {
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
+    }
+    let ((found, at_time), reservation) = found?;
+    // Looking at the columns takes longer than most reads, so only an empty result is explained.
+    let advice = match advised.filter(|_| found.rows.is_empty()) {
+        Some(read) => {
+            node.views.run_on_latest(|engine| engine.spelling_advice(&read.into())).await?
+        }
+        None => Vec::new(),
+    };
+    Ok(write(found, at_time.filter(|at| at.left_out > 0), &advice, form, reservation))
+}
+
+/// Returns a caller's read with the parameters `offset` and `count`.
+pub(super) fn paged(
+    read: Read,
+    offset: Option<usize>,
+    count: Option<bool>,
+    Limited(is_limited): Limited,
+) -> Selection {
+    let selection = Selection::from(read).skip(offset.unwrap_or(0));
+    let selection = if is_limited { selection.without_sources() } else { selection };
+    if count == Some(true) { selection.counted() } else { selection }
+}
+
+impl From<RowsError> for Problem {
+    fn from(error: RowsError) -> Self {
+        match error {
+            RowsError::Closed => Self::new(StatusCode::FORBIDDEN, "not-allowed", error.to_string()),
+            RowsError::Read(error) => error.into(),
+            RowsError::Past(error) => error.into(),
+        }
+    }
+}
+
+impl From<PastError> for Problem {
+    fn from(error: PastError) -> Self {
+        match error {
+            PastError::Stopped(stopped) => stopped.into(),
+            PastError::NotInLog(error) => error.into(),
+            PastError::Unreachable(_) => {
+                Self::new(StatusCode::INTERNAL_SERVER_ERROR, "past-unreachable", error.to_string())
+            }
+        }
+    }
+}
+
+impl From<NotInLog> for Problem {
+    fn from(error: NotInLog) -> Self {
+        match error {
+            NotInLog::Ahead { head, .. } => {
+                Self::bad_request("position-ahead", error.to_string()).with("head", head.get())
+            }
+            NotInLog::Before(_) => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", error.to_string())
+            }
+        }
+    }
+}
+
+/// Waits until the views have reached a position.
+async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
+    let mut states = node.views.states();
+    let reached = states.wait_for(|state| position <= state.position);
+    match tokio::time::timeout(POSITION_TIMEOUT, reached).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(_)) => Err(crate::views::Stopped.into()),
+        Err(_) => {
+            let found = node.views.state().position;
+            let detail =
+                format!("expected the views at {position} within 10 s, found them at {found}");
+            Err(Problem::new(StatusCode::GATEWAY_TIMEOUT, "position-not-reached", detail)
+                .with("position", found.get())
+                .for_limited(None))
+        }
+    }
+}
+
+/// Returns the response with the rows. `lacking` tells of events that the views at a time leave out.
+fn write(
+    found: Found,
+    lacking: Option<AtTime>,
+    advice: &[&str],
+    form: RowFormat,
+    reservation: Option<ResponseReservation>,
+) -> Response {
+    let (position, digest) = (found.as_of.position, found.as_of.digest);
+    let mut prefix = String::new();
+    let mut suffix = String::new();
+    let kind = match form {
+        RowFormat::Json => {
+            prefix =
+                format!("{{\"position\":{},\"digest\":\"{digest}\",\"rows\":[", position.get());
+            suffix.push(']');
+            if let Some(next) = &found.next {
+                suffix.push_str(",\"next\":");
+                suffix.push_str(&quoted(next));
+            }
+            write_summary(found.matching, found.left_out.as_ref(), &mut suffix);
+            write_stale(found.stale, &mut suffix);
+            if let Some(at) = lacking {
+                let notice = quoted(&at.to_string());
+                let _ = write!(suffix, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
+            }
+            if !advice.is_empty() {
+                let warnings = advice.iter().map(|it| format!("unlike in PostgreSQL, {it}"));
+                let _ = write!(suffix, ",\"warnings\":{}", warnings.collect::<Value>());
+            }
+            suffix.push_str("}\n");
+            "application/json"
+        }
+        RowFormat::Ndjson => "application/x-ndjson",
+        RowFormat::Csv => {
+            prefix = csv_header(&found.columns);
+            "text/csv; charset=utf-8"
+        }
+    };
+    let headers = [
+        (header::CONTENT_TYPE, kind.to_owned()),
+        (header::HeaderName::from_static("everview-position"), position.get().to_string()),
+        (header::HeaderName::from_static("everview-digest"), digest.to_string()),
+    ];
+    let next = found.next.map(|next| [("everview-next", next)]);
+    let count = found.matching.map(|count| [("everview-count", count.to_string())]);
+    let left_out = lacking.map(|at| [("everview-left-out", at.left_out.to_string())]);
+    let errors = found.left_out.map(|it| [("everview-errors", it.rows.to_string())]);
+    let stale = (found.stale > 0).then(|| [("everview-stale", found.stale.to_string())]);
+    let rows = found.rows.into_iter().enumerate();
+    let body = RowsBody { format: form, columns: found.columns, rows, prefix, suffix, reservation };
+    (headers, next, count, left_out, errors, stale, body.into_body()).into_response()
+}
+
+/// Appends the number of stale rows as a field of JSON, unless it is 0.
+pub(super) fn write_stale(stale: usize, out: &mut String) {
+    if stale > 0 {
+        // Writing to a String cannot fail.
+        let _ = write!(out, ",\"stale\":{stale}");
+    }
+}
+
+/// Appends the fields that follow the rows in JSON: the number of all that match, and of those that could
+/// not be computed.
+pub(super) fn write_summary(count: Option<usize>, left_out: Option<&LeftOut>, out: &mut String) {
+    // Writing to a String cannot fail.
+    if let Some(count) = count {
+        let _ = write!(out, ",\"count\":{count}");
+    }
+    if let Some(LeftOut { rows, error, is_of_view, .. }) = left_out {
+        // The error of a view may quote rows of others, which are closed to this caller.
+        let error =
+            if *is_of_view { "the view cannot compute them".into() } else { error.to_string() };
+        let _ = write!(out, ",\"errors\":{rows},\"error\":{}", quoted(&error));
+    }
+}

@@ -1,0 +1,208 @@
+//! The table of stored answers, by the fingerprint of their idempotency key.
+
+use everview_core::Position;
+use rusqlite::types::Value as SqlValue;
+use rusqlite::{Connection, OptionalExtension as _, Row, params};
+use serde::{Deserialize, Serialize};
+
+use super::encryption::LogKeys;
+use super::fingerprint::{Fingerprint, Kind};
+use super::reader::PAGE;
+use crate::log::{LogError, Remembered};
+
+/// A row of the table.
+#[derive(Debug)]
+pub(super) struct StoredAnswer {
+    pub(super) key: Fingerprint,
+    /// The last event of the log when the answer was given.
+    pub(super) position: Position,
+    /// A text, or a blob if it is encrypted.
+    answer: SqlValue,
+}
+
+/// An answer of a group, with the fingerprint of its key.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum AnswerRow {
+    Plain(Fingerprint, String),
+    Sealed(Fingerprint, Vec<u8>),
+}
+
+impl AnswerRow {
+    /// Returns the row for a group that ends at a position.
+    pub(super) fn at(self, position: Position) -> StoredAnswer {
+        match self {
+            Self::Plain(key, text) => StoredAnswer { key, position, answer: text.into() },
+            Self::Sealed(key, bytes) => StoredAnswer { key, position, answer: bytes.into() },
+        }
+    }
+}
+
+impl StoredAnswer {
+    /// Returns the answer without its position.
+    pub(super) fn row(&self) -> AnswerRow {
+        match &self.answer {
+            SqlValue::Text(text) => AnswerRow::Plain(self.key, text.clone()),
+            _ => AnswerRow::Sealed(self.key, self.bytes().into()),
+        }
+    }
+
+    /// Creates the row of an answer, encrypted if there are keys. `position` is the last event of
+    /// the log.
+    pub(super) fn new(
+        remembered: &Remembered,
+        position: Position,
+        keys: Option<&LogKeys>,
+    ) -> Result<Self, LogError> {
+        Self::hidden(name_of(&remembered.key, keys), position, &remembered.answer, keys)
+    }
+
+    /// Creates the row like [`StoredAnswer::new`], from the fingerprint that the log has for its key.
+    pub(super) fn hidden(
+        key: Fingerprint,
+        position: Position,
+        text: &str,
+        keys: Option<&LogKeys>,
+    ) -> Result<Self, LogError> {
+        let answer = match keys {
+            Some(keys) => SqlValue::Blob(keys.seal_whole(position.get(), text.as_bytes())?),
+            None => SqlValue::Text(text.into()),
+        };
+        Ok(Self { key, position, answer })
+    }
+
+    /// Returns the text of the answer.
+    pub(super) fn text(&self, keys: Option<&LogKeys>) -> Result<String, LogError> {
+        let opened = match (&self.answer, keys) {
+            (SqlValue::Text(text), _) => Some(text.clone()),
+            (SqlValue::Blob(bytes), Some(keys)) => {
+                let text = keys.open_whole(self.position.get(), bytes);
+                text.and_then(|text| String::from_utf8(text).ok())
+            }
+            _ => None,
+        };
+        let detail = || "a stored answer cannot be decrypted".to_owned();
+        opened.ok_or_else(|| LogError::Corrupt { detail: detail() })
+    }
+
+    /// Encrypts the row.
+    pub(super) fn sealed(&self, keys: &LogKeys) -> Result<Self, LogError> {
+        let answer = SqlValue::Blob(keys.seal_whole(self.position.get(), self.bytes())?);
+        Ok(Self { key: keys.hide(self.key), position: self.position, answer })
+    }
+
+    fn bytes(&self) -> &[u8] {
+        match &self.answer {
+            SqlValue::Text(text) => text.as_bytes(),
+            SqlValue::Blob(bytes) => bytes,
+            SqlValue::Null | SqlValue::Integer(_) | SqlValue::Real(_) => &[],
+        }
+    }
+
+    /// Inserts the row. An earlier answer to the same key stays.
+    pub(super) fn insert(&self, connection: &Connection) -> rusqlite::Result<()> {
+        let insert = "INSERT OR IGNORE INTO answers (key, position, checksum, answer) \
+                      VALUES (?1, ?2, ?3, ?4)";
+        let position = self.position.get().cast_signed();
+        connection.prepare_cached(insert)?.execute(params![
+            self.key,
+            position,
+            self.checksum(),
+            self.answer
+        ])?;
+        Ok(())
+    }
+
+    pub(super) fn checksum(&self) -> Fingerprint {
+        let position = self.position.get().to_le_bytes();
+        Fingerprint::of(Kind::Answer, &[self.key.bytes(), &position, self.bytes()])
+    }
+
+    /// Reads a row and its checksum.
+    pub(super) fn from_row(row: &Row<'_>) -> rusqlite::Result<(Self, Fingerprint)> {
+        let position = Position::new(row.get(1).map(i64::cast_unsigned)?);
+        Ok((Self { key: row.get(0)?, position, answer: row.get(3)? }, row.get(2)?))
+    }
+
+    fn checked((answer, checksum): (Self, Fingerprint)) -> Result<Self, LogError> {
+        if answer.checksum() == checksum {
+            return Ok(answer);
+        }
+        let detail = format!("an answer that was given after event {} is damaged", answer.position);
+        Err(LogError::Corrupt { detail })
+    }
+}
+
+/// Returns the fingerprint that a log has for a key.
+pub(super) fn name_of(key: &str, keys: Option<&LogKeys>) -> Fingerprint {
+    let name = Fingerprint::of(Kind::Key, &[key.as_bytes()]);
+    keys.map_or(name, |keys| keys.hide(name))
+}
+
+/// Returns the answer to an idempotency key.
+pub(super) fn find(
+    connection: &Connection,
+    key: &str,
+    keys: Option<&LogKeys>,
+) -> Result<Option<String>, LogError> {
+    find_hidden(connection, name_of(key, keys), keys)
+}
+
+/// Returns the answer by the fingerprint that the log has for its key.
+pub(super) fn find_hidden(
+    connection: &Connection,
+    name: Fingerprint,
+    keys: Option<&LogKeys>,
+) -> Result<Option<String>, LogError> {
+    find_row(connection, name)?.map(|found| found.text(keys)).transpose()
+}
+
+/// Returns the row with this fingerprint.
+pub(super) fn find_row(
+    connection: &Connection,
+    name: Fingerprint,
+) -> Result<Option<StoredAnswer>, LogError> {
+    // A search that a damaged key misleads ends beside that key. So there is no such answer only if
+    // both neighbours are whole.
+    for select in [
+        "SELECT key, position, checksum, answer FROM answers WHERE ?1 <= key ORDER BY key LIMIT 1",
+        "SELECT key, position, checksum, answer FROM answers WHERE key < ?1 ORDER BY key DESC LIMIT 1",
+    ] {
+        let mut statement = connection.prepare_cached(select)?;
+        let found = statement.query_row([name], StoredAnswer::from_row).optional()?;
+        if let Some(answer) = found.map(StoredAnswer::checked).transpose()?
+            && answer.key == name
+        {
+            return Ok(Some(answer));
+        }
+    }
+    Ok(None)
+}
+
+/// Checks the answers that were given up to `head`, and passes each to `take`.
+pub(super) fn for_each(
+    connection: &Connection,
+    head: Position,
+    mut take: impl FnMut(&StoredAnswer) -> Result<(), LogError>,
+) -> Result<(), LogError> {
+    let select = "SELECT key, position, checksum, answer FROM answers \
+                  WHERE ?1 < key AND position <= ?2 ORDER BY key LIMIT ?3";
+    let mut statement = connection.prepare(select)?;
+    let (mut last, head) = (Fingerprint::default(), head.get().cast_signed());
+    loop {
+        // In pages, since a long read keeps SQLite from reusing space in its write-ahead log.
+        let page = statement.query_map(
+            params![last, head, i64::try_from(PAGE).unwrap_or(i64::MAX)],
+            StoredAnswer::from_row,
+        )?;
+        let page: Vec<_> = page.collect::<rusqlite::Result<_>>()?;
+        let is_last = page.len() < PAGE;
+        for answer in page {
+            let answer = StoredAnswer::checked(answer)?;
+            take(&answer)?;
+            last = answer.key;
+        }
+        if is_last {
+            return Ok(());
+        }
+    }
+}

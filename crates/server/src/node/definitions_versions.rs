@@ -1,0 +1,277 @@
+//! The versions of the definitions: who chose each, when and why.
+//!
+//! They are numbered memos, written after their definitions are in use. So a text that differs from
+//! the last memo's is the next version, also if its node stopped before the memo, or is of a release
+//! without versions. It is recorded before another text replaces it.
+
+use std::time::Duration;
+
+use everview_core::Position;
+use everview_protocol::definitions::DefinitionsError;
+use everview_protocol::release::{Release, Releases, check_keeps_hidden, removed_parts};
+
+use super::{DefinitionsText, Node, ReplaceError};
+use crate::log::metadata::{VERSIONS, last_release, read_release, text_memo};
+use crate::platform::{clock, logging};
+use crate::writer::{ClusterJob, Versions, WriteError};
+
+/// The most bytes of a text that is kept. A longer one is listed, but cannot be rolled back to.
+pub(crate) const KEPT_BYTES: usize = 1 << 20;
+
+/// The most versions in an answer.
+const PAGE: u64 = 100;
+
+/// How long another node gets to record the definitions that it has just shared.
+const RECORD_TIME: Duration = Duration::from_secs(1);
+
+/// How long a reader of the definitions waits for their number. The writer may wait for its store.
+const NUMBER_PATIENCE: Duration = Duration::from_millis(500);
+
+/// The origin of new definitions, and the versions that they may replace.
+#[derive(Debug, Clone)]
+pub(crate) struct Publication {
+    pub(crate) by: Option<String>,
+    /// One of the words of [`Release::via`].
+    pub(crate) via: &'static str,
+    pub(crate) reason: String,
+    pub(crate) expected: Option<Versions>,
+    /// True if its author has read the expected version without the reactions and tables.
+    pub(crate) has_read_part: bool,
+}
+
+impl Publication {
+    /// Creates one that may replace any version.
+    pub(crate) fn new(by: Option<String>, via: &'static str, reason: impl Into<String>) -> Self {
+        Self { by, via, reason: reason.into(), expected: None, has_read_part: false }
+    }
+
+    /// Returns an error if a text removes something that its author was not shown.
+    pub(super) fn check_seen(&self, current: &str, next: &str) -> Result<(), DefinitionsError> {
+        check_keeps_hidden(current, next)?;
+        let mut lost = if self.has_read_part { removed_parts(current, next) } else { Vec::new() };
+        lost.retain(|place| {
+            ["reactions.", "tables.", "events."].iter().any(|part| place.starts_with(part))
+        });
+        if lost.is_empty() {
+            return Ok(());
+        }
+        let problem = "would be lost, and If-Match has the ETag of a text that leaves parts out. \
+                       Make your change to /definitions?original=true, and send it with that ETag";
+        Err(DefinitionsError::Meaning { place: lost.join(", "), problem: problem.into() })
+    }
+
+    /// Returns true if it may replace only some versions.
+    pub(super) const fn is_conditional(&self) -> bool {
+        matches!(self.expected, Some(Versions::Listed(_)))
+    }
+}
+
+/// The definitions in use and their versions, at one moment of the log.
+struct InUse {
+    /// The text, unless the node has only proposed one.
+    text: Option<String>,
+    version: u64,
+    /// The last version that is recorded, or 0.
+    last: u64,
+}
+
+impl InUse {
+    /// Returns the text if it lacks its record.
+    fn unrecorded(&self) -> Option<&str> {
+        self.text.as_deref().filter(|_| self.last < self.version)
+    }
+}
+
+fn hash_of(text: &str) -> String {
+    blake3::hash(text.as_bytes()).to_string()
+}
+
+/// Returns a version of which only the text is known.
+fn anonymous(version: u64, text: &str) -> Release {
+    let mut release = Release::default();
+    release.via = if version == 0 { "proposal" } else { "unknown" }.into();
+    (release.version, release.hash) = (version, hash_of(text));
+    release
+}
+
+impl Node {
+    /// Looks up the definitions in use. `own` are those of a node on its own.
+    async fn in_use(&self, own: Option<&str>) -> Result<InUse, WriteError> {
+        let (cluster, own) = (self.cluster.clone(), own.map(str::to_owned));
+        let looking = self.writer.with_memos(move |memo| {
+            // The writer's thread also copies the shared log, so both are of the same entry.
+            let text = cluster.map_or(own, |cluster| cluster.definitions.borrow().clone());
+            let release = last_release(memo)?;
+            let last = release.as_ref().map_or(0, |release| release.version);
+            let hash = release.map(|release| release.hash);
+            let version = text.as_deref().map(hash_of);
+            let version = version.map_or(0, |own| last + u64::from(Some(own) != hash));
+            Ok(InUse { text, version, last })
+        });
+        looking.await
+    }
+
+    /// Returns the version of the node's definitions, unless they are about to be replaced by those of
+    /// another node, or the log does not answer.
+    pub(super) async fn version_of(&self, own: &mut DefinitionsText) -> Option<u64> {
+        if own.version.is_none() {
+            let found = tokio::time::timeout(NUMBER_PATIENCE, self.in_use(own.chosen())).await;
+            let found = found.ok()?.ok()?;
+            own.version = (found.text.as_deref() == own.chosen()).then_some(found.version);
+        }
+        own.version
+    }
+
+    /// Returns an error unless a publication may replace the version in use.
+    pub(super) async fn check_version(
+        &self,
+        own: &DefinitionsText,
+        publication: &Publication,
+    ) -> Result<(), ReplaceError> {
+        if publication.is_conditional() {
+            self.writer.in_cluster(ClusterJob::CatchUp).await?;
+            self.check_expected(&self.in_use(own.chosen()).await?, publication).await?;
+        }
+        Ok(())
+    }
+
+    async fn check_expected(
+        &self,
+        in_use: &InUse,
+        publication: &Publication,
+    ) -> Result<(), ReplaceError> {
+        match &publication.expected {
+            Some(Versions::Listed(versions)) if !versions.contains(&in_use.version) => {
+                let found = self.release(in_use.version).await?;
+                let unrecorded = || anonymous(in_use.version, in_use.text.as_deref().unwrap_or(""));
+                Err(ReplaceError::Stale(Box::new(found.unwrap_or_else(unrecorded))))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Gives new definitions to the writer and to all nodes, and returns their version, which
+    /// [`Node::record_release`] must record. The same text again stays the same version.
+    pub(super) async fn put_to_use(
+        &self,
+        own: &DefinitionsText,
+        text: &str,
+        publication: &Publication,
+    ) -> Result<u64, ReplaceError> {
+        let mut has_waited = self.cluster.is_none();
+        loop {
+            self.writer.in_cluster(ClusterJob::CatchUp).await?;
+            let in_use = self.in_use(own.chosen()).await?;
+            self.check_expected(&in_use, publication).await?;
+            // This node may not have had the latest text when the build began.
+            publication.check_seen(in_use.text.as_deref().unwrap_or_default(), text)?;
+            let is_same = in_use.text.as_deref() == Some(text);
+            if let Some(unrecorded) = in_use.unrecorded().filter(|_| !is_same) {
+                if !std::mem::replace(&mut has_waited, true) {
+                    tokio::time::sleep(RECORD_TIME).await;
+                    continue;
+                }
+                self.add_release(anonymous(in_use.version, unrecorded), unrecorded).await;
+            } else if in_use.text.is_none()
+                && own.chosen().is_none()
+                && Position::START < self.feed.head()
+            {
+                self.add_release(anonymous(0, own.text()), own.text()).await;
+            }
+            let next = in_use.version.max(in_use.last) + 1;
+            let job = ClusterJob::Replace {
+                text: text.into(),
+                replaced: in_use.text,
+                next_memo: VERSIONS.name(next),
+            };
+            match self.writer.in_cluster(job).await {
+                Err(WriteError::Precondition { .. }) => has_waited = false,
+                done => return Ok(done.map(|()| if is_same { in_use.version } else { next })?),
+            }
+        }
+    }
+
+    /// Records a version, unless it has its record.
+    pub(super) async fn record_release(&self, version: u64, text: &str, publication: Publication) {
+        let mut release = anonymous(version, text);
+        (release.by, release.reason) = (publication.by, publication.reason);
+        (release.via, release.time) = (publication.via.into(), Some(clock::now().to_string()));
+        release.position = Some(self.feed.head().get());
+        self.add_release(release, text).await;
+    }
+
+    /// Records the definitions that a node on its own has started with, after those that they replace.
+    pub(crate) async fn record_first_release(
+        &self,
+        replaced: Option<&str>,
+        publication: Publication,
+    ) {
+        let mut own = self.definitions.lock().await;
+        if let Ok(before) = self.in_use(replaced).await
+            && let Some(text) = before.unrecorded()
+        {
+            self.add_release(anonymous(before.version, text), text).await;
+        }
+        if let Ok(in_use) = self.in_use(own.chosen()).await
+            && let Some(text) = in_use.unrecorded()
+        {
+            self.record_release(in_use.version, text, publication).await;
+        }
+        own.version = None;
+    }
+
+    /// Stores a version and its text. A full disk must not keep definitions from being replaced, so a
+    /// failure is only printed.
+    async fn add_release(&self, release: Release, text: &str) {
+        let memo = serde_json::to_string(&release).unwrap_or_default();
+        let memo = (VERSIONS.name(release.version), memo);
+        let text = (text.len() <= KEPT_BYTES).then(|| (text_memo(&release.hash), text.to_owned()));
+        let adding = async {
+            let both = text.into_iter().chain([memo.clone()]).collect();
+            // An earlier version may have the same text.
+            Ok::<_, WriteError>(
+                self.writer.add_memos(both).await? || self.writer.add_memos(vec![memo]).await?,
+            )
+        };
+        if let Err(error) = adding.await {
+            let version = release.version;
+            logging::warn!("version {version} of the definitions is not recorded: {error}");
+        }
+    }
+
+    async fn release(&self, version: u64) -> Result<Option<Release>, WriteError> {
+        let memo = self.writer.memos(vec![VERSIONS.name(version)]).await?.pop().flatten();
+        Ok(memo.as_deref().map(read_release).transpose()?)
+    }
+
+    async fn now_in_use(&self) -> Result<InUse, WriteError> {
+        let own = self.definitions.lock().await;
+        self.in_use(own.chosen()).await
+    }
+
+    /// Returns the latest versions before one, as far as this node has the log.
+    pub(crate) async fn releases(&self, before: u64) -> Result<Releases, WriteError> {
+        let in_use = self.now_in_use().await?;
+        let end = before.min(in_use.last + 1);
+        let names =
+            (end.saturating_sub(PAGE)..end).rev().map(|version| VERSIONS.name(version)).collect();
+        let memos = self.writer.memos(names).await?;
+        let unrecorded = in_use.unrecorded().filter(|_| in_use.version < before);
+        let unrecorded = unrecorded.map(|text| Ok(anonymous(in_use.version, text)));
+        let recorded = memos.iter().flatten().map(|memo| read_release(memo));
+        let mut releases = Releases::default();
+        releases.in_use = in_use.version;
+        releases.versions = unrecorded.into_iter().chain(recorded).collect::<Result<_, _>>()?;
+        Ok(releases)
+    }
+
+    /// Returns the text of a version, if it is kept.
+    pub(crate) async fn text_of_version(&self, version: u64) -> Result<Option<String>, WriteError> {
+        let in_use = self.now_in_use().await?;
+        if in_use.version == version && in_use.text.is_some() {
+            return Ok(in_use.text);
+        }
+        let Some(release) = self.release(version).await? else { return Ok(None) };
+        Ok(self.writer.memos(vec![text_memo(&release.hash)]).await?.pop().flatten())
+    }
+}

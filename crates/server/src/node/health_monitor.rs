@@ -1,0 +1,107 @@
+//! Looks at a node every second, and tells what has changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use everview_protocol::wire::MemberReport;
+
+use super::Node;
+use crate::platform::logging;
+
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// The looks in a row after which another node counts as down, or its views as different. It may
+/// seem so for a moment after an outage, or while definitions change.
+const LOOKS: u32 = 3;
+
+/// The other nodes of a cluster, each with the looks in a row at which something was wrong.
+#[derive(Default)]
+struct Suspicions {
+    down: BTreeMap<String, u32>,
+    differing: BTreeMap<String, u32>,
+}
+
+impl Suspicions {
+    /// Takes the nodes as this one hears them. Returns the number of those whose views differ.
+    fn look(&mut self, own: &MemberReport, others: &[MemberReport]) -> usize {
+        let names: BTreeSet<_> = others.iter().map(|other| &other.node).collect();
+        self.down.retain(|name, _| names.contains(name));
+        self.differing.retain(|name, _| names.contains(name));
+        for other in others {
+            let (node, position) = (&*other.node, other.position);
+            match turn(self.down.entry(node.into()).or_default(), other.is_down) {
+                Some(true) => logging::warn!(node, "another node is down"),
+                Some(false) => logging::info!(node, "another node is back"),
+                None => {}
+            }
+            if other.is_down {
+                self.differing.remove(node);
+            } else if (&other.lineage, position) == (&own.lineage, own.position) {
+                let looks = self.differing.entry(node.into()).or_default();
+                match turn(looks, other.digest != own.digest) {
+                    Some(true) => logging::warn!(node, position, "another node has other views"),
+                    Some(false) => logging::info!(node, "another node has the same views again"),
+                    None => {}
+                }
+            }
+        }
+        self.differing.values().filter(|looks| LOOKS <= **looks).count()
+    }
+}
+
+/// Counts a look. Returns `is_wrong` if that is news.
+fn turn(looks: &mut u32, is_wrong: bool) -> Option<bool> {
+    let before = std::mem::replace(looks, if is_wrong { looks.saturating_add(1) } else { 0 });
+    ((LOOKS <= before) != (LOOKS <= *looks)).then_some(is_wrong)
+}
+
+impl Node {
+    /// Runs until its runtime ends.
+    pub(crate) async fn watch_vitals(self: Arc<Self>) {
+        let (mut suspicions, mut was_faulty, mut known) = (Suspicions::default(), false, 0);
+        loop {
+            let fault = self.health().fault().cloned();
+            match (std::mem::replace(&mut was_faulty, fault.is_some()), fault) {
+                (false, Some(fault)) => logging::error!("the node is not ready: {fault}"),
+                (true, None) => logging::info!("the node works again"),
+                _ => {}
+            }
+            let views = self.views.state();
+            if views.is_current && std::mem::replace(&mut known, views.quarantined) < known {
+                logging::warn!(events = known, "views have events in quarantine: see /views");
+            }
+            // A node that is out of touch hears nobody.
+            if let [own, others @ ..] = &self.report().nodes[..]
+                && !own.is_down
+            {
+                let differing = suspicions.look(own, others);
+                self.metrics.differing.set(differing.try_into().unwrap_or(i64::MAX));
+            }
+            self.metrics.requests.tell_left_out();
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn member(position: u64, digest: &str) -> MemberReport {
+        let mut member = MemberReport::default();
+        (member.position, member.digest) = (position, digest.into());
+        member
+    }
+
+    #[test]
+    fn views_differ_from_the_third_look_at_one_position_until_they_are_seen_equal() {
+        let mut suspicions = Suspicions::default();
+        let mut look =
+            |position, digest| suspicions.look(&member(5, "a"), &[member(position, digest)]);
+
+        assert_eq!([0; 4].map(|_| look(6, "b")), [0; 4]);
+        assert_eq!([0; 4].map(|_| look(5, "b")), [0, 0, 1, 1]);
+        assert_eq!([look(6, "c"), look(5, "a"), look(5, "b")], [1, 0, 0]);
+    }
+}

@@ -1,0 +1,289 @@
+//! One attempt at a piece of work: a command, or a webhook or function and the command with its response.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use everview_core::command::{Command, DispatchError, Outcome, RejectionReason};
+use everview_core::json::Json;
+use everview_core::{Key, Row, Stale, Timestamp};
+use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use serde_json::{Value, json};
+
+use super::columns::Columns;
+use super::function::{ReactionCall, ReactionFunction};
+use super::id::Id;
+use super::ledger::{Delivery, Work};
+use super::webhook::{Inputs, NoResponse, Response, RowError, Webhook, WebhookClient};
+use crate::log::LogError;
+use crate::node::Node;
+use crate::platform::quoting::quoted;
+use crate::writer::{Dispatch, NeededRow, Precondition, WriteError};
+
+/// The name that the events of a reaction's command have as their cause.
+const IDENTITY: &str = "$reaction";
+
+/// The statuses by which an API refuses this very request, so that repeating it is of no use.
+const REFUSALS: [u16; 5] = [400, 402, 413, 415, 422];
+
+/// The things that all attempts need.
+pub(super) struct WorkSender {
+    pub(super) node: Arc<Node>,
+    pub(super) client: Result<WebhookClient, NoResponse>,
+    /// The keys that sign for receivers without their own.
+    pub(super) keys: Vec<Vec<u8>>,
+}
+
+/// Work whose time has come, with its row at the head.
+#[derive(Debug)]
+pub(super) struct DueWork {
+    pub(super) reaction: Arc<Reaction>,
+    pub(super) columns: Arc<Columns>,
+    pub(super) id: Id,
+    pub(super) work: Work,
+    pub(super) key: Key,
+    pub(super) row: Row,
+    /// True if a failure of this attempt is final.
+    pub(super) is_last: bool,
+    /// The command for a response, once there is one.
+    pub(super) reply: Option<ReplyCommand>,
+}
+
+/// The command of `on_response` or `on_failure`.
+#[derive(Debug, Clone)]
+pub(super) struct ReplyCommand {
+    command_type: String,
+    data: String,
+    /// The reason of a failure.
+    failure: Option<String>,
+}
+
+/// The end of an attempt.
+#[derive(Debug)]
+pub(super) enum Ending {
+    Done,
+    Rejected(String),
+    /// The row has changed or the node is not able now, which does not count against the work.
+    Postponed,
+    /// Its row, or one that the rules read, is stale.
+    Stale(Stale),
+    /// The receiver asks for a pause, maybe of so many milliseconds.
+    Throttled {
+        reason: String,
+        wait: Option<i64>,
+    },
+    /// The receiver wants no more requests.
+    Gone(String),
+    Failed {
+        reason: String,
+        /// The fewest milliseconds until the next attempt, or none if that would not help.
+        wait: Option<i64>,
+        /// True if a gateway has not reached the receiver, so that its other rows should wait too.
+        is_overloaded: bool,
+    },
+}
+
+pub(super) fn failed(reason: &dyn ToString, may_pass: bool) -> Ending {
+    Ending::Failed { reason: reason.to_string(), wait: may_pass.then_some(0), is_overloaded: false }
+}
+
+/// Returns the types of the commands that a reaction may send.
+pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
+    match &reaction.action {
+        ReactionAction::Command { command_type, .. } => vec![command_type],
+        ReactionAction::Post(_) => {
+            reaction.webhook.on_response.iter().chain(&reaction.webhook.on_failure).collect()
+        }
+    }
+}
+
+impl DueWork {
+    pub(super) async fn run(&mut self, sender: &WorkSender) -> Ending {
+        let node = &sender.node;
+        let mut row = String::new();
+        self.columns.all.write_object(&self.row, &mut row);
+        if let ReactionAction::Command { command_type, .. } = &self.reaction.action {
+            return self.send(node, command_type, row, Some(self.needed_row())).await;
+        }
+        let reply = match self.reply.take() {
+            Some(reply) => reply,
+            None => match self.call(sender, &row).await {
+                Ok(reply) => reply,
+                Err(ending) => return ending,
+            },
+        };
+        // The receiver has acted, so the rules must learn of it even if the row has left.
+        let ending = self.send(node, &reply.command_type, reply.data.clone(), None).await;
+        match (ending, &self.reply.insert(reply).failure) {
+            (Ending::Done, Some(reason)) => Ending::Rejected(reason.clone()),
+            (ending, _) => ending,
+        }
+    }
+
+    fn needed_row(&self) -> NeededRow {
+        let cell = |at: usize| (self.columns.all.names()[at].clone(), self.row[at].clone());
+        let cells = self.columns.named().map(cell).collect();
+        NeededRow { view: self.reaction.view.clone(), key: Arc::clone(&self.key), cells }
+    }
+
+    /// Sends a command. All commands of this work have one idempotency key, so only one happens.
+    async fn send(
+        &self,
+        node: &Node,
+        command_type: &str,
+        data: String,
+        row: Option<NeededRow>,
+    ) -> Ending {
+        let command = Command {
+            command_type: command_type.into(),
+            stream: self.columns.stream.map(|at| self.row[at].to_string()).unwrap_or_default(),
+            data,
+            idempotency_key: Some(self.work.chain.key(self.id)),
+            expected_version: None,
+        };
+        let envelope =
+            command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
+        let precondition = Precondition::default();
+        let dispatch = Dispatch { precondition, row, ..Dispatch::new(envelope) };
+        match node.writer.decide(dispatch).await {
+            Ok(Outcome::Accepted { .. }) => Ending::Done,
+            Ok(Outcome::Rejected(reason)) => {
+                Ending::Rejected(RejectionReason::split(&reason).message.into())
+            }
+            Err(error) => error.into(),
+        }
+    }
+
+    /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
+    async fn call(&mut self, sender: &WorkSender, row: &str) -> Result<ReplyCommand, Ending> {
+        let needs_body = !commands_of(&self.reaction).is_empty();
+        // A node may have failed between the command and its record in the journal.
+        if needs_body && sender.node.writer.has_answer(self.work.chain.key(self.id)).await? {
+            return Err(Ending::Done);
+        }
+        let settings = &sender.node.reactions.settings;
+        if let Some(function) = settings.function(&self.reaction).map_err(|_| Ending::Postponed)? {
+            return self.call_function(function, row, settings.timeout).await;
+        }
+        let Some(webhook) = self.columns.webhook.clone() else { return Err(Ending::Postponed) };
+        let secrets = &settings.named_secrets;
+        let request = Json::parse(row).map_err(|_| RowError::Depth).and_then(|row| {
+            let timestamp = Timestamp::from_millis(self.work.time);
+            webhook.check(settings)?;
+            webhook.request(&Inputs { id: self.id, timestamp, row, secrets }, &sender.keys)
+        });
+        let request = match request {
+            Ok(request) => request,
+            Err(error) => return self.after_failure(failed(&error, false), row, None),
+        };
+        let client = sender.client.as_ref().map_err(|error| failed(error, true))?;
+        let response = match client.send(request).await {
+            Ok(response) => Response::read(response, secrets, needs_body).await,
+            Err(error) => return self.after_failure(failed(&error, true), row, None),
+        };
+        if !response.status.is_success() {
+            return self.after_failure(self.refusal(&webhook, &response), row, Some(response));
+        }
+        let body = response.body.map_err(|it| failed(&it, !matches!(it, NoResponse::TooLong)));
+        self.after_success(row, response.status.as_u16(), body)
+    }
+
+    async fn call_function(
+        &mut self,
+        function: ReactionFunction,
+        row: &str,
+        timeout: Duration,
+    ) -> Result<ReplyCommand, Ending> {
+        let call = ReactionCall {
+            id: self.id.to_string(),
+            reaction: self.reaction.name.clone(),
+            attempt: self.work.attempts() + 1,
+            time: Timestamp::from_millis(self.work.time),
+        };
+        match function.call(self.columns.all.clone(), self.row.clone(), call, timeout).await {
+            // With a status, the same rules serve a webhook and a function.
+            Ok(body) => self.after_success(row, 200, body.map_err(|it| failed(&it, false))),
+            Err(error) => self.after_failure(error.into(), row, None),
+        }
+    }
+
+    /// Returns the command for a response whose `body` displays as JSON, if the reaction has one.
+    fn after_success(
+        &mut self,
+        row: &str,
+        status: u16,
+        body: Result<impl Display, Ending>,
+    ) -> Result<ReplyCommand, Ending> {
+        let command_type = self.reaction.webhook.on_response.clone().ok_or(Ending::Done)?;
+        self.work.delivery = Some(Delivery::Accepted);
+        let data = format!(r#"{{"row":{row},"status":{status},"body":{}}}"#, body?);
+        Ok(ReplyCommand { command_type, data, failure: None })
+    }
+
+    fn refusal(&self, webhook: &Webhook, response: &Response) -> Ending {
+        let reason = response.reason();
+        let options = &self.reaction.webhook;
+        // A receiver of Standard Webhooks answers 400 to a signature whose key it does not have yet.
+        let is_api = options.body.is_some() || options.on_failure.is_some();
+        match (response.status.as_u16(), response.retry_after) {
+            (429, wait) | (503, wait @ Some(_)) => Ending::Throttled { reason, wait },
+            (410, _) if webhook.has_url_for_each_row() => failed(&reason, false),
+            (410, _) => Ending::Gone(reason),
+            (status, None) if is_api && REFUSALS.contains(&status) => failed(&reason, false),
+            (status, wait) => {
+                let is_overloaded = matches!(status, 502 | 504);
+                Ending::Failed { reason, wait: wait.or(Some(0)), is_overloaded }
+            }
+        }
+    }
+
+    /// Returns the command for a final failure, unless the receiver has accepted an earlier attempt.
+    fn after_failure(
+        &self,
+        ending: Ending,
+        row: &str,
+        response: Option<Response>,
+    ) -> Result<ReplyCommand, Ending> {
+        let was_accepted = self.work.delivery == Some(Delivery::Accepted);
+        match (ending, self.reaction.webhook.on_failure.clone()) {
+            (Ending::Failed { reason, wait, .. }, Some(command_type))
+                if (self.is_last || wait.is_none()) && !was_accepted =>
+            {
+                let status = json!(response.as_ref().map(|it| it.status.as_u16()));
+                let body = response.and_then(|it| it.body.ok()).unwrap_or(Value::Null);
+                let told = quoted(&reason);
+                let data =
+                    format!(r#"{{"row":{row},"status":{status},"body":{body},"reason":{told}}}"#);
+                Ok(ReplyCommand { command_type, data, failure: Some(reason) })
+            }
+            (ending, _) => Err(ending),
+        }
+    }
+}
+
+impl From<WriteError> for Ending {
+    fn from(error: WriteError) -> Self {
+        match &error {
+            // An earlier attempt had the key, when the row had other data.
+            WriteError::Command(DispatchError::KeyReused { .. }) => Self::Done,
+            WriteError::RowStale(stale) => Self::Stale(stale.clone()),
+            WriteError::Precondition { .. }
+            | WriteError::ViewsLate
+            | WriteError::RulesLate
+            | WriteError::LongRange(_)
+            | WriteError::Rules(_)
+            | WriteError::Elsewhere(_)
+            | WriteError::Stopped => Self::Postponed,
+            WriteError::Log(cause) if matches!(**cause, LogError::Unavailable(_)) => {
+                Self::Postponed
+            }
+            _ if error.is_erased() => failed(&error, false),
+            WriteError::Reserved(_)
+            | WriteError::SourceTable(_)
+            | WriteError::BreaksView(_)
+            | WriteError::TwoRegions(_)
+            | WriteError::Command(DispatchError::InvalidCommand { .. }) => failed(&error, false),
+            _ => failed(&error, true),
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! The columns that a reaction names, and what they say about the work of a row.
+
+use std::sync::Arc;
+
+use everview_core::{Digest, Engine, Timestamp, Value, View};
+use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+
+use super::action::commands_of;
+use super::id::Id;
+use super::ledger::Work;
+use super::receiver_backoff::receiver_of;
+use super::settings::Unfit;
+use super::view_poll::{Cause, key_id};
+use super::webhook::Webhook;
+
+/// The columns of a reaction's view, and the numbers of those that it names.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Columns {
+    pub(super) all: everview_core::Columns,
+    pub(super) at: Option<usize>,
+    /// The column with the stream of its commands, if it sends any.
+    pub(super) stream: Option<usize>,
+    identity: Vec<usize>,
+    /// The receiver, if its webhooks are ordered, and the column with the stream that they are about.
+    ordered_receiver: Option<Id>,
+    ordered_by: Option<usize>,
+    /// True for a webhook and for a function.
+    pub(super) has_receiver: bool,
+    pub(super) webhook: Option<Arc<Webhook>>,
+}
+
+impl Columns {
+    pub(super) fn of(reaction: &Reaction, engine: &Engine) -> Result<Self, Unfit> {
+        let name = &reaction.view;
+        let Some(view) = engine.view(name) else {
+            let known = engine.views().map(View::name).collect::<Vec<_>>().join(", ");
+            return Err(Unfit::new("view", format!("no view `{name}`; there are: {known}")));
+        };
+        let names = view.columns();
+        let find = |field, column: &str| {
+            names.iter().position(|it| it == column).ok_or_else(|| {
+                let names = names.join(", ");
+                Unfit::new(field, format!("`{name}` has no column `{column}`; it has: {names}"))
+            })
+        };
+        let webhook = Webhook::of(reaction)?;
+        for (field, column) in webhook.iter().flat_map(Webhook::columns) {
+            find(field, column)?;
+        }
+        let sends_commands = !commands_of(reaction).is_empty();
+        let chosen = match &reaction.action {
+            ReactionAction::Command { stream, .. } => Some(&**stream),
+            ReactionAction::Post(_) => reaction.webhook.stream.as_deref(),
+        };
+        let stream = find("stream", chosen.unwrap_or("subject"));
+        let stream = if sends_commands || chosen.is_some() { Some(stream?) } else { stream.ok() };
+        Ok(Self {
+            all: view.into(),
+            at: reaction.at.as_ref().map(|column| find("at", column)).transpose()?,
+            stream: stream.filter(|_| sends_commands),
+            identity: reaction
+                .identity
+                .iter()
+                .map(|it| find("identity", it))
+                .collect::<Result<_, _>>()?,
+            ordered_receiver: receiver_of(reaction).filter(|_| !reaction.webhook.is_unordered),
+            ordered_by: stream,
+            has_receiver: receiver_of(reaction).is_some(),
+            webhook: webhook.map(Arc::new),
+        })
+    }
+
+    /// Returns the numbers of the columns that say when and where the work is done.
+    pub(super) fn named(&self) -> impl Iterator<Item = usize> {
+        self.at.into_iter().chain(self.stream)
+    }
+
+    /// Returns the cells that tell a row from others, if the reaction names them.
+    pub(super) fn identity(&self, row: &[Value]) -> Option<Vec<Value>> {
+        (!self.identity.is_empty())
+            .then(|| self.identity.iter().map(|at| row[*at].clone()).collect())
+    }
+
+    /// Returns a name for these cells, which differs from that of an equal key.
+    pub(super) fn identity_id(&self, salt: &[u8; 32], row: &[Value]) -> Option<Id> {
+        self.identity(row).map(|cells| Id(!key_id(salt, &cells).0))
+    }
+
+    /// Returns the names of a row: that of its key, and that of its identity if it has one.
+    pub(super) fn names(
+        &self,
+        salt: &[u8; 32],
+        key: &[Value],
+        row: &[Value],
+    ) -> impl Iterator<Item = Id> + use<> {
+        [key_id(salt, key)].into_iter().chain(self.identity_id(salt, row))
+    }
+
+    /// Returns true if the work of two rows has another time or stream.
+    pub(super) fn differ(&self, one: &[Value], other: &[Value]) -> bool {
+        self.named().any(|column| one[column] != other[column])
+    }
+
+    /// Returns true if the command of a reaction has caused an event in the stream of a row's work.
+    pub(super) fn is_target(&self, row: &[Value], cause: Cause) -> bool {
+        cause.parent.is_some()
+            && self.stream.is_some_and(|at| Some(stream_of(&row[at])) == cause.stream)
+    }
+
+    /// Returns the name of an event's stream, if that may have to order a webhook.
+    pub(super) fn stream_to_note(&self, salt: &[u8; 32], cause: Cause) -> Option<Id> {
+        self.ordered_receiver.and(cause.stream).map(|stream| stream_id(salt, stream))
+    }
+
+    /// Returns the lane of a webhook that has to keep its order.
+    pub(super) fn lane(&self, salt: &[u8; 32], work: &Work, row: &[Value]) -> Option<Id> {
+        let receiver = self.ordered_receiver?;
+        let cell = self.ordered_by.and_then(|at| row.get(at)).filter(|cell| !cell.is_null());
+        let stream = cell.map(|cell| stream_id(salt, stream_of(cell))).or(work.stream)?;
+        Some(Id(receiver.0 ^ stream.0))
+    }
+
+    /// Returns true if the work of a row is due by a time. A row that lacks its time may still get one.
+    pub(super) fn is_overdue(&self, row: &[Value], now: i64) -> bool {
+        self.at.is_none_or(|at| time_of(&row[at]).is_some_and(|due| due.millis() <= now))
+    }
+
+    /// Returns the time of a row's work if it has one, or why the work cannot be done.
+    pub(super) fn due(&self, row: &[Value]) -> Result<Option<Timestamp>, String> {
+        // The journal keeps the reason, and must not have the value.
+        let unlike = |expected, column: usize| {
+            let name = &self.all.names()[column];
+            format!("expected {expected} in the column `{name}`, found {}", row[column].kind())
+        };
+        let is_no_name = |column: &usize| row[*column].is_null() || row[*column] == Value::text("");
+        if let Some(column) = self.stream.filter(is_no_name) {
+            return Err(unlike("the name of a stream", column));
+        }
+        let time = |at: usize| {
+            time_of(&row[at]).ok_or_else(|| unlike("a time such as 2026-01-31T12:00:00Z", at))
+        };
+        self.at.map(time).transpose()
+    }
+}
+
+fn time_of(cell: &Value) -> Option<Timestamp> {
+    if let Value::Text(text) = cell { text.parse().ok() } else { None }
+}
+
+fn stream_of(cell: &Value) -> Digest {
+    Digest::of(cell.to_string().as_bytes())
+}
+
+fn stream_id(salt: &[u8; 32], stream: Digest) -> Id {
+    Id::of(salt, stream.to_string().as_bytes())
+}

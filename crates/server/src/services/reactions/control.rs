@@ -1,0 +1,247 @@
+//! The changes that operators and imports make to reactions. Any node takes them.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::imports::{ImportRecord, ImportStage, ImportStep};
+use super::journal::Journal;
+use super::ledger::{LedgerChange, Outcome, WorkState};
+use super::settings::secret_of;
+use super::skipped_rows::{Census, Decision};
+use crate::log::LogError;
+use crate::log::metadata::IMPORTS;
+use crate::node::Node;
+use crate::platform::{clock, logging};
+use crate::writer::{ClusterJob, WriteError};
+
+/// How long an import or an erasure waits for the worker, and how often it looks.
+const WORKER_TIMEOUT: Duration = Duration::from_secs(20);
+const POLL: Duration = Duration::from_millis(20);
+
+/// The work that a request is about.
+#[derive(Debug, Clone, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct WorkSelection {
+    /// The name of a reaction; without it, all.
+    pub(crate) reaction: Option<String>,
+    /// The `id` of one piece of work.
+    pub(crate) work: Option<String>,
+    /// True for the skipped rows of `reaction`, in place of its work.
+    #[serde(default)]
+    #[param(required = false)]
+    pub(crate) skipped: bool,
+}
+
+impl Node {
+    /// Tries failed work or skipped rows, or gives them up. Returns their number, or none if there is no
+    /// such reaction.
+    pub(crate) async fn resolve_work(
+        &self,
+        selection: &WorkSelection,
+        decision: Decision,
+    ) -> Result<Option<u64>, WriteError> {
+        self.change_reactions(selection.reaction.as_deref(), |journal, name| {
+            if selection.skipped {
+                resolve_skipped(journal, name, decision)
+            } else {
+                self.resolve_open(journal, name, selection, decision)
+            }
+        })
+        .await
+    }
+
+    fn resolve_open(
+        &self,
+        journal: &mut Journal,
+        name: &str,
+        selection: &WorkSelection,
+        decision: Decision,
+    ) -> u64 {
+        let declared = self.reactions.declared();
+        let is_removed = selection.reaction.is_some() && declared.get(name).is_none();
+        let last_state = match decision {
+            Decision::Retry => WorkState::Retrying,
+            Decision::Discard if selection.work.is_some() || is_removed => WorkState::Waiting,
+            Decision::Discard => WorkState::Failed,
+        };
+        let open = journal.ledger(name).open.iter().filter(|(id, work)| {
+            work.state() <= last_state
+                && selection.work.as_ref().is_none_or(|it| *it == id.to_string())
+        });
+        let ids: Vec<_> = open.map(|(id, _)| *id).collect();
+        for &id in &ids {
+            let change = match decision {
+                Decision::Retry => LedgerChange::Trouble(id, None),
+                Decision::Discard => LedgerChange::Finish(id, Outcome::Discarded),
+            };
+            journal.change(name, change);
+        }
+        match (decision, declared.get(name)) {
+            (Decision::Retry, Some(reaction)) if !ids.is_empty() => {
+                journal.end_backoff(reaction);
+            }
+            (Decision::Discard, _) if is_removed && selection.work.is_none() => {
+                journal.change(name, LedgerChange::Census(None));
+            }
+            _ => {}
+        }
+        ids.len() as u64
+    }
+
+    /// Pauses one reaction or all. Returns the number of those that were not paused, or none if there
+    /// is no such reaction.
+    pub(crate) async fn pause_reactions(
+        &self,
+        reaction: Option<&str>,
+    ) -> Result<Option<u64>, WriteError> {
+        self.change_reactions(reaction, |journal, name| {
+            (journal.ledger(name).cursor.is_some() && set_paused(journal, name, true)).into()
+        })
+        .await
+    }
+
+    /// Ends the pauses of operators and receivers, and without a name also that of an import. Returns
+    /// the number of reactions that had one, or none if there is no such reaction.
+    pub(crate) async fn resume_reactions(
+        &self,
+        reaction: Option<&str>,
+    ) -> Result<Option<u64>, WriteError> {
+        let declared = self.reactions.declared();
+        let resume = |journal: &mut Journal, name: &str| {
+            let had_backoff = declared.get(name).is_some_and(|it| journal.end_backoff(it));
+            u64::from(set_paused(journal, name, false) || had_backoff)
+        };
+        let mut count = self.change_reactions(reaction, resume).await?;
+        let now = clock::now().millis();
+        let running: Vec<_> = self.reactions.journal.lock().await.imports.running(now).collect();
+        for import in running.into_iter().filter(|_| reaction.is_none()) {
+            self.announce_import(&ImportStep::new(import, ImportStage::Stop, false)).await?;
+            count = Some(declared.reactions.len() as u64);
+        }
+        Ok(count)
+    }
+
+    /// Changes one reaction or all, and sums up the results. Returns none if there is no such reaction.
+    async fn change_reactions(
+        &self,
+        reaction: Option<&str>,
+        change: impl Fn(&mut Journal, &str) -> u64,
+    ) -> Result<Option<u64>, WriteError> {
+        self.writer.in_cluster(ClusterJob::CatchUp).await?;
+        self.change_journal(|journal| {
+            let names = journal.ledgers.keys().filter(|name| reaction.is_none_or(|it| it == *name));
+            let names: Vec<String> = names.cloned().collect();
+            let exists = reaction.is_none() || !names.is_empty();
+            exists.then(|| names.iter().map(|name| change(journal, name)).sum())
+        })
+        .await
+    }
+
+    /// Returns true if there are reactions, and the other region does their work.
+    pub(crate) fn reacts_elsewhere(&self) -> bool {
+        !self.reactions.declared().reactions.is_empty()
+            && !self.reactions.settings.is_in_working_region()
+    }
+
+    /// Records a step of an import. Returns false if there is no reaction that it could concern.
+    pub(crate) async fn announce_import(&self, step: &ImportStep) -> Result<bool, WriteError> {
+        self.writer.in_cluster(ClusterJob::CatchUp).await?;
+        let mut journal = self.reactions.journal.lock().await;
+        loop {
+            journal.read(self).await?;
+            let time = clock::now().millis();
+            let has_reactions =
+                journal.first_cursor().is_some() || !self.reactions.declared().reactions.is_empty();
+            if !has_reactions && journal.imports.running(time).next().is_none() {
+                return Ok(false);
+            }
+            let record = ImportRecord {
+                position: self.writer.head().await?.get(),
+                time,
+                step: step.clone(),
+            };
+            let text = serde_json::to_string(&record).map_err(|it| LogError::Other(it.into()))?;
+            if self.writer.add_memos(vec![(IMPORTS.name(journal.imports.last + 1), text)]).await? {
+                self.reactions.changed.notify_one();
+                return Ok(has_reactions);
+            }
+        }
+    }
+
+    /// Returns the skipped rows of each reaction after the imports so far, or none if the worker takes long.
+    pub(crate) async fn skipped_rows(&self) -> Result<Option<BTreeMap<String, u64>>, WriteError> {
+        let head = self.feed.head().get();
+        self.wait_for_journal(|journal| {
+            let skipped = journal.ledgers.iter().map(|(name, it)| (name.clone(), it.skipped()));
+            journal.imports.ends().all(|end| head < end).then(|| skipped.collect())
+        })
+        .await
+    }
+
+    /// Waits until the journal has the work of the events so far. A worker that followed them after an
+    /// erasure would take the rows that the erasure brings for news.
+    pub(crate) async fn note_work_before_erasure(&self) -> Result<(), WriteError> {
+        if self.reactions.declared().reactions.is_empty() || self.reacts_elsewhere() {
+            return Ok(());
+        }
+        let head = self.feed.head().get();
+        let is_noted = |journal: &Journal| journal.first_cursor().is_none_or(|it| head <= it);
+        self.reactions.changed.notify_one();
+        // An erasure is a duty, so a reaction that has stopped must not prevent it.
+        if self.wait_for_journal(|journal| is_noted(journal).then_some(())).await?.is_none() {
+            logging::warn!(
+                "a reaction has not reached position {head} before an erasure, and may act on rows \
+                 that the erasure brings: pause it, and look at its work in GET /reactions"
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the first result of a look at the latest journal, or none if the worker takes long.
+    async fn wait_for_journal<T>(
+        &self,
+        look: impl Fn(&Journal) -> Option<T>,
+    ) -> Result<Option<T>, WriteError> {
+        let start = Instant::now();
+        while start.elapsed() < WORKER_TIMEOUT {
+            let mut journal = self.reactions.journal.lock().await;
+            journal.read(self).await?;
+            if let Some(result) = look(&journal) {
+                return Ok(Some(result));
+            }
+            drop(journal);
+            // The worker may be another node, whose records nothing here announces.
+            tokio::time::sleep(POLL).await;
+        }
+        Ok(None)
+    }
+
+    /// Returns the secret with which this node signs posts.
+    pub(crate) async fn webhook_secret(&self) -> Result<String, WriteError> {
+        if let Some(secret) = self.reactions.settings.secrets.first() {
+            return Ok(secret.clone());
+        }
+        Ok(secret_of(&self.reactions.journal.lock().await.webhook_key(&self.writer).await?))
+    }
+}
+
+fn resolve_skipped(journal: &mut Journal, name: &str, decision: Decision) -> u64 {
+    let ledger = journal.ledger(name);
+    let is_open = |census: &Census| 0 < ledger.skipped() && census.decision.is_none();
+    let Some(census) = ledger.census.filter(is_open) else { return 0 };
+    journal.change(name, LedgerChange::Census(Some(Census { decision: Some(decision), ..census })));
+    census.skipped
+}
+
+/// Returns false if it was so before.
+fn set_paused(journal: &mut Journal, name: &str, is_paused: bool) -> bool {
+    let differs = journal.ledger(name).is_paused != is_paused;
+    if differs {
+        journal.change(name, LedgerChange::Paused(is_paused));
+    }
+    differs
+}

@@ -1,0 +1,350 @@
+//! The journal: numbered memos with the changes of all ledgers.
+//!
+//! The log takes each number once. So a node that has missed a record, such as the one by which another
+//! node took over the work, cannot add its own.
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use everview_cluster::Lineage;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::imports::Imports;
+use super::ledger::{Ledger, LedgerChange};
+use super::skipped_rows::Census;
+use crate::log::LogError;
+use crate::log::metadata::{IMPORTS, JOURNAL, NumberedMemos, SEED};
+use crate::node::Node;
+use crate::writer::{WriteError, Writer};
+
+/// The most changes in a record, so that a store takes it as one entry.
+const RECORD_CHANGES: usize = 400;
+
+/// The fewest changes between two checkpoints.
+const CHECKPOINT_CHANGES: usize = 2_000;
+
+/// The most records that are read at a time.
+const PAGE_RECORDS: u64 = 64;
+
+#[derive(Serialize, Deserialize)]
+struct JournalRecord {
+    /// The node that does the work.
+    worker: Option<String>,
+    /// The number of the first record of the latest whole checkpoint, or 1.
+    from: u64,
+    /// Each after the name of its reaction.
+    changes: Vec<(String, LedgerChange)>,
+    /// The [optional](LedgerChange::is_optional) changes. Earlier releases neither write nor read them.
+    more: Option<Vec<(String, LedgerChange)>>,
+    /// The number of the memos of imports that no reader needs.
+    #[serde(default)]
+    imports: u64,
+}
+
+impl JournalRecord {
+    fn length(&self) -> usize {
+        self.changes.len() + self.more.as_ref().map_or(0, Vec::len)
+    }
+}
+
+/// The one for whom a reaction rests. It still notes its work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pause {
+    Operator,
+    Import,
+    Source,
+}
+
+impl Pause {
+    pub(super) const fn reason(self) -> &'static str {
+        match self {
+            Self::Operator => "an operator has paused it",
+            Self::Import => "a copy or an import is not complete",
+            Self::Source => "the node lacks the latest changes of the source",
+        }
+    }
+}
+
+/// The state after the records that this node has read or written.
+#[derive(Debug, Default)]
+pub(super) struct Journal {
+    pub(super) worker: Option<String>,
+    pub(super) ledgers: BTreeMap<String, Ledger>,
+    pub(super) imports: Imports,
+    /// True if the ledgers have changed by another hand than the worker's, until it has seen that.
+    pub(super) has_news: bool,
+    /// The lineage of the log that it was read from.
+    lineage: Option<Lineage>,
+    last: u64,
+    from: u64,
+    /// The number of changes that a reader needs.
+    length: usize,
+    /// The changes that the ledgers have, and the log has not.
+    unsaved: Vec<(String, LedgerChange)>,
+    seed: Option<Vec<u8>>,
+}
+
+fn corrupt(name: &str, error: &dyn std::fmt::Display) -> WriteError {
+    LogError::Corrupt { detail: format!("the memo `{name}` cannot be read: {error}") }.into()
+}
+
+/// Returns the records from a number on, up to the first that is missing.
+async fn records<T: DeserializeOwned>(
+    writer: &Writer,
+    memos: NumberedMemos,
+    first: u64,
+) -> Result<Vec<T>, WriteError> {
+    let page = (first..first + PAGE_RECORDS).map(move |number| memos.name(number));
+    let texts: Vec<String> =
+        writer.with_memos(|memo| page.map_while(|name| memo(&name).transpose()).collect()).await?;
+    let read = |(number, text): (u64, String)| {
+        serde_json::from_str(&text).map_err(|error| corrupt(&memos.name(number), &error))
+    };
+    (first..).zip(texts).map(read).collect()
+}
+
+impl Journal {
+    /// Reads the records that this node's log has, and drops changes that were not saved.
+    pub(super) async fn read(&mut self, node: &Node) -> Result<(), WriteError> {
+        // A store that has lost its last entries may have lost records too.
+        let lineage = Some(node.feed.history().lineage());
+        if self.lineage != lineage || self.has_unsaved() {
+            let last = node.writer.last_memo(JOURNAL).await?.map_or(1, |(number, _)| number);
+            let last: Option<JournalRecord> = records(&node.writer, JOURNAL, last).await?.pop();
+            let from = last.as_ref().map_or(1, |record| record.from);
+            *self = Self {
+                lineage,
+                last: from.saturating_sub(1),
+                from,
+                has_news: true,
+                ..Self::default()
+            };
+            self.imports.last = last.map_or(0, |record| record.imports);
+        }
+        loop {
+            let page = records(&node.writer, JOURNAL, self.last + 1).await?;
+            if page.is_empty() {
+                break;
+            }
+            for record in page {
+                self.apply(record);
+            }
+        }
+        loop {
+            self.imports.pass(self.first_cursor().unwrap_or(u64::MAX));
+            if !self.read_imports(&node.writer).await? {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Reads some steps of imports. Returns false if there were no more.
+    pub(super) async fn read_imports(&mut self, writer: &Writer) -> Result<bool, WriteError> {
+        let last = self.imports.last;
+        for record in records(writer, IMPORTS, last + 1).await? {
+            self.imports.add(record);
+        }
+        Ok(last < self.imports.last)
+    }
+
+    fn apply(&mut self, record: JournalRecord) {
+        self.count(&record);
+        self.has_news = true;
+        let is_earlier = record.more.is_none();
+        for (name, change) in record.changes.into_iter().chain(record.more.into_iter().flatten()) {
+            let ledger = self.ledger(&name);
+            if is_earlier && matches!(change, LedgerChange::Begin { .. } | LedgerChange::Cursor(_))
+            {
+                ledger.apply(LedgerChange::Census(None));
+                ledger.is_of_earlier_release = true;
+            }
+            ledger.apply(change);
+        }
+    }
+
+    /// Notes that a record is the last one.
+    fn count(&mut self, record: &JournalRecord) {
+        self.worker.clone_from(&record.worker);
+        self.from = record.from;
+        self.last += 1;
+        self.length += record.length();
+    }
+
+    /// Returns the cursor of the reaction that is furthest behind.
+    pub(super) fn first_cursor(&self) -> Option<u64> {
+        self.ledgers.values().filter_map(|ledger| ledger.cursor).min()
+    }
+
+    pub(super) fn pause(&self, node: &Node, reaction: &str, now: i64) -> Option<Pause> {
+        let ledger = self.ledgers.get(reaction)?;
+        if ledger.is_paused {
+            Some(Pause::Operator)
+        } else if self.imports.running(now).next().is_some() {
+            Some(Pause::Import)
+        } else if !ledger.open.is_empty() && node.is_source_current() == Some(false) {
+            Some(Pause::Source)
+        } else {
+            None
+        }
+    }
+
+    pub(super) fn ledger(&mut self, reaction: &str) -> &mut Ledger {
+        self.ledgers.entry(reaction.into()).or_default()
+    }
+
+    /// Changes a ledger. Nothing may be done because of that before it is saved.
+    pub(super) fn change(&mut self, reaction: &str, change: LedgerChange) {
+        self.ledger(reaction).apply(change.clone());
+        self.unsaved.push((reaction.into(), change));
+    }
+
+    /// Notes that the census of a reaction fits no view, so that the worker takes a new one.
+    pub(super) fn outdate_census(&mut self, reaction: &str) {
+        if let Some(census) = self.ledger(reaction).census.filter(|it| it.view.is_some()) {
+            self.change(reaction, LedgerChange::Census(Some(Census { view: None, ..census })));
+        }
+    }
+
+    pub(super) const fn has_unsaved(&self) -> bool {
+        !self.unsaved.is_empty()
+    }
+
+    /// Writes the changes to the log. Returns false if another node has written first.
+    pub(super) async fn save(&mut self, writer: &Writer) -> Result<bool, WriteError> {
+        if !self.append(writer, &self.unsaved.clone(), self.from).await? {
+            return Ok(false);
+        }
+        self.unsaved.clear();
+        Ok(true)
+    }
+
+    /// Makes a node the worker. Returns false if another node has written first.
+    pub(super) async fn claim(
+        &mut self,
+        writer: &Writer,
+        node: String,
+    ) -> Result<bool, WriteError> {
+        let record = JournalRecord { worker: Some(node), ..self.record(self.from, &[]) };
+        self.add(writer, record).await
+    }
+
+    /// Restates the ledgers if they are much shorter than the records that a reader needs for them.
+    pub(super) async fn write_checkpoint(&mut self, writer: &Writer) -> Result<(), WriteError> {
+        let open: usize = self.ledgers.values().map(Ledger::length).sum();
+        if self.length < CHECKPOINT_CHANGES + 3 * open {
+            return Ok(());
+        }
+        let mut changes = Vec::new();
+        for (name, ledger) in &self.ledgers {
+            changes.extend(ledger.restated().into_iter().map(|change| (name.clone(), change)));
+        }
+        if self.append(writer, &changes, self.last + 1).await? {
+            self.length = changes.len();
+        }
+        Ok(())
+    }
+
+    /// Adds records with changes. Only the last of them tells readers to begin at `from`.
+    async fn append(
+        &mut self,
+        writer: &Writer,
+        changes: &[(String, LedgerChange)],
+        from: u64,
+    ) -> Result<bool, WriteError> {
+        let mut parts = changes.chunks(RECORD_CHANGES);
+        while let Some(part) = parts.next() {
+            let from = if parts.len() == 0 { from } else { self.from };
+            if !self.add(writer, self.record(from, part)).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn record(&self, from: u64, changes: &[(String, LedgerChange)]) -> JournalRecord {
+        let (more, changes) = changes.iter().cloned().partition(|(_, change)| change.is_optional());
+        JournalRecord {
+            worker: self.worker.clone(),
+            from,
+            changes,
+            more: Some(more),
+            imports: self.imports.passed(),
+        }
+    }
+
+    async fn add(&mut self, writer: &Writer, record: JournalRecord) -> Result<bool, WriteError> {
+        let text = serde_json::to_string(&record).map_err(|error| LogError::Other(error.into()))?;
+        let is_added = writer.add_memos(vec![(JOURNAL.name(self.last + 1), text)]).await?;
+        if is_added {
+            self.count(&record);
+        }
+        Ok(is_added)
+    }
+
+    /// Returns the key of the hashes in the journal. Work of another log has other names by it.
+    pub(super) async fn salt(&mut self, writer: &Writer) -> Result<[u8; 32], WriteError> {
+        Ok(blake3::derive_key("everview reactions salt", self.seed(writer).await?))
+    }
+
+    /// Returns the key that signs posts unless the node was given one.
+    pub(super) async fn webhook_key(&mut self, writer: &Writer) -> Result<[u8; 32], WriteError> {
+        Ok(blake3::derive_key("everview reactions webhooks", self.seed(writer).await?))
+    }
+
+    async fn seed(&mut self, writer: &Writer) -> Result<&[u8], WriteError> {
+        while self.seed.is_none() {
+            if let Some(text) = writer.memos(vec![SEED.into()]).await?.pop().flatten() {
+                let seed = BASE64_STANDARD.decode(text).map_err(|error| corrupt(SEED, &error))?;
+                self.seed = Some(seed);
+            } else {
+                let mut seed = [0; 32];
+                getrandom::fill(&mut seed)
+                    .map_err(|error| LogError::Other(error.to_string().into()))?;
+                writer.add_memos(vec![(SEED.into(), BASE64_STANDARD.encode(seed))]).await?;
+            }
+        }
+        Ok(self.seed.as_deref().unwrap_or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::JournalRecord;
+
+    #[test]
+    fn a_record_keeps_the_spelling_in_which_releases_have_stored_it() {
+        let id = "f123456789abcdef0123456789abcdef";
+        let failure = json!({"state": "held", "reason": "503", "attempts": 1, "next": 9});
+        let job = json!({
+            "key": id, "position": 2, "time": 3, "view": id, "chain": {"root": 1, "depth": 0},
+            "trouble": failure, "stream": id, "delivery": "sent", "identity": id, "rank": 4,
+        });
+        let changes = [
+            json!({"begin": {"cursor": 1, "old": true}}),
+            json!({"cursor": 2}),
+            json!({"note": [id, job]}),
+            json!({"trouble": [id, failure]}),
+            json!({"finish": [id, "left"]}),
+            json!({"rejection": "no"}),
+            json!({"totals": [1, 2, 3, 4]}),
+            json!({"paused": true}),
+            json!("end"),
+        ];
+        let more = [
+            json!({"backoff": {"receiver": id, "until": 5, "reason": "429", "earlier": 1}}),
+            json!({"census": {"view": id, "lineage": id, "skipped": 1, "decision": "retry", "named_by_position": 0}}),
+            json!({"remember": ""}),
+            json!({"forget": ""}),
+        ];
+        let named = |change| ("mail", change);
+        let stored = json!({"worker": "A", "from": 1, "changes": changes.map(named), "more": more.map(named), "imports": 1});
+
+        let record: JournalRecord = serde_json::from_value(stored.clone()).unwrap();
+
+        assert_eq!(json!(record), stored);
+    }
+}

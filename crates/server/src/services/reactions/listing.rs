@@ -1,0 +1,248 @@
+//! The response of `GET /reactions`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use everview_core::{Engine, Row, Timestamp};
+use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use serde::Serialize;
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use super::columns::Columns;
+use super::id::Id;
+use super::journal::{Journal, Pause};
+use super::ledger::{Work, WorkState};
+use super::skipped_rows::{KnownRows, unknown_rows};
+use super::summary::{ReactionProblem, Summary, Tally};
+use super::view_poll::locate;
+use crate::node::Node;
+use crate::platform::clock;
+use crate::writer::{ClusterJob, WriteError};
+
+/// The reactions of a node.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ReactionList {
+    /// The name of the node that does the work.
+    worker: Option<String>,
+    reactions: Vec<ListedReaction>,
+}
+
+/// A reaction, with the number of its pieces of work in each state and with each outcome.
+#[derive(Serialize, ToSchema)]
+struct ListedReaction {
+    name: String,
+    /// The reason why none of its work is done.
+    problem: Option<String>,
+    /// True if an operator has paused it.
+    is_paused: bool,
+    /// The reason why it rests: an operator, an import or its receiver.
+    pause: Option<String>,
+    /// The last reason why the rules rejected its command, or why they got `on_failure`.
+    rejection: Option<String>,
+    failed: u64,
+    retrying: u64,
+    held: u64,
+    waiting: u64,
+    done: u64,
+    rejected: u64,
+    left: u64,
+    discarded: u64,
+    /// The number of rows that have got no work, since an import or other definitions brought them.
+    skipped: u64,
+    /// The first of these rows.
+    skipped_rows: Vec<Value>,
+    /// The URL of its webhook, or `rust:` and the name of its function.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    post: Option<String>,
+    /// The type of its command.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    command: Option<String>,
+    /// Null if the reaction is no longer defined.
+    view: Option<String>,
+    /// Its open work, failed pieces first.
+    work: Vec<ListedWork>,
+}
+
+/// A piece of open work.
+#[derive(Serialize, ToSchema)]
+struct ListedWork {
+    id: String,
+    state: WorkState,
+    /// The position of the event that made the row appear; 0 for an old row.
+    position: u64,
+    /// The row, while the view has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    row: Option<Value>,
+    /// The time in RFC 3339 at which that row is due, or null.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    #[expect(clippy::option_option, reason = "the field may be absent or null")]
+    due: Option<Option<String>>,
+    /// The reason why the work is not done.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    attempts: Option<u32>,
+    /// A time in RFC 3339.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_attempt: Option<String>,
+    #[serde(skip)]
+    lane: Option<Id>,
+}
+
+/// The part of a ledger whose rows are looked up in the views.
+struct Excerpt {
+    reaction: Option<Arc<Reaction>>,
+    salt: [u8; 32],
+    open: Vec<(Id, Work)>,
+    known: KnownRows,
+    most_skipped: usize,
+    /// The end of its receiver's pause, as in a `Backoff`.
+    resumes: Option<i64>,
+}
+
+impl Node {
+    /// Returns each reaction with its numbers and up to `most` pieces of open work, failed ones first.
+    pub(crate) async fn reactions_report(&self, most: usize) -> Result<ReactionList, WriteError> {
+        // A test needs the work of all events so far. An operator needs an answer also from a worker that lags.
+        if clock::stopped().is_some() {
+            self.let_reactions_catch_up().await;
+        }
+        self.writer.in_cluster(ClusterJob::CatchUp).await?;
+        let mut journal = self.reactions.journal.lock().await;
+        journal.read(self).await?;
+        let known = |name: &str| match &self.reactions.summary().reactions.get(name)?.problem {
+            Some(ReactionProblem::View(problem)) => Some(problem.clone()),
+            _ => None,
+        };
+        let mut reactions = Vec::new();
+        for (name, tally) in Summary::new(self, &journal, false, known).reactions {
+            let reaction = self.reactions.declared().get(&name).cloned();
+            let has_rows = 0 < tally.skipped + tally.states.iter().sum::<u64>();
+            let salt = if has_rows { journal.salt(&self.writer).await? } else { [0; 32] };
+            let ledger = &journal.ledgers[&name];
+            let mut open: Vec<_> = ledger.open.iter().collect();
+            open.sort_by_key(|(_, work)| (work.state(), work.position));
+            let excerpt = Excerpt {
+                open: open.into_iter().take(most).map(|(id, it)| (*id, it.clone())).collect(),
+                known: Arc::clone(&ledger.known),
+                most_skipped: most.min(tally.skipped.try_into().unwrap_or(most)),
+                resumes: reaction
+                    .as_ref()
+                    .and_then(|it| journal.backoff(it))
+                    .map_or(Some(0), |it| it.until),
+                reaction,
+                salt,
+            };
+            let listed = ListedReaction::new(name, &tally, excerpt.reaction.as_deref(), &journal);
+            let listed = self.views.run_on_latest(move |engine| excerpt.add_rows(listed, engine));
+            reactions.push(listed.await.map_err(|_| WriteError::Stopped)?);
+        }
+        explain_waiting(&mut reactions);
+        Ok(ReactionList { worker: journal.worker.clone(), reactions })
+    }
+}
+
+impl ListedReaction {
+    fn new(name: String, tally: &Tally, reaction: Option<&Reaction>, journal: &Journal) -> Self {
+        let [failed, retrying, held, waiting] = tally.states;
+        let [done, rejected, left, discarded] = tally.totals;
+        let (post, command) = match reaction.map(|reaction| reaction.action.clone()) {
+            Some(ReactionAction::Post(url)) => (Some(url), None),
+            Some(ReactionAction::Command { command_type, .. }) => (None, Some(command_type)),
+            None => (None, None),
+        };
+        let backoff = reaction.and_then(|it| journal.backoff(it)).and_then(|backoff| {
+            let until = Timestamp::from_millis(backoff.until?);
+            (clock::now() < until).then(|| format!("until {until}, since {}", backoff.reason))
+        });
+        Self {
+            problem: tally.problem.as_ref().map(ReactionProblem::to_string),
+            is_paused: tally.pause == Some(Pause::Operator),
+            pause: tally.pause.map(|pause| pause.reason().into()).or(backoff),
+            rejection: journal.ledgers[&name].rejection.clone(),
+            name,
+            failed,
+            retrying,
+            held,
+            waiting,
+            done,
+            rejected,
+            left,
+            discarded,
+            skipped: tally.skipped,
+            skipped_rows: Vec::new(),
+            post,
+            command,
+            view: reaction.map(|reaction| reaction.view.clone()),
+            work: Vec::new(),
+        }
+    }
+}
+
+impl Excerpt {
+    fn add_rows(self, mut listed: ListedReaction, engine: &Engine) -> ListedReaction {
+        listed.work = self.open.iter().map(|(id, work)| self.without_row(*id, work)).collect();
+        let Some(reaction) = &self.reaction else { return listed };
+        let Ok(columns) = Columns::of(reaction, engine) else { return listed };
+        let json = |row: &Row| {
+            let mut text = String::new();
+            columns.all.write_object(row, &mut text);
+            serde_json::from_str(&text).unwrap_or_default()
+        };
+        let keys: BTreeSet<Id> = self.open.iter().filter_map(|(_, work)| work.key).collect();
+        let rows = if keys.is_empty() {
+            BTreeMap::new()
+        } else {
+            locate(engine, &reaction.view, &columns, &self.salt, &keys)
+        };
+        for ((_, work), told) in self.open.iter().zip(&mut listed.work) {
+            if let Some((_, row)) = work.key.and_then(|key| rows.get(&key)) {
+                let due = columns.due(row);
+                told.row = Some(json(row));
+                told.lane = columns
+                    .lane(&self.salt, work, row)
+                    .filter(|_| columns.is_overdue(row, clock::now().millis()));
+                told.due = Some(due.ok().flatten().map(|due| due.to_string()));
+            } else if work.is_stale() && columns.at.is_none() {
+                told.lane = columns.lane(&self.salt, work, &[]);
+            }
+        }
+        if 0 < self.most_skipped {
+            let skipped = unknown_rows(engine, &reaction.view, &columns, &self.salt, &self.known);
+            listed.skipped_rows =
+                skipped.take(self.most_skipped).map(|(_, row)| json(&row)).collect();
+        }
+        listed
+    }
+
+    fn without_row(&self, id: Id, work: &Work) -> ListedWork {
+        let trouble = work.trouble.as_ref();
+        let retried = trouble.filter(|it| it.state == WorkState::Retrying);
+        let next = retried.zip(self.resumes).map(|(it, resumes)| it.next.max(resumes));
+        ListedWork {
+            id: id.to_string(),
+            state: work.state(),
+            position: work.position,
+            row: None,
+            due: None,
+            reason: trouble.map(|it| it.reason.clone()),
+            attempts: trouble.map(|it| it.attempts),
+            next_attempt: next.map(|next| Timestamp::from_millis(next).to_string()),
+            lane: None,
+        }
+    }
+}
+
+/// Gives a reason to due work that waits behind work in trouble.
+fn explain_waiting(reactions: &mut [ListedReaction]) {
+    let troubled = reactions.iter().flat_map(|it| &it.work).filter(|work| work.reason.is_some());
+    let blocked: BTreeMap<_, _> =
+        troubled.filter_map(|it| Some((it.lane?, it.id.clone()))).collect();
+    for work in reactions.iter_mut().flat_map(|it| &mut it.work).filter(|it| it.reason.is_none()) {
+        let earlier = work.lane.and_then(|lane| blocked.get(&lane));
+        work.reason =
+            earlier.map(|id| format!("it waits for the work {id}, which is about the same stream"));
+    }
+}

@@ -1,0 +1,332 @@
+//! The worker's plan for one reaction: which row each piece of work has, and when it is due.
+//!
+//! None of it is stored. It is made anew from the ledger and the view.
+
+mod enqueue;
+mod locating;
+mod retries;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use everview_core::{Key, Row, Stale, Timestamp};
+use everview_protocol::definitions::reactions::Reaction;
+
+use super::action::{DueWork, ReplyCommand};
+use super::chain::ChainCounts;
+use super::columns::Columns;
+use super::id::Id;
+use super::journal::Journal;
+use super::ledger::{LedgerChange, Outcome, Work, WorkState, WorkTrouble};
+use super::missing::MissingRow;
+use super::ordering::{Lanes, Place};
+use super::transaction::OpenTransaction;
+use super::view_poll::{Look, Sight};
+
+/// The pause before a stale row is looked at again. New definitions end it at once.
+const STALE_MILLIS: i64 = 2_000;
+
+/// The most events that are revisited in a turn.
+const REVISITS: usize = 1_000;
+
+/// The things that all agendas need in a turn.
+pub(super) struct Turn<'a> {
+    pub(super) journal: &'a mut Journal,
+    pub(super) chains: &'a mut ChainCounts,
+    pub(super) lanes: &'a mut Lanes,
+    pub(super) salt: [u8; 32],
+    /// The digest of the definitions of the views.
+    pub(super) definitions: [u8; 32],
+    /// The lineage of the first term, which each erasure changes.
+    pub(super) lineage: Option<Id>,
+    /// In milliseconds since 1970.
+    pub(super) now: i64,
+    /// The time up to which the views have the changes of the source.
+    pub(super) synced_until: i64,
+    /// The attempts at the work of reactions that do not set their own number.
+    pub(super) attempts: u32,
+}
+
+impl Turn<'_> {
+    fn is_due(&self, time: i64) -> bool {
+        time <= self.now.min(self.synced_until)
+    }
+}
+
+/// The time of work, and the position that orders work of one time.
+type Slot = (i64, u64);
+
+#[derive(Debug, Default)]
+pub(super) struct Agenda {
+    /// The definition of the last look.
+    reaction: Option<Arc<Reaction>>,
+    name: String,
+    /// The columns at the last look, and a name for their view with its definitions.
+    columns: Arc<Columns>,
+    view: Id,
+    /// It may be ahead of the ledger's, over events that made no work.
+    pub(super) cursor: u64,
+    open: OpenTransaction,
+    pub(super) problem: Option<String>,
+    is_at_head: bool,
+    /// True if the last look got further, but not to its end.
+    pub(super) is_under_way: bool,
+    stage: AgendaStage,
+    /// The key of each piece of work, and its place in the queue.
+    rows: BTreeMap<Id, (Key, Option<Slot>)>,
+    /// Work that waits for its lane keeps its slot, but is not in here.
+    queue: BTreeSet<(Slot, Id)>,
+    /// Work whose key the view no longer has, by the position of its event.
+    lost: BTreeMap<u64, Vec<Id>>,
+    /// The work that is under way, each with its key at the start.
+    flights: BTreeMap<Id, Id>,
+    /// The responses whose commands could not be decided yet.
+    replies: BTreeMap<Id, ReplyCommand>,
+    /// The time at which it last began work.
+    pub(super) started: i64,
+}
+
+/// How far an agenda has compared its ledger with the view.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum AgendaStage {
+    #[default]
+    Unlocated,
+    /// All open work is in `rows` or `lost`, or has failed.
+    Located,
+    /// The census is right too.
+    Counted,
+}
+
+impl Agenda {
+    pub(super) fn new(name: &str) -> Self {
+        Self { name: name.into(), ..Self::default() }
+    }
+
+    /// Forgets the rows, since the ledger or the view may have others now.
+    pub(super) fn forget(&mut self, lanes: &mut Lanes) {
+        let Self { name, cursor, rows, flights, replies, started, .. } = std::mem::take(self);
+        for id in rows.into_keys() {
+            lanes.leave(id);
+        }
+        *self = Self { name, cursor, flights, replies, started, ..Self::default() };
+    }
+
+    /// Follows the events after a position again, and those of an open transaction in any case.
+    pub(super) fn rewind(&mut self, position: u64) {
+        self.cursor = self.cursor.min(position);
+        self.open = OpenTransaction::after(self.cursor);
+    }
+
+    /// Returns true if all its work up to the head has its place in the lanes.
+    pub(super) fn is_planned(&self) -> bool {
+        self.is_at_head && AgendaStage::Located <= self.stage
+    }
+
+    /// Returns the number of attempts that are under way.
+    pub(super) fn flying(&self) -> usize {
+        self.flights.len()
+    }
+
+    /// Returns the time of its next work.
+    pub(super) fn next_due(&self) -> Option<i64> {
+        self.queue.first().filter(|_| self.is_at_head).map(|((time, _), _)| *time)
+    }
+
+    /// Returns true if a look has something to do, even without further events or due work.
+    pub(super) fn is_busy(&self) -> bool {
+        self.is_under_way
+            || self.is_at_head && self.stage < AgendaStage::Counted && self.lost.is_empty()
+    }
+
+    /// Returns the next question to the views, with up to `most` pieces of due work.
+    pub(super) fn ask(
+        &mut self,
+        reaction: &Arc<Reaction>,
+        turn: &mut Turn<'_>,
+        most: usize,
+    ) -> Look {
+        let due = self.due(turn, if AgendaStage::Located <= self.stage { most } else { 0 });
+        let ledger = turn.journal.ledger(&self.name);
+        let saved = ledger.cursor.unwrap_or_default();
+        let wants_old = ledger.wants_old || ledger.census.is_none();
+        self.cursor = if wants_old { saved } else { self.cursor.max(saved) };
+        if self.open.after != self.cursor || wants_old {
+            self.open = OpenTransaction::after(self.cursor);
+        }
+        let seeks = self.is_at_head && self.stage == AgendaStage::Unlocated;
+        let counts = self.stage == AgendaStage::Located && self.lost.is_empty();
+        Look {
+            reaction: Arc::clone(reaction),
+            cursor: self.cursor,
+            open: std::mem::take(&mut self.open),
+            wants_old,
+            sought: seeks.then(|| {
+                ledger.open.values().flat_map(|work| [work.key, work.identity]).flatten().collect()
+            }),
+            known: counts.then(|| Arc::clone(&ledger.known)),
+            revisited: self.lost.keys().copied().take(REVISITS).collect(),
+            due,
+            start: (!ledger.wants_old).then_some(self.cursor),
+            sight: Sight::default(),
+            problem: None,
+        }
+    }
+
+    /// Returns due work with its keys. That which waits for its lane leaves the queue until it is woken.
+    fn due(&mut self, turn: &Turn<'_>, most: usize) -> Vec<(Id, Key)> {
+        let mut due = Vec::new();
+        let mut waiting = Vec::new();
+        for &(slot, id) in self.queue.iter().take_while(|((time, _), _)| turn.is_due(*time)) {
+            if due.len() == most {
+                break;
+            } else if turn.lanes.is_next(id) {
+                due.extend(self.rows.get(&id).map(|(key, _)| (id, Arc::clone(key))));
+            } else {
+                waiting.push((slot, id));
+            }
+        }
+        for entry in waiting {
+            self.queue.remove(&entry);
+        }
+        due
+    }
+
+    /// Puts work back into the queue, if it is this agenda's.
+    pub(super) fn wake(&mut self, id: Id) {
+        self.queue.extend(self.rows.get(&id).and_then(|(_, slot)| Some(((*slot)?, id))));
+    }
+
+    /// Takes in the answer of the views. Returns the work to do once the journal is saved.
+    pub(super) fn take(&mut self, look: Look, turn: &mut Turn<'_>) -> Vec<DueWork> {
+        let Look { reaction, cursor, open, sought, known, due, sight, problem, .. } = look;
+        self.reaction = Some(Arc::clone(&reaction));
+        // The ledger would have to copy the set to change it.
+        drop(known);
+        if problem.is_some() {
+            self.forget(turn.lanes);
+            self.problem = problem;
+            return Vec::new();
+        }
+        let has_moved = self.cursor < open.reached();
+        self.columns = Arc::new(sight.columns);
+        self.view = Id::of(
+            &turn.definitions,
+            format!("{}{}", reaction.view, reaction.identity.join(",")).as_bytes(),
+        );
+        self.open = open;
+        self.is_under_way = !sight.is_at_head && has_moved || !sight.appeared.is_empty();
+        self.problem = None;
+        self.is_at_head = sight.is_at_head;
+        self.outdate_census(turn);
+        if let Some(old) = sight.old {
+            self.begin(turn, old, sight.head);
+        }
+        self.follow(turn, sight.changes);
+        self.cursor = cursor;
+        self.note_missing(turn, sight.gone_missing);
+        for (cause, keys) in sight.appeared {
+            self.find_again(turn, cause, &keys);
+        }
+        if self.is_at_head && sought.is_some() {
+            self.locate(turn, &sight.found, &sight.missing);
+        }
+        if let Some(unknown) = sight.unknown {
+            self.count(turn, unknown);
+        }
+        let start = |((id, _), row)| self.start(turn, &reaction, id, row);
+        due.into_iter().zip(sight.rows).filter_map(start).collect()
+    }
+
+    fn work(&self, turn: &mut Turn<'_>, id: Id) -> Option<Work> {
+        turn.journal.ledger(&self.name).open.get(&id).cloned()
+    }
+
+    fn record(&self, turn: &mut Turn<'_>, change: LedgerChange) {
+        turn.journal.change(&self.name, change);
+    }
+
+    /// Lets work wait for a row that may be missing. Without `at`, its place in its lane is known.
+    fn hold_missing(&mut self, turn: &mut Turn<'_>, id: Id, work: &Work, row: &MissingRow) {
+        self.rows.insert(id, (Arc::clone(&row.key), None));
+        if let Some(lane) =
+            self.columns.lane(&turn.salt, work, &[]).filter(|_| self.columns.at.is_none())
+        {
+            turn.lanes.enter(Place {
+                lane,
+                due: 0,
+                position: work.order(),
+                key: Arc::clone(&row.key),
+                work: id,
+            });
+        }
+        self.hold(turn, id, &row.cause);
+    }
+
+    /// Lets work wait for a stale row.
+    fn hold(&mut self, turn: &mut Turn<'_>, id: Id, stale: &Stale) {
+        let work = self.work(turn, id).filter(|work| work.state() != WorkState::Failed);
+        let Some(work) = work else { return };
+        // The journal keeps the reason, and must not have values.
+        let held = WorkTrouble::new(WorkState::Held, &format!("a row is stale, since {stale:#}"));
+        if work.trouble.is_none_or(|known| known.reason != held.reason) {
+            self.record(
+                turn,
+                LedgerChange::Trouble(id, Some(WorkTrouble { next: turn.now, ..held })),
+            );
+        }
+        self.enqueue(id, Some((turn.now + STALE_MILLIS, work.position)));
+    }
+
+    fn finish(&mut self, turn: &mut Turn<'_>, id: Id, outcome: Outcome) {
+        self.unplan(turn, id);
+        self.replies.remove(&id);
+        self.record(turn, LedgerChange::Finish(id, outcome));
+    }
+
+    fn unplan(&mut self, turn: &mut Turn<'_>, id: Id) {
+        self.enqueue(id, None);
+        self.rows.remove(&id);
+        turn.lanes.leave(id);
+    }
+
+    fn enqueue(&mut self, id: Id, slot: Option<Slot>) {
+        let Some((_, known)) = self.rows.get_mut(&id) else { return };
+        if let Some(known) = std::mem::replace(known, slot) {
+            self.queue.remove(&(known, id));
+        }
+        self.queue.extend(slot.map(|slot| (slot, id)));
+    }
+
+    /// Queues work for the time that its row has now. Returns that time, unless the work has to wait
+    /// for something else.
+    fn plan(&mut self, turn: &mut Turn<'_>, id: Id, key: Key, row: &Row) -> Option<i64> {
+        let work = self.work(turn, id)?;
+        let identity = self.columns.identity_id(&turn.salt, row);
+        if identity != work.identity {
+            self.record(turn, LedgerChange::Note(id, Work { identity, ..work.clone() }));
+        }
+        self.remember(turn, work.key.into_iter().chain(identity));
+        self.unplan(turn, id);
+        self.rows.insert(id, (Arc::clone(&key), None));
+        let due = self.columns.due(row).map(|due| due.map_or(0, Timestamp::millis));
+        if let (Some(lane), Ok(due)) = (self.columns.lane(&turn.salt, &work, row), &due) {
+            turn.lanes.enter(Place { lane, due: *due, position: work.order(), key, work: id });
+        }
+        // The end of the work under way for this key queues it, which keeps their order.
+        let is_behind =
+            self.flights.iter().any(|(other, key)| *other == id || Some(*key) == work.key);
+        if work.state() == WorkState::Failed || is_behind {
+            return None;
+        }
+        let held = due.as_ref().err().map(|reason| WorkTrouble::new(WorkState::Held, reason));
+        // Only the next attempt shows whether a row is still stale.
+        let may_be_stale = work.is_stale() && matches!(due, Ok(due) if due <= turn.now);
+        let is_released = work.state() == WorkState::Held && !may_be_stale;
+        if held != work.trouble && (held.is_some() || is_released) {
+            self.record(turn, LedgerChange::Trouble(id, held));
+        }
+        let time = due.ok()?.max(work.trouble.as_ref().map_or(0, |trouble| trouble.next));
+        self.enqueue(id, Some((time, work.order())));
+        Some(time)
+    }
+}

@@ -1,0 +1,69 @@
+//! Finds the rows that a reaction has skipped.
+//!
+//! A ledger knows each row that has got work, or was there when the reaction began. Any other row of
+//! the view is skipped: an import, an erasure or other definitions have brought it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use everview_core::{Engine, Key, Row};
+use serde::{Deserialize, Serialize};
+
+use super::columns::Columns;
+use super::id::{Id, ShortId};
+use super::view_poll::all_rows;
+
+/// The names of the rows that are not skipped. A row that leaves by an event is forgotten; one that
+/// other definitions hide is not, so that a rollback repeats nothing.
+pub(super) type KnownRows = Arc<BTreeSet<ShortId>>;
+
+/// The result of comparing a view with the known rows, kept up as rows come and go.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Census {
+    /// Names the view and its definitions; none if the reaction was away or had others since.
+    pub(super) view: Option<Id>,
+    /// The first lineage of the log at that time. It tells any later worker of an erasure since.
+    pub(super) lineage: Option<Id>,
+    pub(super) skipped: u64,
+    /// An operator's decision about these rows, until it is carried out.
+    pub(super) decision: Option<Decision>,
+    /// An earlier release may have posted the rows of the events up to here, under ids of its kind.
+    pub(super) named_by_position: u64,
+}
+
+/// The two ways for an operator to resolve failed work or skipped rows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Decision {
+    Retry,
+    Discard,
+}
+
+/// Returns the rows with a name that is not known.
+pub(super) fn unknown_rows<'a>(
+    engine: &'a Engine,
+    view: &str,
+    columns: &'a Columns,
+    salt: &'a [u8; 32],
+    known: &'a KnownRows,
+) -> impl Iterator<Item = (Key, Row)> + use<'a> {
+    all_rows(engine, view).filter(|(key, row)| {
+        columns.names(salt, key, row).any(|name| !known.contains(&name.short()))
+    })
+}
+
+/// Sorts rows as their view has stored them. No event is known for them, and this is the nearest to
+/// the order of their events.
+pub(super) fn oldest_first(
+    engine: &Engine,
+    view: &str,
+    mut rows: Vec<(Key, Row)>,
+) -> Vec<(Key, Row)> {
+    let Some(view) = engine.view(view).filter(|_| 1 < rows.len()) else { return rows };
+    let mut ages: BTreeMap<Row, usize> = rows.iter().map(|(_, row)| (Row::clone(row), 0)).collect();
+    for (age, row) in view.sample(usize::MAX).enumerate() {
+        ages.entry(row).and_modify(|it| *it = age);
+    }
+    rows.sort_by_cached_key(|(_, row)| ages[row]);
+    rows
+}

@@ -1,0 +1,352 @@
+//! A turn on the thread of the views: the rows that came and went since a cursor, and some at the head.
+//!
+//! A row may leave and come back within a commit, or while no node works. So the views go back to the
+//! cursor, and on from there event by event. Only the rows at the ends of transactions count.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value};
+use everview_protocol::definitions::reactions::Reaction;
+
+use super::chain::Chain;
+use super::columns::Columns;
+use super::id::Id;
+use super::imports::event_id;
+use super::missing::{MissingRow, MissingRows};
+use super::skipped_rows::{KnownRows, oldest_first, unknown_rows};
+use super::transaction::{OpenTransaction, RowChange};
+use crate::log::ERASED_STREAM;
+use crate::views::Past;
+
+/// How long the views follow events before other tasks get their turn.
+const TURN_TIME: Duration = Duration::from_millis(10);
+
+/// Returns the name of a row's key.
+pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> Id {
+    let mut text = String::new();
+    for value in key {
+        // `1` and `1.0` are one key.
+        let whole = if let Value::Decimal(number) = value { number.to_i64() } else { None };
+        whole.map(Value::Int).as_ref().unwrap_or(value).write_json(false, &mut text);
+        text.push(',');
+    }
+    Id::of(salt, text.as_bytes())
+}
+
+/// Returns the rows that have these [names](Columns::names).
+pub(super) fn locate(
+    engine: &Engine,
+    view: &str,
+    columns: &Columns,
+    salt: &[u8; 32],
+    wanted: &BTreeSet<Id>,
+) -> BTreeMap<Id, (Key, Row)> {
+    let mut found = BTreeMap::new();
+    for (key, row) in all_rows(engine, view) {
+        for name in columns.names(salt, &key, &row).filter(|name| wanted.contains(name)) {
+            found.insert(name, (Key::clone(&key), Row::clone(&row)));
+        }
+        if found.len() == wanted.len() {
+            break;
+        }
+    }
+    found
+}
+
+pub(super) fn all_rows<'a>(
+    engine: &'a Engine,
+    view: &str,
+) -> impl Iterator<Item = (Key, Row)> + use<'a> {
+    let rows = engine.view(view).into_iter().flat_map(|view| view.keyed(0, usize::MAX));
+    rows.filter(move |(key, row)| !is_erased(engine, key, row))
+}
+
+/// Returns true if a row names an erased stream.
+fn is_erased(engine: &Engine, key: &[Value], row: &[Value]) -> bool {
+    key.iter().chain(row).any(|value| {
+        matches!(value, Value::Text(name) if name.starts_with(ERASED_STREAM) && 0 < engine.log().version(name))
+    })
+}
+
+/// The event that changed a row.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Cause {
+    /// 0 for an old row.
+    pub(super) position: u64,
+    pub(super) rank: Option<u64>,
+    pub(super) time: Option<Timestamp>,
+    /// The work whose command caused the event.
+    pub(super) parent: Option<(Id, Chain)>,
+    pub(super) is_erased: bool,
+    /// The digest of its stream.
+    pub(super) stream: Option<Digest>,
+    /// Names its source and id.
+    pub(super) event: Id,
+    /// True if its command had no key, so that its id only counts the events of its stream.
+    is_numbered: bool,
+    /// True if a transaction ends with it.
+    is_end: bool,
+}
+
+impl Cause {
+    /// Returns the cause of an old or skipped row, which has this place among its like.
+    pub(super) fn unknown(rank: u64) -> Self {
+        Self { rank: Some(rank), ..Self::default() }
+    }
+
+    /// Returns a name that it has at any position, and that no other event gets after a restore.
+    pub(super) fn name(self) -> String {
+        let time = self.time.filter(|_| self.is_numbered).map_or(0, Timestamp::millis);
+        format!("{}@{time}", self.event)
+    }
+}
+
+/// The question of one reaction to the views, which fill in the rest.
+#[derive(Debug)]
+pub(super) struct Look {
+    pub(super) reaction: Arc<Reaction>,
+    /// Moves on with `changes`.
+    pub(super) cursor: u64,
+    /// The events after the cursor that were followed already.
+    pub(super) open: OpenTransaction,
+    /// True if the rows at the cursor are wanted.
+    pub(super) wants_old: bool,
+    /// The rows that are not skipped, if the others are wanted.
+    pub(super) known: Option<KnownRows>,
+    /// The keys of open work, if its rows must be searched.
+    pub(super) sought: Option<BTreeSet<Id>>,
+    /// Positions at which the rows that appear are wanted, in order.
+    pub(super) revisited: Vec<u64>,
+    /// The work whose time may have come, with its key.
+    pub(super) due: Vec<(Id, Key)>,
+    /// The cursor before this look, or none if the rows there are work too.
+    pub(super) start: Option<u64>,
+    pub(super) sight: Sight,
+    /// Why the view cannot be followed. Nothing else counts then.
+    pub(super) problem: Option<String>,
+}
+
+/// The answer of the views.
+#[derive(Debug, Default)]
+pub(super) struct Sight {
+    pub(super) columns: Columns,
+    /// The rows that appeared, left, or got another time or stream, in order.
+    pub(super) changes: Vec<RowChange>,
+    /// The rows at the cursor before these changes.
+    pub(super) old: Option<Vec<(Key, Row)>>,
+    pub(super) head: u64,
+    /// The rows at the head that are not among the known ones.
+    pub(super) unknown: Option<Vec<(Key, Row)>>,
+    /// The rows that appear at the first of the revisited positions.
+    pub(super) appeared: Vec<(Cause, Vec<Key>)>,
+    /// True if the cursor has reached the head. Only then are there `found` and `rows`.
+    pub(super) is_at_head: bool,
+    pub(super) found: BTreeMap<Id, (Key, Row)>,
+    /// The row of each piece of due work, unless it is stale.
+    pub(super) rows: Vec<Result<Option<Row>, Stale>>,
+    /// The rows that may be missing at the head, and those of them that are new work.
+    pub(super) missing: MissingRows,
+    pub(super) gone_missing: Vec<(Cause, MissingRow)>,
+}
+
+/// The subscription to each view that has reactions.
+#[derive(Debug, Default)]
+pub(super) struct Subscriptions(BTreeMap<String, u64>);
+
+impl Subscriptions {
+    /// Ends the subscriptions that these looks do not need.
+    pub(super) fn keep_for(&mut self, looks: &[Look], engine: &mut Engine) {
+        let is_idle = |view: &String| looks.iter().all(|look| look.reaction.view != *view);
+        for (_, number) in self.0.extract_if(.., |view, _| is_idle(view)) {
+            engine.unsubscribe(number);
+        }
+    }
+
+    /// Answers looks, as far as there is time.
+    pub(super) fn answer(&mut self, looks: &mut [Look], past: &mut Past<'_>, salt: &[u8; 32]) {
+        self.keep_for(looks, past.engine());
+        for look in &mut *looks {
+            match Columns::of(&look.reaction, past.engine()) {
+                Ok(columns) => look.sight.columns = columns,
+                Err(unfit) => look.problem = Some(unfit.problem),
+            }
+            look.sight.head = past.head.get();
+            look.check_budget(past.engine());
+        }
+        // An engine that has forgotten the events after a cursor gets them back later.
+        let known = past.engine().log().base().get()..=past.head.get();
+        let place = |look: &Look| look.problem.is_none().then_some(look.open.reached());
+        looks.sort_by_key(place);
+        for group in looks.chunk_by_mut(|one, other| place(one) == place(other)) {
+            if place(&group[0]).is_some_and(|cursor| known.contains(&cursor))
+                && let Err(problem) = self.follow(group, past)
+            {
+                for look in group {
+                    look.problem = Some(problem.clone());
+                }
+            }
+        }
+        for look in looks.iter_mut().filter(|look| look.problem.is_none()) {
+            let seen = self.revisit(look, past).and_then(|()| past.go_to(past.head));
+            look.problem = seen.and_then(|()| look.find_missing(past, salt)).err();
+            look.check_budget(past.engine());
+            if look.cursor == past.head.get() && look.problem.is_none() {
+                look.read_rows(past.engine(), salt);
+            }
+        }
+    }
+
+    /// Follows the events after the cursor that some looks share.
+    fn follow(&mut self, looks: &mut [Look], past: &mut Past<'_>) -> Result<(), String> {
+        let mut cursor = looks[0].open.reached();
+        let start = Instant::now();
+        for look in looks.iter_mut().filter(|look| look.wants_old) {
+            past.go_to(Position::new(cursor))?;
+            look.sight.old = {
+                let rows = all_rows(past.engine(), &look.reaction.view).collect();
+                Some(if look.start.is_none() {
+                    oldest_first(past.engine(), &look.reaction.view, rows)
+                } else {
+                    rows
+                })
+            };
+            look.wants_old = false;
+        }
+        let views: BTreeSet<String> = looks.iter().map(|look| look.reaction.view.clone()).collect();
+        let views: Vec<&str> = views.iter().map(String::as_str).collect();
+        let (mut is_read, mut allowed) = (BTreeMap::new(), None);
+        while cursor < past.head.get() {
+            cursor += 1;
+            let (event_type, cause) = cause_at(past, cursor)?;
+            let reads = |event_type: &String| past.engine().basis(&views).reads(event_type);
+            if *is_read.entry(event_type).or_insert_with_key(reads) {
+                if allowed.is_none() {
+                    self.begin_at(past, &views, cursor - 1)?;
+                    // A long way back must not be all that a turn does.
+                    allowed = Some(TURN_TIME + 3 * start.elapsed());
+                }
+                past.go_to(Position::new(cursor))?;
+                for view in &views {
+                    let deltas = self.poll(past.engine(), view)?;
+                    for look in looks.iter_mut().filter(|look| look.reaction.view == *view) {
+                        look.open.add(&look.sight.columns, cause, &deltas);
+                    }
+                }
+            }
+            for look in &mut *looks {
+                look.open.events += 1;
+                if cause.is_end {
+                    look.end_transaction(past.engine());
+                }
+            }
+            if allowed.unwrap_or(TURN_TIME) < start.elapsed() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn revisit(&mut self, look: &mut Look, past: &mut Past<'_>) -> Result<(), String> {
+        let (view, base) = (&*look.reaction.view, past.engine().log().base().get());
+        let mut start = None;
+        for &position in look.revisited.iter().take_while(|position| base < **position) {
+            let (_, cause) = cause_at(past, position)?;
+            self.begin_at(past, &[view], position - 1)?;
+            past.go_to(Position::new(position))?;
+            let added =
+                self.poll(past.engine(), view)?.into_iter().filter(|it| it.before.is_none());
+            look.sight.appeared.push((cause, added.map(|delta| delta.key).collect()));
+            if TURN_TIME < start.get_or_insert_with(Instant::now).elapsed() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Goes to a position, from which the next polls tell the changes.
+    fn begin_at(&mut self, past: &mut Past<'_>, views: &[&str], at: u64) -> Result<(), String> {
+        past.go_to(Position::new(at))?;
+        for view in views {
+            let number = self.number(past.engine(), view)?;
+            past.engine().poll_changed(number).map_err(|error| error.to_string())?;
+        }
+        Ok(())
+    }
+
+    fn poll(&mut self, engine: &mut Engine, view: &str) -> Result<Vec<Delta>, String> {
+        let number = self.number(engine, view)?;
+        Ok(engine.poll(number, None).map_err(|error| error.to_string())?.deltas)
+    }
+
+    fn number(&mut self, engine: &mut Engine, view: &str) -> Result<u64, String> {
+        if let Some(number) = self.0.get(view) {
+            return Ok(*number);
+        }
+        let number = engine.subscribe(&Read::new(view)).map_err(|error| error.to_string())?;
+        self.0.insert(view.into(), number);
+        Ok(number)
+    }
+}
+
+/// Returns the type of an event, and the event as a cause.
+pub(super) fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Cause), String> {
+    let (event, is_end) = past.event(Position::new(position))?;
+    let cause = Cause {
+        position,
+        rank: None,
+        time: event.time,
+        parent: Chain::of_event(&event.id),
+        is_erased: event.subject.starts_with(ERASED_STREAM),
+        stream: Some(Digest::of(event.subject.as_bytes())),
+        event: event_id(&event.source, &event.id),
+        is_numbered: event.id.starts_with("stream/"),
+        is_end,
+    };
+    Ok((event.event_type, cause))
+}
+
+impl Look {
+    /// Returns the position after which it needs the events.
+    pub(super) fn first(&self) -> Position {
+        let revisited = self.revisited.first().map(|position| position.saturating_sub(1));
+        Position::new(revisited.map_or(self.cursor, |position| position.min(self.cursor)))
+    }
+
+    /// A view that has failed has no rows, and yet they have not left.
+    fn check_budget(&mut self, engine: &Engine) {
+        if let Some(view) = engine.basis(&[&self.reaction.view]).failed() {
+            self.problem = Some(format!("the view `{view}` has outgrown its budget"));
+        }
+    }
+
+    fn end_transaction(&mut self, engine: &Engine) {
+        let Sight { columns, changes, .. } = &mut self.sight;
+        let matters =
+            |RowChange { cause, delta, .. }: &RowChange| match (&delta.before, &delta.after) {
+                (Some(before), Some(after)) => columns.differ(before, after),
+                (None, Some(row)) => !cause.is_erased && !is_erased(engine, &delta.key, row),
+                (_, None) => true,
+            };
+        changes.extend(self.open.end(columns).into_iter().filter(matters));
+        self.cursor = self.open.after;
+    }
+
+    fn read_rows(&mut self, engine: &Engine, salt: &[u8; 32]) {
+        let Self { reaction, sought, known, due, sight, .. } = self;
+        sight.unknown = known.as_ref().map(|known| {
+            let rows = unknown_rows(engine, &reaction.view, &sight.columns, salt, known);
+            oldest_first(engine, &reaction.view, rows.collect())
+        });
+        let view = engine.view(&reaction.view);
+        let row = |(_, key): &(Id, Key)| match engine.stale_row(&reaction.view, key) {
+            Some(stale) => Err(stale),
+            None => Ok(view.and_then(|it| it.get(key)).filter(|row| !is_erased(engine, key, row))),
+        };
+        (sight.is_at_head, sight.rows) = (true, due.iter().map(row).collect());
+        if let Some(sought) = sought.as_ref().filter(|sought| !sought.is_empty()) {
+            sight.found = locate(engine, &reaction.view, &sight.columns, salt, sought);
+        }
+    }
+}

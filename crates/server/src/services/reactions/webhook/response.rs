@@ -1,0 +1,115 @@
+//! The response of a receiver, without any secret that it repeats.
+
+use std::time::{Duration, SystemTime};
+
+use reqwest::StatusCode;
+use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
+use serde_json::Value;
+
+use super::NamedSecrets;
+use crate::platform::http_client;
+use crate::services::reactions::ledger::shortened;
+
+pub(in crate::services::reactions) const MAX_BODY_KIB: usize = 256;
+
+/// The longest wait for a body that no command needs.
+const BODY_TIME: Duration = Duration::from_millis(250);
+
+/// The longest pause that a receiver can ask for.
+pub(in crate::services::reactions) const MAX_PAUSE: Duration = Duration::from_hours(24);
+
+/// Why there is no response, or no body of it.
+#[derive(Debug, Clone, thiserror::Error)]
+pub(in crate::services::reactions) enum NoResponse {
+    #[error("the receiver did not answer in time")]
+    Timeout,
+    #[error("the receiver was not reached: {0}")]
+    NotReached(String),
+    #[error("expected a response of at most {MAX_BODY_KIB} KiB, found a longer one")]
+    TooLong,
+    #[error("the response of the receiver has broken off: {0}")]
+    Broken(String),
+}
+
+impl From<reqwest::Error> for NoResponse {
+    fn from(error: reqwest::Error) -> Self {
+        if error.is_timeout() {
+            Self::Timeout
+        } else {
+            Self::NotReached(http_client::reason(&error))
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(in crate::services::reactions) struct Response {
+    pub(in crate::services::reactions) status: StatusCode,
+    /// The milliseconds of `Retry-After`.
+    pub(in crate::services::reactions) retry_after: Option<i64>,
+    /// Its JSON, or else its text; null if it is empty.
+    pub(in crate::services::reactions) body: Result<Value, NoResponse>,
+}
+
+impl Response {
+    pub(in crate::services::reactions) async fn read(
+        mut response: reqwest::Response,
+        secrets: &NamedSecrets,
+        needs_body: bool,
+    ) -> Self {
+        let body = read_body(&mut response);
+        let body = if needs_body {
+            body.await
+        } else {
+            tokio::time::timeout(BODY_TIME, body).await.unwrap_or(Err(NoResponse::Timeout))
+        };
+        Self {
+            status: response.status(),
+            retry_after: retry_after(response.headers()),
+            body: body.map(|body| secrets.redact(body)),
+        }
+    }
+
+    /// Returns the status and the body, for an operator.
+    pub(in crate::services::reactions) fn reason(&self) -> String {
+        let hint = if self.status.is_redirection() { ", and no redirect is followed" } else { "" };
+        let body = match &self.body {
+            Ok(Value::Null) | Err(_) => String::new(),
+            Ok(Value::String(text)) => {
+                format!(": {}", text.split_whitespace().collect::<Vec<_>>().join(" "))
+            }
+            Ok(json) => format!(": {json}"),
+        };
+        shortened(&format!("the receiver answered {}{hint}{body}", self.status))
+    }
+}
+
+async fn read_body(response: &mut reqwest::Response) -> Result<Value, NoResponse> {
+    let mut bytes = Vec::new();
+    while let Some(chunk) =
+        response.chunk().await.map_err(|it| NoResponse::Broken(http_client::reason(&it)))?
+    {
+        bytes.extend(chunk);
+        if MAX_BODY_KIB << 10 < bytes.len() {
+            return Err(NoResponse::TooLong);
+        }
+    }
+    // Latin-1 is the old default of HTTP, and loses no byte.
+    let text = String::from_utf8(bytes)
+        .unwrap_or_else(|it| it.into_bytes().into_iter().map(char::from).collect());
+    let text = text.trim_start_matches('\u{feff}');
+    Ok(serde_json::from_str(text).unwrap_or_else(|_| (!text.is_empty()).then_some(text).into()))
+}
+
+/// Reads seconds or a date. A date counts from that of the response, since the clocks may differ.
+pub(super) fn retry_after(headers: &HeaderMap) -> Option<i64> {
+    let text = |name| headers.get(name)?.to_str().ok();
+    let date = |name| httpdate::parse_http_date(text(name)?).ok();
+    let pause = if let Ok(seconds) = text(RETRY_AFTER)?.parse() {
+        Duration::try_from_secs_f64(seconds).ok()?
+    } else {
+        date(RETRY_AFTER)?
+            .duration_since(date(DATE).unwrap_or_else(SystemTime::now))
+            .unwrap_or_default()
+    };
+    pause.min(MAX_PAUSE).as_millis().try_into().ok()
+}

@@ -1,0 +1,524 @@
+//! The task that follows the journal on every node, and does the work on one of them.
+
+mod pacing;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_cluster::{History, Lineage, Term};
+use everview_protocol::definitions::reactions::ReactionAction;
+use everview_protocol::wire::{MemberReport, MemberRole};
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesOrdered;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::task::{JoinHandle, JoinSet};
+use tokio::time::{sleep, timeout};
+
+use super::Declared;
+use super::action::{DueWork, Ending, WorkSender, commands_of};
+use super::chain::ChainCounts;
+use super::id::Id;
+use super::journal::Journal;
+use super::ledger::{Ledger, LedgerChange};
+use super::ordering::Lanes;
+use super::receiver_backoff::receiver_of;
+use super::scheduler::{Agenda, Turn};
+use super::settings::key_of;
+use super::summary::Summary;
+use super::view_poll::{Look, Subscriptions};
+use super::webhook::{NoResponse, WebhookClient};
+use crate::node::Node;
+use crate::platform::logging::printable;
+use crate::platform::{clock, logging};
+use crate::views::ReactionMemory;
+use crate::writer::WriteError;
+
+/// How often the journal and the other nodes are looked at while nothing happens.
+const TICK: Duration = Duration::from_millis(250);
+
+/// The shortest pause between two turns, in which events and outcomes collect.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
+
+/// How often a cursor is saved that has only passed events without work.
+const CURSOR_PAUSE: Duration = Duration::from_secs(10);
+
+/// How long a stop waits for work that is under way, and as long again for the journal.
+const STOP_TIME: Duration = Duration::from_secs(1);
+
+/// The bytes by which the memory of a reaction's work has to change before the views are told.
+const MEMORY_STEP: u64 = 256 << 10;
+
+/// The worker of a node that listens.
+pub(crate) struct Working {
+    stop: oneshot::Sender<()>,
+    task: JoinHandle<()>,
+}
+
+impl Working {
+    pub(crate) fn start(runtime: &Handle, node: Arc<Node>) -> Self {
+        let (stop, stopped) = oneshot::channel();
+        // A release right after the start has to wait for the first turn.
+        node.reactions.looked.send_replace(0);
+        let worker = Worker::new(Arc::clone(&node));
+        let supervisor = node.supervisor.clone();
+        let task = runtime.spawn(supervisor.watch("reactions", async move {
+            tokio::select! {
+                () = worker.run(stopped) => {}
+                _ = node.keep_reactions_synced() => {}
+            }
+        }));
+        Self { stop, task }
+    }
+
+    /// Begins no more work, and records the outcomes that come soon, so that no node repeats them.
+    pub(crate) async fn stop(self) {
+        drop(self.stop);
+        // Work without an outcome is done again under the same name.
+        let _ = timeout(2 * STOP_TIME, self.task).await;
+    }
+}
+
+struct Worker {
+    node: Arc<Node>,
+    client: Result<WebhookClient, NoResponse>,
+    /// The definitions of the last turn.
+    declared: Arc<Declared>,
+    /// True once the journal has the reactions of `declared`, and no others.
+    is_settled: bool,
+    is_working: bool,
+    /// The history of the log that the cursors of the agendas are in.
+    history: History,
+    agendas: BTreeMap<String, Agenda>,
+    chains: ChainCounts,
+    lanes: Lanes,
+    /// The time at which a turn has something to do without further events.
+    next_turn: Option<i64>,
+    /// The last time at which the rules were asked for their commands, or none if they must be now.
+    rules_asked: Option<Instant>,
+    subscriptions: Subscriptions,
+    flights: JoinSet<Vec<(DueWork, Ending)>>,
+    /// The attempts whose ends the log does not have yet.
+    landed: Vec<(DueWork, Ending)>,
+    /// The last time at which the cursors were saved, or none if they must be now.
+    saved: Option<Instant>,
+    /// How long the views have worked for the last turn.
+    took: Duration,
+    /// The names of the notices that hold, which were printed.
+    printed: BTreeSet<String>,
+    /// The memory of the work as the views were last told it.
+    memory: ReactionMemory,
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        self.node.reactions.looked.send_replace(u64::MAX);
+    }
+}
+
+impl Worker {
+    fn new(node: Arc<Node>) -> Self {
+        Self {
+            client: WebhookClient::new(node.reactions.settings.timeout),
+            declared: node.reactions.declared(),
+            is_settled: false,
+            is_working: false,
+            history: node.feed.history(),
+            agendas: BTreeMap::new(),
+            chains: ChainCounts::default(),
+            lanes: Lanes::default(),
+            next_turn: None,
+            rules_asked: None,
+            subscriptions: Subscriptions::default(),
+            flights: JoinSet::new(),
+            landed: Vec::new(),
+            saved: None,
+            took: Duration::ZERO,
+            printed: BTreeSet::new(),
+            memory: ReactionMemory::new(),
+            node,
+        }
+    }
+
+    async fn run(mut self, mut stopped: oneshot::Receiver<()>) {
+        let node = Arc::clone(&self.node);
+        let _seat = tokio::select! {
+            seat = node.reactions.seat.lock() => seat,
+            _ = &mut stopped => return,
+        };
+        let (mut states, mut declared) = (node.views.states(), node.reactions.declared.subscribe());
+        loop {
+            let head = node.feed.head().get();
+            let has_failed = !self.turn(true).await;
+            node.reactions
+                .looked
+                .send_replace(self.behind().filter(|_| !has_failed).unwrap_or(head));
+            // The views get two thirds of their time for writes and readers.
+            sleep(if has_failed { TICK } else { (2 * self.took).clamp(SHORTEST_PAUSE, TICK) })
+                .await;
+            let is_idle = self.is_settled && self.declared.reactions.is_empty() && !has_failed;
+            let (pause, follows_views) = (self.pause(), self.is_working && !is_idle);
+            tokio::select! {
+                biased;
+                _ = &mut stopped => break,
+                Some(landed) = self.flights.join_next() => self.landed.extend(landed.unwrap_or_default()),
+                _ = declared.changed() => {}
+                () = node.reactions.changed.notified() => {}
+                Ok(()) = states.changed(), if follows_views => {}
+                () = sleep(pause), if !is_idle || !self.printed.is_empty() => {}
+            }
+        }
+        let landing = async {
+            while let Some(landed) = self.flights.join_next().await {
+                self.landed.extend(landed.unwrap_or_default());
+            }
+        };
+        let _ = timeout(STOP_TIME, landing).await;
+        if self.is_working {
+            // The next start may bring other definitions.
+            while self.turn(false).await && self.behind().is_some() {}
+            self.saved = None;
+            self.turn(false).await;
+            self.rest();
+        }
+    }
+
+    /// Returns the earliest cursor that is on its way to the head.
+    fn behind(&self) -> Option<u64> {
+        self.agendas.values().filter(|it| it.is_under_way).map(|it| it.cursor).min()
+    }
+
+    /// Returns the time until the next work is due, or until the next tick.
+    fn pause(&self) -> Duration {
+        let wake = self.next_turn.filter(|_| self.node.health().allows_reactions());
+        let millis = wake.map(|wake| wake.saturating_sub(clock::now().millis()).max(0));
+        millis.map_or(TICK, |millis| Duration::from_millis(millis.unsigned_abs()).min(TICK))
+    }
+
+    /// Takes a turn, and tells how the reactions are. Returns false if it could not be taken.
+    async fn turn(&mut self, may_act: bool) -> bool {
+        let node = Arc::clone(&self.node);
+        let mut journal = node.reactions.journal.lock().await;
+        self.took = Duration::ZERO;
+        let result = self.try_turn(&mut journal, may_act).await;
+        if journal.has_unsaved() {
+            // The work that was found must be found again.
+            for agenda in self.agendas.values_mut() {
+                agenda.rewind(0);
+            }
+            return false;
+        }
+        self.next_turn = self.next_turn(&journal, clock::now().millis());
+        self.report_memory(&journal);
+        let problem = |name: &str| self.agendas.get(name)?.problem.clone();
+        let summary = Summary::new(&node, &journal, self.is_working, problem);
+        let mut notices = summary.notices();
+        if let Err(WriteError::Log(error)) = &result
+            && !self.declared.reactions.is_empty()
+        {
+            notices.push(("journal".into(), format!("the reactions wait: {error}")));
+        }
+        for (_, text) in notices.iter().filter(|(name, _)| !self.printed.contains(name)) {
+            logging::warn!("{}", printable(text));
+        }
+        self.printed = notices.into_iter().map(|(name, _)| name).collect();
+        *node.reactions.summary() = summary;
+        matches!(result, Ok(true))
+    }
+
+    /// Lets the open work count against the budget of the views, if it has changed by a step.
+    fn report_memory(&mut self, journal: &Journal) {
+        let mut memory = ReactionMemory::new();
+        for reaction in &self.declared.reactions {
+            let bytes = journal.ledgers.get(&reaction.name).map_or(0, Ledger::bytes);
+            *memory.entry(reaction.view.clone()).or_default() += bytes / MEMORY_STEP * MEMORY_STEP;
+        }
+        memory.retain(|_, bytes| 0 < *bytes);
+        if memory != self.memory {
+            self.memory.clone_from(&memory);
+            self.node.views.count_reactions(memory);
+        }
+    }
+
+    async fn try_turn(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
+        let node = Arc::clone(&self.node);
+        while let Some(landed) = self.flights.try_join_next() {
+            self.landed.extend(landed.unwrap_or_default());
+        }
+        for (task, _) in &self.landed {
+            if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+                agenda.release(&mut self.lanes, task.id);
+            }
+        }
+        journal.read(&node).await?;
+        self.notice_changes(journal);
+        self.ask_rules().await?;
+        if !self.settle(journal).await? {
+            return Ok(false);
+        }
+        let name = node.pulse().node;
+        let is_wanted = !self.declared.reactions.is_empty() || !self.landed.is_empty();
+        if !is_wanted || !may_work(&node, journal.worker.as_deref()) {
+            self.rest();
+            return Ok(true);
+        }
+        if journal.worker.as_ref() != Some(&name) && !journal.claim(&node.writer, name).await? {
+            return Ok(false);
+        }
+        self.is_working = true;
+        self.work(journal, may_act && node.health().allows_reactions()).await
+    }
+
+    /// Learns which commands the rules take. A module may be loaded, or a decider registered, at any time.
+    async fn ask_rules(&mut self) -> Result<(), WriteError> {
+        let is_needed = self.declared.reactions.iter().any(|it| !commands_of(it).is_empty());
+        if is_needed && self.rules_asked.is_none_or(|asked| TICK <= asked.elapsed()) {
+            self.declared.commands.send_replace(self.node.writer.command_types().await?);
+            self.rules_asked = Some(Instant::now());
+        }
+        Ok(())
+    }
+
+    /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
+    fn notice_changes(&mut self, journal: &mut Journal) {
+        let (declared, history) = (self.node.reactions.declared(), self.node.feed.history());
+        let mut is_outdated = std::mem::take(&mut journal.has_news);
+        if !Arc::ptr_eq(&declared, &self.declared) {
+            self.declared = declared;
+            self.is_settled = false;
+            self.saved = None;
+            self.rules_asked = None;
+            is_outdated = true;
+        }
+        if history != self.history {
+            // An erasure changes lineages and leaves the positions. A store's loss changes those too.
+            let [old, new] = [&self.history, &history].map(|history| {
+                let plain = |term: &Term| Term { lineage: Lineage::default(), ..*term };
+                history.terms().iter().map(plain).collect::<History>()
+            });
+            let shared = old.parting(self.node.feed.head(), &new).get();
+            for agenda in self.agendas.values_mut() {
+                agenda.rewind(shared);
+            }
+            self.history = history;
+        }
+        if is_outdated {
+            self.agendas.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
+        }
+    }
+
+    /// Makes the journal have the reactions of definitions that the node was started with or has
+    /// taken over. Returns false if another node has written first.
+    async fn settle(&mut self, journal: &mut Journal) -> Result<bool, WriteError> {
+        if self.is_settled {
+            return Ok(true);
+        }
+        let are_latest = self.node.are_latest(&self.declared);
+        if are_latest {
+            self.declared.begin(journal, self.declared.since);
+            self.declared.end_others(journal);
+        }
+        let is_saved = journal.save(&self.node.writer).await?;
+        let is_moot =
+            self.declared.reactions.is_empty() && self.declared.others(journal).is_empty();
+        self.is_settled = is_saved && (are_latest || is_moot);
+        Ok(is_saved)
+    }
+
+    /// Leaves the work to another node, or to nobody.
+    fn rest(&mut self) {
+        self.landed.clear();
+        if std::mem::take(&mut self.is_working) {
+            self.agendas.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
+            let mut subscriptions = std::mem::take(&mut self.subscriptions);
+            self.node.views.run_detached_on_latest(move |it| subscriptions.keep_for(&[], it));
+        }
+    }
+
+    /// Records outcomes and new work, and then begins the work that is due.
+    async fn work(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
+        let (node, declared) = (Arc::clone(&self.node), Arc::clone(&self.declared));
+        let (settings, salt) = (&node.reactions.settings, journal.salt(&node.writer).await?);
+        let keys = if settings.secrets.is_empty() {
+            vec![journal.webhook_key(&node.writer).await?.to_vec()]
+        } else {
+            settings.secrets.iter().filter_map(|secret| key_of(secret)).collect()
+        };
+        if self.is_settled && node.are_latest(&declared) {
+            // A node that started just as a reaction was defined may have ended it.
+            declared.begin(journal, node.feed.head());
+        }
+        let mut chains = std::mem::take(&mut self.chains);
+        let mut lanes = std::mem::take(&mut self.lanes);
+        let mut turn = Turn {
+            journal,
+            chains: &mut chains,
+            lanes: &mut lanes,
+            salt,
+            definitions: declared.digest,
+            lineage: self.history.terms().first().map(|term| Id(term.lineage.get())),
+            now: clock::now().millis(),
+            synced_until: node.synced_until(),
+            attempts: settings.attempts,
+        };
+        for (task, ending) in &self.landed {
+            if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+                agenda.land(&mut turn, task, ending);
+            }
+        }
+        self.wake(turn.lanes);
+        let tasks = self.look(&mut turn, may_act).await;
+        self.wake(turn.lanes);
+        self.chains = chains;
+        self.lanes = lanes;
+        let tasks = tasks?;
+        self.note_cursors(journal);
+        let saved = journal.save(&node.writer).await;
+        if !matches!(saved, Ok(true)) {
+            for task in &tasks {
+                if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+                    agenda.release(&mut self.lanes, task.id);
+                }
+            }
+            return saved;
+        }
+        self.landed.clear();
+        let (commands, posts): (Vec<_>, Vec<_>) = tasks
+            .into_iter()
+            .partition(|task| matches!(task.reaction.action, ReactionAction::Command { .. }));
+        let sender =
+            Arc::new(WorkSender { node: Arc::clone(&node), client: self.client.clone(), keys });
+        // Commands share a task, so that they reach the writer in their order.
+        for tasks in posts.into_iter().map(|post| vec![post]).chain([commands]) {
+            self.begin(tasks, Arc::clone(&sender));
+        }
+        journal.write_checkpoint(&node.writer).await.map(|()| true)
+    }
+
+    fn wake(&mut self, lanes: &mut Lanes) {
+        for id in lanes.take_woken() {
+            self.agendas.values_mut().for_each(|agenda| agenda.wake(id));
+        }
+    }
+
+    /// Returns the question of each reaction to the views.
+    fn ask(&mut self, turn: &mut Turn<'_>, may_act: bool) -> Vec<Look> {
+        let mut reactions = self.declared.reactions.clone();
+        reactions.retain(|it| turn.journal.ledger(&it.name).cursor.is_some());
+        // Those that share a rate take turns. Commands keep the order of their reactions.
+        reactions.sort_by_cached_key(|it| {
+            receiver_of(it).and(self.agendas.get(&it.name)).map(|it| it.started)
+        });
+        let mut looks = Vec::<Look>::new();
+        for reaction in &reactions {
+            let is_taken =
+                looks.iter().any(|it| it.reaction.action == reaction.action && !it.due.is_empty());
+            let allowance = self.allowance(reaction, turn.journal, turn.now);
+            let allowance = allowance
+                .filter(|it| may_act && it.from <= turn.now && !(it.is_shared && is_taken));
+            let name = &reaction.name;
+            let agenda = self.agendas.entry(name.clone()).or_insert_with(|| Agenda::new(name));
+            looks.push(agenda.ask(reaction, turn, allowance.map_or(0, |it| it.most)));
+        }
+        looks
+    }
+
+    /// Asks the views for all reactions, and returns the work that is due.
+    async fn look(
+        &mut self,
+        turn: &mut Turn<'_>,
+        may_act: bool,
+    ) -> Result<Vec<DueWork>, WriteError> {
+        let mut looks = self.ask(turn, may_act);
+        let (declared, salt) = (Arc::clone(&self.declared), turn.salt);
+        let mut subscriptions = std::mem::take(&mut self.subscriptions);
+        let cursor = looks.iter().map(Look::first).min();
+        let answered = self.node.views.run_in_past(cursor, move |past| {
+            let start = Instant::now();
+            if *past.engine().definitions() == declared.definitions {
+                subscriptions.answer(&mut looks, past, &salt);
+            } else if past.engine().build_error().is_some() {
+                let problem = "the views of its definitions could not be built";
+                for look in &mut looks {
+                    look.problem = Some(problem.into());
+                }
+            }
+            (looks, subscriptions, start.elapsed())
+        });
+        let (looks, subscriptions, took) = answered.await.map_err(|_| WriteError::Stopped)?;
+        (self.subscriptions, self.took) = (subscriptions, took);
+        // Another process may have announced these events since the journal was read.
+        let has_changes = looks
+            .iter()
+            .any(|it| !it.sight.changes.is_empty() || !it.sight.gone_missing.is_empty());
+        while has_changes
+            && self.node.cluster.is_some()
+            && turn.journal.read_imports(&self.node.writer).await?
+        {}
+        let mut tasks = Vec::new();
+        for look in looks {
+            if let Some(agenda) = self.agendas.get_mut(&look.reaction.name) {
+                tasks.extend(agenda.take(look, turn));
+            }
+        }
+        Ok(tasks)
+    }
+
+    /// Adds the cursors to a record that is written anyway, or to one of their own now and then.
+    fn note_cursors(&mut self, journal: &mut Journal) {
+        // An erasure waits for the cursors.
+        let pause = if self.node.is_erasing() { TICK } else { CURSOR_PAUSE };
+        let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < pause);
+        // An import waits for the cursors at its end.
+        let reached = self
+            .declared
+            .reactions
+            .iter()
+            .map(|it| self.agendas.get(&it.name).map(|it| it.cursor))
+            .min()
+            .flatten();
+        let ends_batch = journal.imports.ends().any(|end| Some(end) <= reached);
+        if !journal.has_unsaved() && is_recent && !ends_batch {
+            return;
+        }
+        for (name, agenda) in &self.agendas {
+            let ledger = journal.ledger(name);
+            if !ledger.wants_old && ledger.cursor.is_some_and(|saved| saved < agenda.cursor) {
+                journal.change(name, LedgerChange::Cursor(agenda.cursor));
+            }
+        }
+        if journal.has_unsaved() {
+            self.saved = Some(Instant::now());
+        }
+    }
+
+    fn begin(&mut self, mut tasks: Vec<DueWork>, sender: Arc<WorkSender>) {
+        let Some(first) = tasks.first() else { return };
+        if let Some(agenda) = self.agendas.get_mut(&first.reaction.name) {
+            agenda.started = clock::now().millis();
+        }
+        self.flights.spawn(self.node.supervisor.watch("reaction attempts", async move {
+            let mut attempts = FuturesOrdered::new();
+            for task in &mut tasks {
+                attempts.push_back(task.run(&sender));
+            }
+            let endings: Vec<Ending> = attempts.collect().await;
+            tasks.into_iter().zip(endings).collect()
+        }));
+    }
+}
+
+/// Returns true if this node may do the work, which the journal gives to `worker` so far.
+fn may_work(node: &Node, worker: Option<&str>) -> bool {
+    let nodes = node.report().nodes;
+    let Some((own, others)) = nodes.split_first() else { return false };
+    let keeps_it = |other: &MemberReport| {
+        let is_able = other.role == MemberRole::Active
+            || other.role == MemberRole::Leader && own.role == MemberRole::Active;
+        worker == Some(&other.node) && is_able && !other.is_down
+    };
+    let takes_writes = matches!(own.role, MemberRole::Leader | MemberRole::Active) && !own.is_down;
+    node.reactions.settings.is_in_working_region()
+        && (node.cluster.is_none() || takes_writes && !others.iter().any(keeps_it))
+}

@@ -1,0 +1,73 @@
+//! Tells when a reaction may begin work, and how much.
+
+use everview_protocol::definitions::reactions::Reaction;
+
+use super::Worker;
+use crate::services::reactions::journal::Journal;
+use crate::services::reactions::receiver_backoff::receiver_of;
+use crate::services::reactions::scheduler::Agenda;
+
+/// The most work of a reaction that is under way at a time. Each command may need a commit of its own,
+/// and the writes of clients wait behind them.
+const AT_ONCE: usize = 16;
+
+/// The work that a reaction may begin.
+pub(super) struct Allowance {
+    /// The earliest time, in milliseconds since 1970.
+    pub(super) from: i64,
+    pub(super) most: usize,
+    /// True if only one reaction of its receiver may use it.
+    pub(super) is_shared: bool,
+}
+
+impl Worker {
+    /// Returns none if the reaction waits for something else than a time.
+    pub(super) fn allowance(
+        &self,
+        reaction: &Reaction,
+        journal: &Journal,
+        now: i64,
+    ) -> Option<Allowance> {
+        let free = AT_ONCE.saturating_sub(self.agendas.get(&reaction.name)?.flying());
+        let is_stopped = self.node.reactions.problem(reaction, journal).is_some();
+        if free == 0 || is_stopped || journal.pause(&self.node, &reaction.name, now).is_some() {
+            return None;
+        }
+        let receiver = receiver_of(reaction);
+        let sharing = self
+            .declared
+            .reactions
+            .iter()
+            .filter(|it| receiver.is_some() && it.action == reaction.action);
+        let agendas = sharing.clone().filter_map(|it| self.agendas.get(&it.name));
+        // Another reaction may yet find an earlier row of the same stream.
+        if !agendas.clone().all(|it| it.is_planned() || it.problem.is_some()) {
+            return None;
+        }
+        let backoff = journal.backoff(reaction).and_then(|it| it.until);
+        if backoff.is_some() && 0 < agendas.clone().map(Agenda::flying).sum::<usize>() {
+            return None;
+        }
+        let gap = sharing.filter_map(|it| it.webhook.gap).max();
+        let by_rate = gap.zip(agendas.map(|it| it.started).max()).map(|(gap, started)| {
+            started.saturating_add(gap.as_millis().try_into().unwrap_or(i64::MAX)).saturating_add(1)
+        });
+        Some(match backoff.max(by_rate) {
+            Some(from) => Allowance { from, most: 1, is_shared: true },
+            None => Allowance { from: i64::MIN, most: free, is_shared: false },
+        })
+    }
+
+    /// Returns the time at which a turn has something to do without further events, if there is one.
+    pub(super) fn next_turn(&self, journal: &Journal, now: i64) -> Option<i64> {
+        let of = |reaction: &Reaction| {
+            let agenda = self.agendas.get(&reaction.name)?;
+            if agenda.is_busy() {
+                return Some(now);
+            }
+            let due = agenda.next_due().filter(|due| *due <= self.node.synced_until())?;
+            Some(due.max(self.allowance(reaction, journal, now)?.from))
+        };
+        self.declared.reactions.iter().filter_map(|reaction| of(reaction)).min()
+    }
+}

@@ -1,0 +1,277 @@
+//! Collects the events of a source, and writes them together with its progress.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use everview_core::{NewEvent, Timestamp};
+use everview_protocol::definitions::sources::SourceTable;
+
+use super::error::SourceError;
+use super::guard::CatalogGuard;
+use super::progress::{Cursor, SourceState, Stored, TableState};
+use super::table::{Cell, FollowedTable, source_of};
+use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
+use crate::log::{LogError, LogReader, Record, is_reserved};
+use crate::node::Node;
+use crate::services::reactions::{ImportStage, ImportStep};
+use crate::writer::{ClusterJob, SourceBatch, SourceEvent, SourceReceipt, table_of};
+
+/// The most bytes of a batch, unless a single change has more.
+const BATCH_BYTES: usize = 2 << 20;
+
+/// The bytes that a stored event has beside its texts, at most.
+const ENVELOPE_BYTES: usize = 250;
+
+/// The log as the source sees it: with the events that are not written yet.
+pub(super) struct OpenBatch {
+    pub(super) node: Arc<Node>,
+    pub(super) definitions: Arc<[SourceTable]>,
+    pub(super) reader: Box<dyn LogReader>,
+    /// None while the tables are brought to a snapshot, which has its own catalogue.
+    pub(super) guard: Option<CatalogGuard>,
+    /// The most bytes of a row.
+    pub(super) max_row_bytes: usize,
+    /// The progress after the collected events.
+    pub(super) cursor: Cursor,
+    pub(super) state: SourceState,
+    stored_cursor: Stored<Cursor>,
+    stored_state: Stored<SourceState>,
+    pub(super) stored_at: Instant,
+    events: Vec<SourceEvent>,
+    bytes: usize,
+    /// The number of those whose transaction has committed.
+    committed: usize,
+    /// The last event of each row among them.
+    rows: HashMap<String, usize>,
+    /// The number of events that it has given an id.
+    numbered: u64,
+    /// The ids of the collected events that are a first copy, and so are no news for reactions.
+    history: Option<ImportStep>,
+}
+
+impl OpenBatch {
+    pub(super) async fn open(node: Arc<Node>, max_row_bytes: usize) -> Result<Self, SourceError> {
+        node.writer.in_cluster(ClusterJob::CatchUp).await?;
+        // The cursor comes first. If another node writes in between, its next number is taken.
+        let stored_cursor: Stored<Cursor> = Stored::read(&node.writer, SOURCE_CURSORS).await?;
+        let stored_state: Stored<SourceState> = Stored::read(&node.writer, SOURCE_STATES).await?;
+        let definitions = Arc::clone(&node.source.tables.borrow());
+        let batch = Self {
+            reader: node.writer.reader().await?,
+            node,
+            definitions,
+            max_row_bytes,
+            cursor: stored_cursor.value,
+            state: stored_state.value.clone(),
+            stored_at: Instant::now(),
+            stored_cursor,
+            stored_state,
+            events: Vec::new(),
+            bytes: 0,
+            committed: 0,
+            rows: HashMap::new(),
+            numbered: 0,
+            history: None,
+            guard: None,
+        };
+        batch.report_notices();
+        Ok(batch)
+    }
+
+    pub(super) const fn stored_lsn(&self) -> u64 {
+        self.stored_cursor.value.lsn
+    }
+
+    pub(super) fn state_of(&mut self, table: &FollowedTable) -> &mut TableState {
+        self.state.tables.entry(table.name().into()).or_default()
+    }
+
+    pub(super) fn is_stale(&self, name: &str) -> bool {
+        self.state.tables.get(name).is_none_or(|state| state.shape.is_none())
+    }
+
+    pub(super) fn has_stale(&self) -> bool {
+        self.definitions.iter().any(|definition| self.is_stale(&definition.name))
+    }
+
+    pub(super) fn unwritten(&self) -> impl Iterator<Item = &NewEvent> {
+        self.events.iter().map(|it| &it.event)
+    }
+
+    /// Returns the data of the last event of a row, unless the row is deleted or erased.
+    pub(super) fn last_row(&mut self, stream: &str) -> Result<Option<String>, LogError> {
+        let last = match self.rows.get(stream) {
+            Some(index) => Some(self.events[*index].event.clone()),
+            None => self
+                .reader
+                .last_of_stream(stream)?
+                .as_ref()
+                .map(Record::stored_event)
+                .transpose()?,
+        };
+        Ok(last.filter(|it| it.subject == stream && !is_deletion(it)).map(|event| event.data))
+    }
+
+    /// Returns the event that a row of an event table is. It is renamed if it would pass for another's.
+    pub(super) fn event_in(
+        &mut self,
+        table: &mut FollowedTable,
+        cells: &[Cell<'_>],
+    ) -> Option<NewEvent> {
+        let notices = &mut self.state.tables.get_mut(table.name())?.notices;
+        let mut event = table.event(cells, self.max_row_bytes, notices)?;
+        if is_reserved(&event.subject) || table_of(&event, &self.definitions).is_some() {
+            event.subject = format!("{}/{}", table.name(), event.subject);
+            notices.insert(
+                "streams and types that a table has too were given this name as a prefix".into(),
+            );
+        }
+        if table_of(&event, &self.definitions).is_some() {
+            event.event_type = format!("{}.{}", table.name(), event.event_type);
+        }
+        Some(event)
+    }
+
+    /// Returns an event with this time and a new id, unless its row has given it its own.
+    pub(super) fn complete(&mut self, mut event: NewEvent, time: Timestamp) -> SourceEvent {
+        let may_repeat = !event.id.is_empty();
+        if !may_repeat {
+            self.numbered += 1;
+            // LSNs come again after a restore of the database, and numbers of cursors after one of the log.
+            event.id =
+                format!("{:X}-{}-{}", self.cursor.lsn, self.stored_cursor.number, self.numbered);
+        }
+        event.time.get_or_insert(time);
+        SourceEvent { event, command_id: None, may_repeat, is_end: false }
+    }
+
+    /// Collects the events of one change. They are written together.
+    pub(super) async fn add(&mut self, events: Vec<SourceEvent>) -> Result<(), SourceError> {
+        let bytes: usize = events.iter().map(size_of_event).sum();
+        let limit = BATCH_BYTES.min(self.max_row_bytes).saturating_sub(bytes);
+        if 0 < bytes && limit < self.bytes {
+            self.write_committed().await?;
+        }
+        if 0 < bytes && limit < self.bytes {
+            self.write().await?;
+        }
+        for event in events {
+            self.push(event);
+        }
+        Ok(())
+    }
+
+    /// Collects an event of a first copy.
+    pub(super) async fn add_history(&mut self, event: SourceEvent) -> Result<(), SourceError> {
+        self.add(vec![event]).await?;
+        if let Some(SourceEvent { event, .. }) = self.events.last() {
+            let empty = || ImportStep::of_copy(ImportStage::Batch, self.state.is_restored);
+            let step = self.history.get_or_insert_with(empty);
+            step.add_event(&event.source, &event.id);
+        }
+        Ok(())
+    }
+
+    fn push(&mut self, event: SourceEvent) {
+        if !event.may_repeat {
+            self.rows.insert(event.event.subject.clone(), self.events.len());
+        }
+        self.bytes += size_of_event(&event);
+        self.events.push(event);
+    }
+
+    /// Ends the transaction of the collected events. While a table is stale, it goes on instead.
+    pub(super) fn commit(&mut self, cursor: Cursor) {
+        let is_end = !self.has_stale();
+        if let Some(last) = self.events.last_mut() {
+            last.is_end |= is_end;
+        }
+        self.committed = self.events.len();
+        self.cursor = cursor;
+    }
+
+    /// Writes the transactions that have committed, if they have events or end a hold.
+    pub(super) async fn write_committed(&mut self) -> Result<(), SourceError> {
+        let stored = self.stored_cursor.value;
+        if 0 < self.committed || 0 < stored.changes && stored.last != self.cursor.last {
+            self.write_first(self.committed, Cursor { changes: 0, ..self.cursor }).await?;
+        }
+        Ok(())
+    }
+
+    /// Writes all events and the progress. This fails on a node that another one has replaced.
+    pub(super) async fn write(&mut self) -> Result<(), SourceError> {
+        self.write_first(self.events.len(), self.cursor).await
+    }
+
+    /// Writes the state, if it has changed.
+    pub(super) async fn write_state(&mut self) -> Result<(), SourceError> {
+        if self.state == self.stored_state.value { Ok(()) } else { self.write().await }
+    }
+
+    async fn write_first(&mut self, count: usize, cursor: Cursor) -> Result<(), SourceError> {
+        self.check_catalog().await?;
+        let rest = self.events.split_off(count);
+        let events = std::mem::take(&mut self.events);
+        self.bytes = 0;
+        self.committed = 0;
+        self.rows.clear();
+        for event in rest {
+            self.push(event);
+        }
+        let mut memos = vec![self.stored_cursor.next(cursor)];
+        if self.state != self.stored_state.value {
+            memos.push(self.stored_state.next(self.state.clone()));
+            self.report_notices();
+        }
+        if let Some(step) = self.history.take() {
+            self.node.announce_import(&step).await?;
+        }
+        // A hold keeps other writes waiting, so none begins without events.
+        let has_unseen = 0 < count || self.node.writer.hold.borrow().is_on();
+        let is_held = has_unseen && (0 < cursor.changes || self.has_stale());
+        let receipt = self.node.writer.write_batch(SourceBatch { events, memos, is_held }).await?;
+        let SourceReceipt::Written { differing } = receipt else {
+            return Err(SourceError::Overtaken);
+        };
+        for (name, state) in &mut self.state.tables {
+            if !differing.is_empty() && differing.contains(&source_of(name)) {
+                state.notices.insert(
+                    "rows were left out, since the log has other events with their ids".into(),
+                );
+            }
+        }
+        self.stored_at = Instant::now();
+        Ok(())
+    }
+
+    pub(super) async fn check_catalog(&mut self) -> Result<(), SourceError> {
+        let Some(guard) = &mut self.guard else { return Ok(()) };
+        guard.check().await
+    }
+
+    /// Returns true if the views get all that has committed before the cursor.
+    pub(super) fn is_shown(&self) -> bool {
+        self.committed == 0 && !self.node.writer.hold.borrow().is_on() && !self.has_stale()
+    }
+
+    fn report_notices(&self) {
+        let mut all = Vec::new();
+        for definition in &*self.definitions {
+            let notices =
+                self.state.tables.get(&definition.name).into_iter().flat_map(|it| &it.notices);
+            all.extend(notices.map(|notice| format!("{}: {notice}", definition.place())));
+        }
+        self.node.source.report(|status| status.notices = all);
+    }
+}
+
+fn size_of_event(SourceEvent { event, command_id, .. }: &SourceEvent) -> usize {
+    let texts = [&event.id, &event.source, &event.event_type, &event.subject, &event.data];
+    ENVELOPE_BYTES + texts.into_iter().chain(command_id).map(String::len).sum::<usize>()
+}
+
+pub(super) fn is_deletion(event: &NewEvent) -> bool {
+    event.event_type.rsplit('.').next() == Some("deleted")
+}

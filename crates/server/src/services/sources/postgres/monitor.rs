@@ -1,0 +1,97 @@
+//! Watches the WAL of the source. Every node does so, since it also grows while none leads.
+
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use everview_protocol::wire::{SourcePhase, SourceStatus};
+use tokio::time::{sleep, timeout};
+
+use super::database::Database;
+use super::error::SourceError;
+use super::slot::ReplicationSlot;
+use crate::node::Node;
+use crate::platform::logging;
+use crate::services::sources::{Source, WalEnd, WalSamples};
+
+/// The usual pause between two samples, and the shortest one when requests ask for them.
+const PAUSE: Duration = Duration::from_secs(1);
+const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
+
+/// The most ends that are kept. Beyond that, each one replaces the last.
+const MAX_ENDS: usize = 4_096;
+
+const WAL_PAGE_BYTES: u64 = 8 << 10;
+
+/// The place at which the slot stands.
+#[derive(Debug, Clone, Copy)]
+struct Standstill {
+    confirmed: u64,
+    /// The end of the WAL when that was first seen.
+    since: u64,
+}
+
+pub(super) async fn run(node: &Node, source: &Source) -> Infallible {
+    let mut standstill = None;
+    loop {
+        // The session tells the operator of the same trouble.
+        let Err(error) = watch(node, source, &mut standstill).await;
+        tracing::debug!("the WAL of the source is not known: {error}");
+        node.source.wal.send_modify(|wal| {
+            wal.retained_bytes = None;
+            wal.unanswered.get_or_insert_with(Instant::now);
+        });
+        sleep(PAUSE).await;
+    }
+}
+
+async fn watch(
+    node: &Node,
+    source: &Source,
+    standstill: &mut Option<Standstill>,
+) -> Result<Infallible, SourceError> {
+    let database = Database::connect(source).await?;
+    loop {
+        let asked = Instant::now();
+        node.source.wal.send_modify(|wal| _ = wal.unanswered.get_or_insert(asked));
+        let lsn = database.wal_end().await?;
+        let slot = database.slot().await?;
+        let status = node.source_status().unwrap_or_default();
+        node.source.wal.send_modify(|wal| wal.add(WalEnd { asked, lsn }, slot, status.lsn));
+        if lsn % WAL_PAGE_BYTES == 0
+            && status.lsn < lsn
+            && slot.is_some_and(|it| it.reader.is_some())
+        {
+            // The flushed WAL may end within a record, which no stream reaches before the next commit.
+            database.run("SELECT pg_current_xact_id()").await?;
+        }
+        *standstill = slot.map(|ReplicationSlot { confirmed, .. }| {
+            standstill
+                .filter(|it| it.confirmed == confirmed)
+                .unwrap_or(Standstill { confirmed, since: lsn })
+        });
+        if slot.is_some_and(|slot| is_unread(&slot, &status))
+            && standstill.is_some_and(|it| source.max_wal_bytes() < lsn.saturating_sub(it.since))
+        {
+            database.drop_slot().await?;
+            logging::error!("the slot is dropped, since the WAL has grown beyond --source-max-wal");
+        }
+        sleep(SHORTEST_PAUSE).await;
+        let _ = timeout(PAUSE, node.source.sample_wanted.notified()).await;
+    }
+}
+
+fn is_unread(slot: &ReplicationSlot, status: &SourceStatus) -> bool {
+    slot.reader.is_none() && matches!(status.phase, SourcePhase::Connecting | SourcePhase::Stopped)
+}
+
+impl WalSamples {
+    /// Adds the latest end. The log has the changes up to `reached`.
+    fn add(&mut self, end: WalEnd, slot: Option<ReplicationSlot>, reached: u64) {
+        // A restored database has an earlier end.
+        self.ends.retain(|earlier| reached < earlier.lsn && earlier.lsn <= end.lsn);
+        self.ends.truncate(MAX_ENDS);
+        self.ends.push_back(end);
+        self.unanswered = None;
+        self.retained_bytes = Some(slot.map_or(0, |slot| slot.retained_bytes));
+    }
+}

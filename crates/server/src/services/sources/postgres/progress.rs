@@ -1,0 +1,98 @@
+//! The memos in which the log records how far it has the database.
+
+use std::collections::BTreeMap;
+
+use everview_protocol::definitions::sources::SourceTable;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::catalog::unfit;
+use super::error::SourceError;
+use super::table::Notices;
+use crate::log::LogError;
+use crate::log::metadata::NumberedMemos;
+use crate::writer::Writer;
+
+/// The place in the stream. It is stored with each group of events.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Cursor {
+    /// The log has all transactions that have committed before this LSN.
+    pub(super) lsn: u64,
+    /// The number of changes that it has of the next one.
+    pub(super) changes: u64,
+    /// The last transaction that the slot has sent. A restored database lacks it.
+    pub(super) last: Option<CommitRecord>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct CommitRecord {
+    pub(super) lsn: u64,
+    /// In microseconds since 2000.
+    pub(super) time: i64,
+}
+
+/// The database and its tables. It is stored when it changes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct SourceState {
+    /// The system identifier and the name of the database; empty before the first connection.
+    pub(super) database: String,
+    /// The OIDs of the publications with which the slot began. Without them, a new slot is needed.
+    pub(super) publications: Vec<u32>,
+    /// All tables that the definitions have ever named.
+    pub(super) tables: BTreeMap<String, TableState>,
+    /// True if the log has lost its last changes, until the tables are copied again.
+    #[serde(default)]
+    pub(super) is_restored: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct TableState {
+    pub(super) key: Vec<String>,
+    /// The shape in which the log has its rows; none while it is stale.
+    pub(super) shape: Option<String>,
+    /// True once its first copy is complete. A restored log makes that of a plain table again.
+    pub(super) is_copied: bool,
+    pub(super) notices: Notices,
+}
+
+impl TableState {
+    /// Refuses another key, since the view could not fold the earlier events with it.
+    pub(super) fn check_key(&self, definition: &SourceTable) -> Result<(), SourceError> {
+        if self.key == definition.key {
+            return Ok(());
+        }
+        let key = json!(self.key);
+        Err(unfit(
+            definition,
+            format!("the log has events with the key {key}: choose another name, and add `table`"),
+        ))
+    }
+}
+
+/// The last of some numbered memos.
+#[derive(Debug)]
+pub(super) struct Stored<T> {
+    memos: NumberedMemos,
+    pub(super) number: u64,
+    pub(super) value: T,
+}
+
+impl<T: Default + Serialize + DeserializeOwned> Stored<T> {
+    pub(super) async fn read(writer: &Writer, memos: NumberedMemos) -> Result<Self, SourceError> {
+        let Some((number, text)) = writer.last_memo(memos).await? else {
+            return Ok(Self { memos, number: 0, value: T::default() });
+        };
+        let corrupt = |error| LogError::Corrupt {
+            detail: format!("the memo {} cannot be read: {error}", memos.name(number)),
+        };
+        Ok(Self { memos, number, value: serde_json::from_str(&text).map_err(corrupt)? })
+    }
+
+    /// Returns the name and the text of the next memo. If it is not written, the session has to end.
+    pub(super) fn next(&mut self, value: T) -> (String, String) {
+        self.number += 1;
+        self.value = value;
+        (self.memos.name(self.number), json!(self.value).to_string())
+    }
+}

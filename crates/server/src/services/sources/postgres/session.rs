@@ -1,0 +1,209 @@
+//! One connection of the node that reads the source, from the checks to the first error.
+//!
+//! A session keeps nothing that the log does not have, so every change of a table simply ends it.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use everview_protocol::wire::SourcePhase;
+use pg_walstream::format_lsn;
+
+use super::batch::OpenBatch;
+use super::database::Database;
+use super::error::SourceError;
+use super::guard::CatalogGuard;
+use super::progress::{Cursor, TableState};
+use super::replication::Replication;
+use super::slot::ReplicationSlot;
+use super::table::FollowedTable;
+use crate::platform::logging;
+use crate::services::sources::Source;
+
+pub(super) struct Session {
+    pub(super) database: Arc<Database>,
+    pub(super) tables: Vec<FollowedTable>,
+    pub(super) batch: OpenBatch,
+}
+
+/// Reads the source until something changes or fails.
+pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError> {
+    forget_unnamed(&mut batch).await?;
+    let source = batch.node.source.settings.clone().ok_or(SourceError::NoDatabase)?;
+    let database = Arc::new(Database::connect(&source).await?);
+    let mut session = Session { database, tables: Vec::new(), batch };
+    session.prepare(&source).await?;
+    while session.batch.has_stale() {
+        session.reconcile().await?;
+    }
+    session.enter(SourcePhase::CatchingUp);
+    session.batch.guard =
+        Some(CatalogGuard::new(Arc::clone(&session.database), &session.tables).await?);
+    session.stream(None).await?;
+    // The next session finds the stale table in the log.
+    session.batch.write().await?;
+    Err(SourceError::Changed)
+}
+
+/// Makes the tables stale that the definitions no longer name, since their changes are not read.
+async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
+    for (name, state) in &mut batch.state.tables {
+        state.shape.take_if(|_| batch.definitions.iter().all(|it| it.name != *name));
+    }
+    if batch.definitions.is_empty() && batch.node.writer.hold.borrow().is_on() {
+        logging::warn!("a transaction of the source stays incomplete, since no table is named");
+        batch.cursor.changes = 0;
+        batch.write().await?;
+    }
+    batch.write_state().await
+}
+
+impl Session {
+    pub(super) fn enter(&self, phase: SourcePhase) {
+        self.batch.node.source.report(|status| {
+            status.phase = phase;
+            status.problem = None;
+            status.copied_rows = 0;
+        });
+    }
+
+    /// Checks the database, and gives it the publications and a slot that goes on at the cursor.
+    async fn prepare(&mut self, source: &Source) -> Result<(), SourceError> {
+        let definitions = self.batch.definitions.clone();
+        if definitions.is_empty() && self.batch.state.database.is_empty() {
+            return Err(SourceError::NoTables);
+        }
+        self.database.check_server()?;
+        self.identify(source).await?;
+        // While another log reads the slot, the publications are that one's.
+        let slot = self.database.free_slot().await?;
+        self.database.unpublish(&definitions).await?;
+        if definitions.is_empty() {
+            return Err(SourceError::NoTables);
+        }
+        self.adopt(self.database.tables(&definitions).await?)?;
+        let sql = self.database.publishing_sql(&self.tables).await?;
+        if !sql.is_empty() {
+            self.check_outboxes(source, |table| !table.is_published)?;
+            self.database.run(&sql).await?;
+        }
+        let mut publications = Vec::new();
+        for name in self.database.publication_names() {
+            publications.extend(self.database.publication(&name).await?.map(|it| it.oid));
+        }
+        if publications == self.batch.state.publications
+            && self.goes_on(slot)
+            && self.batch.cursor.lsn <= self.database.wal_end().await?
+        {
+            return self.batch.write().await;
+        }
+        self.check_outboxes(source, |_| true)?;
+        let is_slot_ahead = slot.is_some_and(|it| self.batch.cursor.lsn < it.confirmed);
+        if is_slot_ahead && publications == self.batch.state.publications {
+            self.repeat_first_copies();
+        }
+        self.replace_slot(slot, publications).await
+    }
+
+    /// Returns true if a slot has all changes after the cursor. `PostgreSQL` would skip the others in silence.
+    pub(super) fn goes_on(&self, slot: Option<ReplicationSlot>) -> bool {
+        slot.is_some_and(|slot| !slot.is_lost && slot.confirmed <= self.batch.cursor.lsn)
+    }
+
+    /// Makes the next copy of each plain table history, for a log that has lost its last changes.
+    /// Reactions may have acted on those, and would do so again under other ids.
+    fn repeat_first_copies(&mut self) {
+        for table in self.tables.iter().filter(|table| !table.has_events()) {
+            self.batch.state_of(table).is_copied = false;
+            self.batch.state.is_restored = true;
+        }
+    }
+
+    /// Refuses another database than the log has, since its rows would replace all others.
+    async fn identify(&mut self, source: &Source) -> Result<(), SourceError> {
+        let system = Replication::connect(&self.database).await?.system().await?;
+        let found = format!("{system}/{}", self.database.server.database);
+        let known = &self.batch.state.database;
+        if !known.is_empty() && *known != found {
+            self.check_gap(
+                source,
+                format!("expected the system and database {known}, found {found}"),
+            )?;
+            self.batch.state.publications.clear();
+        }
+        self.batch.state.database = found;
+        Ok(())
+    }
+
+    fn check_gap(&self, source: &Source, cause: String) -> Result<(), SourceError> {
+        let lsn = format_lsn(self.batch.cursor.lsn);
+        if source.accepted_gap.as_ref() == Some(&lsn) {
+            Ok(())
+        } else {
+            Err(SourceError::Gap { cause, lsn })
+        }
+    }
+
+    /// Returns an error if an outbox has missed changes, since a copy does not have its deleted rows.
+    fn check_outboxes(
+        &self,
+        source: &Source,
+        has_missed: impl Fn(&FollowedTable) -> bool,
+    ) -> Result<(), SourceError> {
+        let is_copied = |table: &FollowedTable| {
+            self.batch.state.tables.get(table.name()).is_some_and(|it| it.is_copied)
+        };
+        let outbox =
+            self.tables.iter().find(|it| it.is_outbox() && is_copied(it) && has_missed(it));
+        outbox.map_or(Ok(()), |outbox| {
+            let place = outbox.definition.place();
+            self.check_gap(
+                source,
+                format!("{place}: the slot lacks changes, and deleted rows cannot be read again"),
+            )
+        })
+    }
+
+    async fn replace_slot(
+        &mut self,
+        old: Option<ReplicationSlot>,
+        publications: Vec<u32>,
+    ) -> Result<(), SourceError> {
+        self.enter(SourcePhase::Copying);
+        // This write fails on a deposed node, which must not drop the slot of its successor.
+        self.give_up_slot().await?;
+        if old.is_some() || 0 < self.batch.cursor.lsn {
+            logging::warn!("the slot does not go on where the log ends, and is made anew");
+        }
+        if old.is_some() {
+            self.database.drop_slot().await?;
+        }
+        if !self.database.server.has_wal_limit {
+            logging::warn!("{}", self.database.wal_warning());
+        }
+        let lsn = self.database.create_slot(&self.batch.node.source).await?;
+        self.batch.cursor = Cursor { lsn, ..Cursor::default() };
+        self.batch.state.publications = publications;
+        self.batch.write().await
+    }
+
+    /// Records that the slot is of no use, so that every table is stale.
+    pub(super) async fn give_up_slot(&mut self) -> Result<(), SourceError> {
+        self.batch.state.publications.clear();
+        for state in self.batch.state.tables.values_mut() {
+            state.shape = None;
+        }
+        self.batch.write().await
+    }
+
+    /// Goes on with these tables. Those with another shape than in the log are stale.
+    pub(super) fn adopt(&mut self, tables: Vec<FollowedTable>) -> Result<(), SourceError> {
+        for FollowedTable { definition, shape, .. } in &tables {
+            let new = || TableState { key: definition.key.clone(), ..TableState::default() };
+            let state = self.batch.state.tables.entry(definition.name.clone()).or_insert_with(new);
+            state.check_key(definition)?;
+            state.shape.take_if(|known| known != shape);
+        }
+        self.tables = tables;
+        Ok(())
+    }
+}

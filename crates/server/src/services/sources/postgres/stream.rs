@@ -1,0 +1,322 @@
+//! Follows the transactions of the slot.
+
+mod change;
+
+use std::collections::HashMap;
+use std::pin::pin;
+use std::time::{Duration, Instant};
+
+use everview_core::{NewEvent, Timestamp};
+use everview_protocol::wire::SourcePhase;
+use futures_util::FutureExt as _;
+use pg_walstream::{ColumnInfo, LogicalReplicationMessage as Message, LogicalReplicationParser};
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use super::database::ANSWER_TIMEOUT;
+use super::error::SourceError;
+use super::progress::{CommitRecord, Cursor};
+use super::replication::{MessageReceiver, Replication, WalMessage};
+use super::session::Session;
+use crate::platform::logging;
+use change::SentChange;
+
+/// The longest time for which the catalogue is not asked. DDL is in the WAL before it shows there.
+const CATALOG_PAUSE: Duration = Duration::from_secs(2);
+
+/// A cursor without events is stored after so much WAL or time, since memos stay for ever. The
+/// server frees WAL only at some later cursor, so the pause is short while it retains that much.
+const IDLE_BYTES: u64 = 16 << 20;
+const IDLE_PAUSE: Duration = Duration::from_mins(10);
+const RETAINING_PAUSE: Duration = Duration::from_secs(5);
+
+/// The prefix of the messages in which an application names its command.
+const KEY_PREFIX: &str = "everview";
+const MAX_KEY_BYTES: usize = 255;
+
+/// The year 2000, in microseconds since 1970.
+const POSTGRES_EPOCH: i64 = 946_684_800_000_000;
+
+struct SlotReader<'a> {
+    session: &'a mut Session,
+    /// The LSN of the snapshot at which it ends, if it does.
+    until: Option<u64>,
+    /// The end of the WAL at its beginning, until it has got there.
+    goal: Option<u64>,
+    /// Tells the LSNs that may be confirmed.
+    confirmed: watch::Sender<u64>,
+    /// True until it has passed the transactions that the log has, and the last of them so far.
+    is_repeating: bool,
+    repeated: Option<CommitRecord>,
+    /// The columns of each relation, as the server sends them now.
+    relations: HashMap<u32, Vec<ColumnInfo>>,
+    /// The relation that was described last, until the next change or commit. The first change of a
+    /// partition follows its description, although it names only the table.
+    described: Option<u32>,
+    transaction: Option<Transaction>,
+    catalog_asked: Instant,
+    /// The LSN in the status.
+    reported: u64,
+}
+
+struct Transaction {
+    commit: CommitRecord,
+    /// The number of its changes so far.
+    changes: u64,
+    /// The key of the application's command, and the number of events that are named after it.
+    key: Option<(String, u64)>,
+}
+
+impl Session {
+    /// Collects the transactions before an LSN. Without one, it writes them until a table is stale.
+    pub(super) async fn stream(&mut self, until: Option<u64>) -> Result<(), SourceError> {
+        self.database.free_slot().await?;
+        let mut connection = Replication::connect(&self.database).await?;
+        connection.start(&self.database).await?;
+        // Another reader may have moved it before this one had it.
+        let slot = self.database.slot().await?;
+        let slot = slot.filter(|_| self.goes_on(slot)).ok_or(SourceError::Changed)?;
+        let (confirmed, to_confirm) = watch::channel(0);
+        let stream = SlotReader {
+            until,
+            goal: Some(self.database.wal_end().await?),
+            confirmed,
+            is_repeating: true,
+            repeated: self.batch.cursor.last.filter(|last| last.lsn < slot.confirmed),
+            relations: HashMap::new(),
+            described: None,
+            transaction: None,
+            catalog_asked: Instant::now(),
+            reported: 0,
+            session: self,
+        };
+        tokio::select! {
+            biased;
+            ended = stream.read(connection.receiver) => ended,
+            Err(error) = connection.sender.confirm(to_confirm) => Err(error),
+        }
+    }
+}
+
+impl SlotReader<'_> {
+    async fn read(mut self, mut receiver: MessageReceiver) -> Result<(), SourceError> {
+        let mut parser = LogicalReplicationParser::with_protocol_version(1);
+        while !self.is_done() {
+            let message = if let Some(message) = receiver.next().now_or_never() {
+                message?
+            } else {
+                self.wait(&mut receiver).await?
+            };
+            match message {
+                WalMessage::Change(bytes) => {
+                    let parsed = parser.parse_wal_message_bytes(bytes);
+                    self.take(
+                        parsed
+                            .map_err(|_| SourceError::Unexpected("a message of pgoutput"))?
+                            .message,
+                    )
+                    .await?;
+                }
+                WalMessage::Keepalive { lsn, wants_reply } if self.transaction.is_none() => {
+                    self.pass(lsn).await?;
+                    // A shutdown waits until all is confirmed.
+                    if wants_reply
+                        && self.session.batch.stored_lsn() < self.session.batch.cursor.lsn
+                    {
+                        self.session.batch.write().await?;
+                    }
+                }
+                WalMessage::Keepalive { .. } => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for the next message, and settles before that and for each sample of the WAL.
+    async fn wait(&mut self, receiver: &mut MessageReceiver) -> Result<WalMessage, SourceError> {
+        let mut samples = self.session.batch.node.source.wal.subscribe();
+        let mut next = pin!(timeout(ANSWER_TIMEOUT, receiver.next()));
+        loop {
+            self.settle().await?;
+            tokio::select! {
+                message = &mut next => return message?,
+                _ = samples.changed() => {}
+            }
+        }
+    }
+
+    fn is_done(&self) -> bool {
+        let batch = &self.session.batch;
+        match self.until {
+            Some(until) => !self.is_repeating && until <= batch.cursor.lsn,
+            None => self.transaction.is_none() && batch.has_stale(),
+        }
+    }
+
+    /// Writes what has committed, and tells the server and the status.
+    async fn settle(&mut self) -> Result<(), SourceError> {
+        if self.is_repeating {
+            return Ok(());
+        }
+        let batch = &mut self.session.batch;
+        batch.write_committed().await?;
+        if self.transaction.is_none() {
+            batch.write_state().await?;
+            let unstored = batch.cursor.lsn.saturating_sub(batch.stored_lsn());
+            let retained = batch.node.source.wal.borrow().retained_bytes;
+            let pause = if Some(IDLE_BYTES) < retained { RETAINING_PAUSE } else { IDLE_PAUSE };
+            if IDLE_BYTES < unstored || 0 < unstored && pause < batch.stored_at.elapsed() {
+                batch.write().await?;
+            }
+        }
+        // The server answers each confirmation with a keepalive, so only news is sent.
+        if *self.confirmed.borrow() != batch.stored_lsn() {
+            self.confirmed.send_replace(batch.stored_lsn());
+        }
+        if batch.is_shown() { self.report().await } else { Ok(()) }
+    }
+
+    /// Tells how far the views equal the tables. Only the catalogue shows that no DDL was missed, so
+    /// this is done when a sample of the WAL is reached, and not for each commit.
+    async fn report(&mut self) -> Result<(), SourceError> {
+        let lsn = self.session.batch.cursor.lsn;
+        let watch = &self.session.batch.node.source;
+        let has_caught_up = self.goal.take_if(|goal| *goal <= lsn).is_some();
+        let has_sample =
+            watch.wal.borrow().ends.iter().any(|end| self.reported < end.lsn && end.lsn <= lsn);
+        if has_caught_up || has_sample || CATALOG_PAUSE <= self.catalog_asked.elapsed() {
+            self.session.batch.check_catalog().await?;
+            self.catalog_asked = Instant::now();
+            self.reported = lsn;
+            self.session.batch.node.source.report(|status| status.lsn = lsn);
+        }
+        if has_caught_up {
+            logging::info!("the source is followed");
+            self.session.enter(SourcePhase::Following);
+        }
+        Ok(())
+    }
+
+    /// Notes that all transactions before an LSN were sent.
+    async fn pass(&mut self, lsn: u64) -> Result<(), SourceError> {
+        let cursor = &mut self.session.batch.cursor;
+        if lsn < cursor.lsn {
+            return Ok(());
+        }
+        let lacks_begun = 0 < cursor.changes && cursor.lsn < lsn;
+        if std::mem::take(&mut self.is_repeating) && self.repeated != cursor.last || lacks_begun {
+            logging::warn!("the database has another history than the log, as after a restore");
+            self.session.give_up_slot().await?;
+            return Err(SourceError::Changed);
+        }
+        cursor.lsn = self.until.map_or(lsn, |until| until.min(lsn));
+        Ok(())
+    }
+
+    async fn take(&mut self, message: Message) -> Result<(), SourceError> {
+        match message {
+            Message::Begin { final_lsn: lsn, timestamp: time, xid } => {
+                if let Some(guard) = &mut self.session.batch.guard {
+                    guard.note_transaction(xid);
+                }
+                self.pass(lsn).await?;
+                self.transaction =
+                    Some(Transaction { commit: CommitRecord { lsn, time }, changes: 0, key: None });
+            }
+            Message::Commit { end_lsn, .. } => {
+                self.described = None;
+                let last = self.transaction.take().map(|transaction| transaction.commit);
+                if self.is_repeating {
+                    self.repeated = last;
+                } else {
+                    self.session.batch.commit(Cursor { lsn: end_lsn, changes: 0, last });
+                }
+                // A busy stream never pauses.
+                if *self.confirmed.borrow() != self.session.batch.stored_lsn() {
+                    self.settle().await?;
+                }
+            }
+            Message::Relation { relation_id, columns, .. } => {
+                self.described = Some(relation_id);
+                self.relations.insert(relation_id, columns);
+            }
+            _ if self.is_repeating => {}
+            Message::Insert { relation_id, tuple } => {
+                self.change(
+                    relation_id,
+                    SentChange { old: None, new: Some(&tuple), is_insert: true },
+                )
+                .await?;
+            }
+            Message::Update { relation_id, old_tuple, new_tuple, .. } => {
+                self.change(
+                    relation_id,
+                    SentChange { old: old_tuple.as_ref(), new: Some(&new_tuple), is_insert: false },
+                )
+                .await?;
+            }
+            Message::Delete { relation_id, old_tuple, .. } => {
+                self.change(
+                    relation_id,
+                    SentChange { old: Some(&old_tuple), new: None, is_insert: false },
+                )
+                .await?;
+            }
+            Message::Truncate { relation_ids, .. } => {
+                let Session { tables, batch, .. } = &mut *self.session;
+                for table in tables.iter().filter(|table| relation_ids.contains(&table.oid)) {
+                    batch.state_of(table).shape = None;
+                }
+            }
+            Message::Message { prefix, content, .. } if prefix == KEY_PREFIX => {
+                self.name_command(&content);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn name_command(&mut self, key: &[u8]) {
+        let key = str::from_utf8(key).ok().filter(|key| (1..=MAX_KEY_BYTES).contains(&key.len()));
+        if key.is_none() || self.transaction.is_none() {
+            logging::warn!(
+                "a key is ignored: expected a transactional message with 1 to {MAX_KEY_BYTES} bytes of text"
+            );
+        }
+        if let Some(transaction) = &mut self.transaction {
+            transaction.key = key.map(|key| (key.into(), 0));
+        }
+    }
+
+    async fn change(&mut self, relation: u32, change: SentChange<'_>) -> Result<(), SourceError> {
+        let Session { tables, batch, .. } = &mut *self.session;
+        let transaction =
+            self.transaction.as_mut().ok_or(SourceError::Unexpected("a transaction"))?;
+        let columns = self.relations.get(&relation).ok_or(SourceError::Unexpected("a relation"))?;
+        let described = self.described.take();
+        transaction.changes += 1;
+        if transaction.changes <= batch.cursor.changes {
+            return Ok(());
+        }
+        let mut events: Vec<NewEvent> = Vec::new();
+        for table in tables.iter_mut().filter(|table| table.oid == relation) {
+            // A partition that came and went has taken its rows with it.
+            if described.is_some_and(|part| !table.parts.contains(&part)) {
+                batch.state_of(table).shape = None;
+            }
+            events.extend(change.events(table, columns, batch).await?);
+        }
+        let time = Timestamp::from_micros(transaction.commit.time.saturating_add(POSTGRES_EPOCH));
+        let mut events: Vec<_> =
+            events.into_iter().map(|event| batch.complete(event, time)).collect();
+        if let Some((key, count)) = &mut transaction.key {
+            for event in &mut events {
+                *count += 1;
+                event.command_id = Some(format!("command/{key}/{count}"));
+            }
+        }
+        batch.add(events).await?;
+        batch.cursor.changes = transaction.changes;
+        Ok(())
+    }
+}

@@ -1,0 +1,151 @@
+//! The metrics of a node as Prometheus reads them, with those that are looked up for each request.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use everview_protocol::wire::SourcePhase;
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::{Registry, Unit};
+
+use crate::cluster;
+use crate::node::Node;
+use crate::platform::metrics::Metrics;
+use crate::platform::os;
+use crate::views::ViewsState;
+
+/// How long the metrics wait for views that are busy.
+const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// Returns all metrics in the `OpenMetrics` format.
+pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
+    // The state includes all answered writes once the views get to this, unless they are busy.
+    let _ = tokio::time::timeout(VIEWS_TIMEOUT, node.views.run_on_latest(|_| ())).await;
+    let ViewsState { position, quarantined, failed, closing_cause, .. } = node.views.state();
+    let position = position.get();
+    let head = node.feed.head().get();
+    let Metrics { commits, events, retries, left_out, followers, shared_rates, .. } =
+        node.metrics.clone();
+    let mut registry = Registry::with_prefix("everview");
+    registry.register_with_unit(
+        "commit",
+        "Time to write a group of events",
+        Unit::Seconds,
+        commits,
+    );
+    registry.register("events", "Events written since the start", events);
+    registry.register("retries", "Groups decided again after another node wrote first", retries);
+    registry.register("left_out", "Events of the other region that the log refused", left_out);
+    registry.register("followers", "Clients that follow the log", followers);
+    let help = "1 if the requests to several nodes are counted together";
+    registry.register("shared_rates", help, shared_rates);
+    let is_ready = u64::from(node.health().is_ready());
+    for (name, help, value) in [
+        ("log_head", "Position of the last event", head),
+        ("views_position", "Position of the views", position),
+        ("views_lag", "Events that the views have not folded yet", head.saturating_sub(position)),
+        ("epoch", "Leadership term of the log", node.feed.history().epoch().get()),
+        (
+            "leader",
+            "1 if this node takes writes",
+            u64::from(node.pulse().role == everview_cluster::Role::Leader),
+        ),
+        (
+            "region_apart",
+            "1 while events of the other region do not arrive",
+            node.exchange_problem.borrow().is_some().into(),
+        ),
+        ("quarantined_events", "Events in quarantine", quarantined),
+        (
+            "slices_closed",
+            "1 while errors close streams or groups",
+            u64::from(!node.views.slices.notices().is_empty()),
+        ),
+        ("all_slices_closed", "1 while no user gets any stream", closing_cause.is_some().into()),
+        ("failed_views", "Views that have outgrown their budget", failed),
+        ("ready", "1 if the log accepts events and the views are current", is_ready),
+    ] {
+        registry.register(name, help, gauge(value));
+    }
+    node.metrics.requests.register(&mut registry);
+    register_budgets(node, &mut registry);
+    register_cluster(node, &mut registry);
+    register_source(node, &mut registry);
+    register_machine(node, &mut registry);
+    node.reactions.summary().register(&mut registry);
+    let mut text = String::new();
+    // Writing to a `String` cannot fail.
+    let _ = encode(&mut text, &registry);
+    text
+}
+
+fn gauge(value: u64) -> Gauge<u64, AtomicU64> {
+    let gauge = Gauge::default();
+    gauge.set(value);
+    gauge
+}
+
+fn register_budgets(node: &Node, registry: &mut Registry) {
+    let help = "Writes of limited keys and users for which the views had no room";
+    registry.register("views_full_refusals", help, node.metrics.unadmitted.clone());
+    let percent = u32::try_from(node.views.state().pressure.percent).unwrap_or(u32::MAX);
+    let ratio = Gauge::<f64, AtomicU64>::default();
+    ratio.set(f64::from(percent) / 100.0);
+    registry.register("views_budget_ratio", "Used part of the fullest budget of the views", ratio);
+}
+
+fn register_cluster(node: &Node, registry: &mut Registry) {
+    let (nodes, lost) = (node.report().nodes, Counter::<u64>::default());
+    let down = nodes.iter().skip(1).filter(|other| other.is_down).count();
+    let files = node.folder.as_deref().map_or(0, cluster::count_lost_files);
+    for (name, help, value) in [
+        ("store_up", "0 while the shared log does not answer", node.is_in_touch().into()),
+        ("nodes", "Members of the cluster, with this node", nodes.len()),
+        ("nodes_down", "Other nodes that have fallen silent", down),
+        ("lost_files", "Backups with events that the shared log has lost", files),
+    ] {
+        registry.register(name, help, gauge(value as u64));
+    }
+    lost.inc_by(node.cluster.as_ref().map_or(0, |cluster| cluster.members().all_lost));
+    registry.register("lost_events", "Events of this node that the shared log has lost", lost);
+    let help = "Other nodes whose views have another digest at the same position";
+    registry.register("differing_digests", help, node.metrics.differing.clone());
+}
+
+fn register_source(node: &Node, registry: &mut Registry) {
+    let Some(source) = node.source_status() else { return };
+    let lag = Gauge::<f64, AtomicU64>::default();
+    lag.set(Duration::from_millis(source.lag_ms).as_secs_f64());
+    let help = "Time for which the log has lacked a change of the database";
+    registry.register_with_unit("source_lag", help, Unit::Seconds, lag);
+    let help = "1 if the views have the latest changes of the database";
+    registry.register("source_current", help, gauge(source.is_current().into()));
+    let help = "1 while the source waits for an operator";
+    registry.register("source_stopped", help, gauge((source.phase == SourcePhase::Stopped).into()));
+    let help = "Reasons why views differ from their tables";
+    registry.register("source_notices", help, gauge(source.notices.len() as u64));
+    let retained = Gauge::<f64, AtomicU64>::default();
+    #[expect(clippy::cast_precision_loss, reason = "Prometheus keeps every value as a float")]
+    retained.set(source.retained_bytes.map_or(f64::NAN, |bytes| bytes as f64));
+    let help = "WAL that the database keeps for the slot, or NaN while it does not answer";
+    registry.register_with_unit("source_retained_wal", help, Unit::Bytes, retained);
+}
+
+/// Registers the figures that are known. A 0 for the others would raise alarms.
+fn register_machine(node: &Node, registry: &mut Registry) {
+    let disk = node.folder.as_deref().and_then(os::disk_bytes);
+    let end = Some(node.metrics.certificate_end.get()).filter(|end| 0 < *end);
+    for (name, help, value) in [
+        ("disk_free_bytes", "Free space for the data folder", disk.map(|[free, _]| free)),
+        ("disk_size_bytes", "Size of the data folder's file system", disk.map(|[_, all]| all)),
+        ("memory_bytes", "Resident memory of the process", os::resident_bytes()),
+        ("memory_limit_bytes", "Memory that the node may use", node.memory.limit()),
+        ("certificate_expiry_timestamp_seconds", "End of the node's certificate", end),
+    ] {
+        if let Some(value) = value {
+            registry.register(name, help, gauge(value));
+        }
+    }
+}

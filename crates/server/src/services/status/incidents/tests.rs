@@ -1,0 +1,154 @@
+use super::*;
+use crate::services::status::recorder::{ClusterSample, Recorder, no_writes};
+
+/// A time at which every node has settled.
+const LATER: u64 = 1_000_000;
+
+fn heard(node: &str) -> Fact {
+    Fact::Heard { node: node.into() }
+}
+
+fn missed(node: &str, by: &str) -> Fact {
+    Fact::Missed { node: node.into(), by: by.into() }
+}
+
+fn writing(nodes: &[&str]) -> Vec<Fact> {
+    nodes.iter().flat_map(|&node| [heard(node), Fact::Writes { node: node.into() }]).collect()
+}
+
+/// Runs one process of a node, which finds some facts at each of these tenths of a second.
+fn run(
+    observations: &mut Observations,
+    node: &str,
+    tenths: impl IntoIterator<Item = u64>,
+    find: impl Fn(u64) -> Vec<Fact>,
+) {
+    let times: Vec<u64> = tenths.into_iter().map(|tenth| tenth * 100).collect();
+    observations.add(Fact::Started { node: node.into() }, Interval::at(times[0]));
+    let mut recorder = Recorder::new(node.into(), times[0]);
+    for pair in times.windows(2) {
+        let now_ms = pair[1];
+        let facts = find(now_ms).into_iter().map(|fact| (fact, now_ms)).collect();
+        let sample = ClusterSample { now_ms, elapsed_ms: now_ms - pair[0], head: 0, facts };
+        recorder.record(sample, observations);
+    }
+}
+
+/// Returns each incident as its start, its cause and the bounds of its outage.
+fn stories(observations: &Observations, now_ms: u64) -> Vec<String> {
+    let story = |Incident { at_ms, cause, outage, .. }| match outage {
+        Some(outage) => format!("{at_ms} {cause}: {} to {}", outage.min_ms, outage.max_ms()),
+        None => format!("{at_ms} {cause}"),
+    };
+    incidents(observations, now_ms).into_iter().map(story).collect()
+}
+
+#[test]
+fn a_failover_lasts_from_the_last_heartbeat_until_another_node_leads() {
+    let mut observations = Observations::default();
+    run(&mut observations, "B", 100..=200, |now_ms| match now_ms {
+        ..=15_000 => [writing(&["A"]), vec![heard("B")]].concat(),
+        15_001..=16_000 => vec![heard("B")],
+        16_001..16_400 => vec![heard("B"), missed("A", "B")],
+        _ => [writing(&["B"]), vec![missed("A", "B")]].concat(),
+    });
+    let takeover = r#"{ "at_ms": 16390, "from": "A", "to": "B", "claimed_ms": 16350 }"#;
+    observations.add(Fact::TookOver(serde_json::from_str(takeover).unwrap()), Interval::at(16_390));
+
+    assert_eq!(stories(&observations, 20_000), ["15000 A fell silent, B took over: 900 to 1400"]);
+    let absence = &incidents(&observations, 20_000)[0].absences[0];
+    assert_eq!((absence.noticed_by.as_deref(), absence.noticed_ms), (Some("B"), Some(16_100)));
+}
+
+#[test]
+fn a_frozen_node_blames_nobody_and_learns_that_the_others_carried_on() {
+    let mut observations = Observations::default();
+    run(&mut observations, "A", (100..=120).chain(220..=240), |_| writing(&["A", "B"]));
+    assert_eq!(stories(&observations, 24_000), [""; 0]);
+
+    run(&mut observations, "B", 100..=240, |now_ms| match now_ms {
+        12_001..22_000 => writing(&["B"]),
+        _ => writing(&["A", "B"]),
+    });
+
+    assert_eq!(stories(&observations, LATER), ["12000 A fell silent, B carried on"]);
+    assert_eq!(incidents(&observations, LATER)[0].absences[0].reason, AbsenceReason::Frozen);
+}
+
+#[test]
+fn the_bounds_of_a_time_without_nodes_narrow_as_the_nodes_report() {
+    let mut observations = Observations::default();
+    run(&mut observations, "A", 100..=120, |_| writing(&["A", "B"]));
+    run(&mut observations, "C", 460..=500, |_| writing(&["C"]));
+    observations.add(no_writes(), Interval::new(12_000, 46_000));
+    assert_eq!(stories(&observations, LATER), ["12000 No node is known to have run: 0 to 34100"]);
+
+    observations.add(Fact::NotRunning { node: "A".into() }, Interval::new(12_000, 60_000));
+    assert_eq!(stories(&observations, LATER), ["12000 No node ran: 31100 to 34100"]);
+
+    observations.add(Fact::NotRunning { node: "B".into() }, Interval::new(12_000, 60_000));
+    assert_eq!(stories(&observations, LATER), ["12000 No node ran: 32850 to 34100"]);
+}
+
+#[test]
+fn the_store_is_blamed_only_when_it_has_failed_every_node() {
+    let mut observations = Observations::default();
+    run(&mut observations, "A", 100..=200, |now_ms| match now_ms {
+        ..=12_000 => writing(&["A", "B"]),
+        _ => Vec::new(),
+    });
+    observations.add(Fact::CutOff { node: "A".into() }, Interval::new(12_000, 20_000));
+    assert_eq!(stories(&observations, 20_000), ["12000 The log did not answer A: 0 to 8000"]);
+
+    let mut broken_line = observations.clone();
+    run(&mut broken_line, "B", 100..=200, |_| writing(&["B"]));
+    observations.add(Fact::CutOff { node: "B".into() }, Interval::new(12_000, 20_000));
+
+    assert_eq!(stories(&broken_line, 20_000), ["12000 A fell silent, B carried on"]);
+    assert_eq!(stories(&observations, 20_000), ["12000 The log did not answer: 7500 to 8000"]);
+}
+
+#[test]
+fn a_clock_that_is_set_is_no_outage() {
+    let mut observations = Observations::default();
+    let mut recorder = Recorder::new("A".into(), 10_000);
+    for now_ms in [10_100, 10_200, 900_000, 900_100, 5_000, 5_100] {
+        let facts = writing(&["A"]).into_iter().map(|fact| (fact, now_ms)).collect();
+        recorder
+            .record(ClusterSample { now_ms, elapsed_ms: 100, head: 0, facts }, &mut observations);
+    }
+
+    assert_eq!(stories(&observations, LATER), [""; 0]);
+}
+
+#[test]
+fn an_outage_of_an_earlier_release_keeps_its_cause_and_its_unknown_time_stays_unknown() {
+    let stored = r#"{
+        "up": [{"from_ms":0,"to_ms":5000},{"from_ms":6400,"to_ms":9000},{"from_ms":70000,"to_ms":80000}],
+        "down": [{"from_ms":5000,"to_ms":6400,"cause":"A fell silent, B took over"}]
+    }"#;
+    let mut observations = Observations::default();
+    observations.merge(&serde_json::from_str(stored).unwrap(), LATER);
+
+    assert_eq!(stories(&observations, LATER), ["5000 A fell silent, B took over: 900 to 1400"]);
+}
+
+#[test]
+fn a_loss_that_two_nodes_notice_counts_once() {
+    let mut observations = Observations::default();
+    observations.add(Fact::Lost { position: 8, epoch: 2, events: 9 }, Interval::at(1_000));
+    observations.add(Fact::Lost { position: 8, epoch: 2, events: 10 }, Interval::at(60_000));
+
+    assert_eq!(stories(&observations, LATER), ["1000 The log lost its latest events"]);
+    assert_eq!(incidents(&observations, LATER)[0].lost_events, 10);
+}
+
+#[test]
+fn the_moment_between_the_first_proofs_of_two_nodes_is_no_second_outage() {
+    let mut observations = Observations::default();
+    for (node, back) in [("A", 160), ("B", 163)] {
+        run(&mut observations, node, (100..=120).chain([back]), |_| writing(&[node]));
+    }
+
+    assert_eq!(stories(&observations, LATER), ["12000 No node ran: 3500 to 4000"]);
+}

@@ -1,0 +1,77 @@
+//! The members of a cluster in the log: numbered memos, each with the whole list.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::{log_failure, now_ms};
+use crate::cluster::{Cluster, Roster};
+use crate::log::LogError;
+use crate::log::metadata::MEMBERS;
+use crate::node::Node;
+use crate::writer::WriteError;
+
+const PAUSE: Duration = Duration::from_millis(500);
+
+impl Node {
+    /// Reads the list from the log, and returns it with its number.
+    async fn read_roster(&self, cluster: &Cluster) -> Result<(u64, Roster), WriteError> {
+        let (number, text) = self.writer.last_memo(MEMBERS).await?.unwrap_or((0, "{}".into()));
+        let roster = serde_json::from_str(&text).map_err(|error| LogError::Corrupt {
+            detail: format!("the memo `{}` cannot be read: {error}", MEMBERS.name(number)),
+        })?;
+        cluster.members().set_roster(&roster, Instant::now(), now_ms());
+        self.status.has_roster.send_replace(true);
+        Ok((number, roster))
+    }
+
+    /// Changes the list in the log. If another node changes it first, this begins again.
+    async fn change_roster(
+        &self,
+        cluster: &Cluster,
+        change: impl Fn(&mut Roster),
+    ) -> Result<(), WriteError> {
+        loop {
+            let (number, before) = self.read_roster(cluster).await?;
+            let mut roster = before.clone();
+            change(&mut roster);
+            if roster == before {
+                return Ok(());
+            }
+            let text = serde_json::json!(roster).to_string();
+            self.writer.add_memos(vec![(MEMBERS.name(number + 1), text)]).await?;
+        }
+    }
+
+    /// Follows the list. The node that saves the uptime also keeps it current.
+    pub(super) async fn keep_roster(self: Arc<Self>) {
+        let Some(cluster) = &self.cluster else { return };
+        let update = |roster: &mut Roster| {
+            if self.saves_uptime() {
+                cluster.members().update_roster(roster, Instant::now(), now_ms());
+            }
+        };
+        loop {
+            log_failure("the list of members", self.change_roster(cluster, update).await);
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// Waits a moment for the list, so that a node that has just started does not say that it is the only one.
+    pub(super) async fn wait_for_roster(&self) {
+        let mut has_roster = self.status.has_roster.subscribe();
+        let _ =
+            tokio::time::timeout(PAUSE, has_roster.wait_for(|it| *it || self.cluster.is_none()))
+                .await;
+    }
+
+    /// Removes a node from the list. It joins again if it starts again.
+    pub(crate) async fn remove_member(
+        &self,
+        cluster: &Cluster,
+        name: &str,
+    ) -> Result<(), WriteError> {
+        self.change_roster(cluster, |roster| roster.retain(|member, _| member != name)).await?;
+        cluster.members().forget(name, Instant::now());
+        Ok(())
+    }
+}

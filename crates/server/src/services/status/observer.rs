@@ -1,0 +1,296 @@
+//! The task that samples a node and its peers, and gossips what it has found.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use everview_protocol::wire::{Liveness, MemberRole, Takeover};
+
+use super::recorder::{ClusterSample, Recorder};
+use super::report::Peer;
+use super::{MAX_GAP, SINGLE_NODE, lock, millis, now_ms, shortened};
+use crate::cluster::Bulletin;
+use crate::node::{Action, Node};
+use crate::platform::logging;
+use crate::platform::metrics::{Counts, Fact, Interval, UptimeRecord};
+
+pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+
+const BULLETIN_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time after a freeze or a broken line in which heartbeats may come from a buffer, and so be old.
+const BUFFER_DRAIN_TIME: Duration = Duration::from_millis(250);
+
+/// The time without any answer after which waiting writes count as not accepted.
+const STALL: Duration = Duration::from_secs(10);
+
+/// The most bytes of a bulletin. `PostgreSQL` passes on 8,000, which has them in Base64.
+const BULLETIN_BYTES: usize = 5_600;
+const BULLETIN_FOLLOWERS: usize = 50;
+
+/// The most bytes of observations in a bulletin. The others follow once these are in the log.
+const BULLETIN_OBSERVATION_BYTES: usize = 2_000;
+
+/// Measures for how long the process has run without a freeze.
+#[derive(Debug)]
+pub(super) struct AwakeTime {
+    since: Instant,
+    sampled: Instant,
+}
+
+impl Default for AwakeTime {
+    fn default() -> Self {
+        Self { since: Instant::now(), sampled: Instant::now() }
+    }
+}
+
+impl AwakeTime {
+    pub(super) fn at(&mut self, now: Instant) -> Duration {
+        if MAX_GAP < now - self.sampled {
+            self.since = now;
+        }
+        self.sampled = self.sampled.max(now);
+        now - self.since
+    }
+}
+
+/// The state of the task.
+struct Observer {
+    node: Arc<Node>,
+    name: String,
+    recorder: Recorder,
+    /// The time and the head of the log at the last sample.
+    sampled: Instant,
+    head: u64,
+    /// The time from which a heartbeat that arrives proves that its sender runs.
+    trusts_heartbeats_from: Instant,
+    /// The last time at which a write was answered, or none waited.
+    answered: Instant,
+    /// The answers that the other nodes have not been told.
+    untold: Counts,
+    told: Instant,
+    /// True if the last bulletin said that the log refuses this node's writes.
+    told_write_failure: bool,
+}
+
+impl Node {
+    /// Observes the node for as long as it listens.
+    pub(crate) async fn observe(self: Arc<Self>) {
+        let _seat = self.status.seat.lock().await;
+        let now = Instant::now();
+        let started_ms = now_ms();
+        let name = self.observed_name();
+        *lock(&self.status.awake) = AwakeTime::default();
+        self.read_uptime_file(started_ms).await;
+        let started = Fact::Started { node: name.clone() };
+        lock(&self.status.observations).all.add(started, Interval::at(started_ms));
+        let mut observer = Observer {
+            node: Arc::clone(&self),
+            recorder: Recorder::new(name.clone(), started_ms),
+            name,
+            sampled: now,
+            head: self.feed.head().get(),
+            trusts_heartbeats_from: now,
+            answered: now,
+            untold: Counts::default(),
+            told: now,
+            told_write_failure: false,
+        };
+        let supervisor = &self.supervisor;
+        tokio::spawn(supervisor.watch("uptime", Arc::clone(&self).sync_observations(started_ms)));
+        tokio::spawn(supervisor.watch("uptime file", Arc::clone(&self).keep_uptime_file()));
+        tokio::spawn(supervisor.watch("roster", Arc::clone(&self).keep_roster()));
+        loop {
+            observer.sample(Instant::now(), now_ms());
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+        }
+    }
+
+    /// Returns the name that this node has in observations.
+    pub(super) fn observed_name(&self) -> String {
+        let cluster = self.cluster.as_ref();
+        cluster.map_or_else(|| SINGLE_NODE.into(), |cluster| cluster.members().own.node.clone())
+    }
+
+    /// Returns true if this is the first by name of the nodes that accept writes.
+    pub(super) fn saves_uptime(&self) -> bool {
+        let peers = self.peers(Instant::now());
+        let first = peers.iter().filter(|peer| peer.accepts()).min_by_key(|it| &it.status.node);
+        first.is_some_and(|first| first.is_own) && self.is_in_touch()
+    }
+}
+
+impl Observer {
+    fn sample(&mut self, now: Instant, now_ms: u64) {
+        let node = Arc::clone(&self.node);
+        let (mut answers, is_waiting) = node.metrics.answers.take();
+        if !is_waiting || !answers.is_empty() {
+            self.answered = now;
+        }
+        *lock(&node.status.stall) = (STALL < now - self.answered)
+            .then(|| format!("no write was answered for more than {STALL:?}"));
+        self.untold.add(&answers);
+        let news = node.cluster.as_ref().map(|cluster| cluster.members().take_bulletins());
+        let peers = node.peers(now);
+        for bulletin in news.iter().flatten() {
+            answers.add(&bulletin.answers);
+            lock(&node.status.observations).all.merge(&bulletin.uptime, now_ms);
+        }
+        let elapsed = now - std::mem::replace(&mut self.sampled, now);
+        let head = node.feed.head().get();
+        let written = head.saturating_sub(std::mem::replace(&mut self.head, head));
+        let is_interrupted = MAX_GAP < elapsed || node.store_silence(now).is_some();
+        if is_interrupted {
+            self.trusts_heartbeats_from = now + BUFFER_DRAIN_TIME;
+        }
+        self.record_store_facts(now, now_ms);
+        let facts = self.node_facts(&peers, now, now_ms);
+        let sample = ClusterSample { now_ms, elapsed_ms: millis(elapsed), head, facts };
+        self.recorder.record(sample, &mut lock(&node.status.observations).all);
+        let mut hour = lock(&node.status.hour);
+        // After an interruption, the new events may be those of any time before.
+        if !is_interrupted {
+            hour.count(now_ms, written, millis(elapsed));
+        }
+        hour.add_answers(now_ms, &answers);
+        for Peer { status, .. } in peers.iter().filter(|it| it.status.state != Liveness::Unknown) {
+            if let Some(ms) = status.lag.ms {
+                hour.add_lag(now_ms, &status.node, ms);
+            }
+        }
+        drop(hour);
+        let all_heard = peers.iter().map(|peer| peer.heard).min().unwrap_or(now);
+        node.status.followers.forget_old(now, all_heard);
+        // The others take this node's heartbeats as proof of accepted writes, until it says otherwise.
+        let has_write_failure = peers.first().is_some_and(|own| own.status.write_trouble.is_some());
+        let is_urgent = node.status.has_urgent_news.swap(false, Ordering::Relaxed)
+            || has_write_failure != self.told_write_failure;
+        if is_urgent || BULLETIN_INTERVAL <= now - self.told {
+            self.told = now;
+            self.told_write_failure = has_write_failure;
+            node.record_follower_moves(&peers, now, now_ms);
+            if let Some(cluster) = &node.cluster {
+                let bulletin = self.bulletin(&peers, now);
+                cluster.members().unsent = bulletin;
+                cluster.wake();
+            }
+        }
+    }
+
+    /// Returns the facts about this node and its peers, each with the time of its latest evidence.
+    fn node_facts(&self, peers: &[Peer], now: Instant, now_ms: u64) -> Vec<(Fact, u64)> {
+        let awake = lock(&self.node.status.awake).at(now);
+        let mut facts = Vec::new();
+        if self.node.store_silence(now).is_some() {
+            return facts;
+        }
+        for peer in peers {
+            let node = if peer.is_own { &self.name } else { &peer.status.node }.clone();
+            let is_trusted = peer.is_own || self.trusts_heartbeats_from <= peer.heard;
+            let heard_ms = now_ms.saturating_sub(millis(awake.min(now - peer.heard)));
+            match peer.status.state {
+                Liveness::Down => {
+                    facts.push((Fact::Missed { node, by: self.name.clone() }, now_ms));
+                }
+                Liveness::Running if is_trusted => {
+                    facts.push((Fact::Heard { node: node.clone() }, heard_ms));
+                    if peer.accepts() {
+                        facts.push((Fact::Writes { node }, heard_ms));
+                    } else if peer.writes() {
+                        facts.push((Fact::Refused { node }, heard_ms));
+                    }
+                }
+                Liveness::Running | Liveness::Unknown => {}
+            }
+        }
+        facts
+    }
+
+    /// Records a store that does not respond, and what the replica has found in the shared log.
+    fn record_store_facts(&self, now: Instant, now_ms: u64) {
+        let Some(cluster) = &self.node.cluster else { return };
+        let facts = std::mem::take(&mut cluster.members().new_facts);
+        let silence = self.node.store_silence_while_awake(now);
+        let observations = &mut lock(&self.node.status.observations).all;
+        if let Some(silence) = silence {
+            let cut_off = Interval::new(now_ms.saturating_sub(millis(silence)), now_ms);
+            observations.add(Fact::CutOff { node: self.name.clone() }, cut_off);
+        }
+        for fact in facts {
+            let mut at_ms = now_ms;
+            if let Fact::TookOver(takeover) = &fact {
+                at_ms = takeover.at_ms;
+                let old_leader = observations.of(&Fact::Writes { node: takeover.from.clone() });
+                self.announce(takeover, old_leader.end_ms());
+            }
+            observations.add(fact, Interval::at(at_ms));
+        }
+    }
+
+    /// Logs and audits that this node has taken over from a leader that was last heard at a time.
+    fn announce(&self, takeover: &Takeover, last_heard_ms: Option<u64>) {
+        let Takeover { from, to, at_ms, claimed_ms, .. } = takeover.clone();
+        let what = if claimed_ms.is_some() { "fell silent" } else { "handed over, as planned" };
+        let cause = format!("{from} {what}");
+        let ms = last_heard_ms.map(|heard_ms| at_ms.saturating_sub(heard_ms));
+        logging::warn!(from = &*from, to = &*to, ms, cause = &*cause, "a failover is complete");
+        let node = Arc::clone(&self.node);
+        let action = Action::LeaderChanged { from, to, cause };
+        tokio::spawn(async move { node.audit.record(&action).await });
+    }
+
+    fn observations_to_gossip(&self) -> UptimeRecord {
+        let known = lock(&self.node.status.observations);
+        let mut bytes = 0;
+        let fitting = known.latest_up().chain(known.news(now_ms())).take_while(|observation| {
+            bytes += serde_json::json!(observation).to_string().len() + 1;
+            bytes <= BULLETIN_OBSERVATION_BYTES
+        });
+        fitting.collect()
+    }
+
+    fn bulletin(&mut self, peers: &[Peer], now: Instant) -> Option<Bulletin> {
+        let (status, own) = (&self.node.status, &peers.first()?.status);
+        let short = |trouble: &Option<String>| trouble.as_deref().map(|it| shortened(it, 200));
+        let down = peers.iter().filter(|peer| peer.status.state == Liveness::Down);
+        let arrived = |it: &Peer| (it.status.node.clone(), status.followers.come_after(it.heard));
+        let views = self.node.views.state();
+        let mut bulletin = Bulletin {
+            node: own.node.clone(),
+            position: own.position,
+            write_trouble: short(&own.write_trouble),
+            trouble: short(&own.trouble),
+            has_no_slices: views.closing_cause.is_some() || !views.is_current,
+            connected: own.followers,
+            followers: Vec::new(),
+            arrived: down.map(arrived).take(8).collect(),
+            answers: std::mem::take(&mut self.untold),
+            uptime: self.observations_to_gossip(),
+            source: self.node.source.own_status().map(|mut source| {
+                source.problem = source.problem.map(|problem| shortened(&problem, 600));
+                source.notices =
+                    source.notices.iter().take(4).map(|it| shortened(it, 200)).collect();
+                source
+            }),
+        };
+        let mut bytes = serde_json::to_vec(&bulletin).ok()?.len();
+        bulletin.followers = status.followers.list(&self.node.feed, BULLETIN_FOLLOWERS, now);
+        bulletin.followers.retain(|follower| {
+            bytes += serde_json::to_vec(follower).map_or(BULLETIN_BYTES, |json| json.len() + 1);
+            bytes <= BULLETIN_BYTES
+        });
+        Some(bulletin)
+    }
+}
+
+impl Peer {
+    /// Returns true if it runs, and its role is to take writes.
+    fn writes(&self) -> bool {
+        self.status.state == Liveness::Running
+            && matches!(self.status.role, MemberRole::Leader | MemberRole::Active)
+    }
+
+    fn accepts(&self) -> bool {
+        self.writes() && self.status.write_trouble.is_none()
+    }
+}

@@ -1,0 +1,316 @@
+//! The reports on a node and on those that it hears.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_core::Position;
+use everview_protocol::wire::{
+    FollowerStatus, FollowersReport, Liveness, NodeStatus, SourceStatus, StatusReport, StoreStatus,
+};
+
+use super::followers::trace;
+use super::incidents::{FollowerMoves, follower_moves, losses};
+use super::observer::SAMPLE_INTERVAL;
+use super::{MAX_GAP, lag, lock, millis, now_ms};
+use crate::cluster::{Bulletin, Heard};
+use crate::node::{Node, NodeTrouble};
+use crate::platform::metrics::{Fact, Interval};
+
+/// The most followers of its own that a node lists.
+const LISTED: usize = 500;
+
+/// A node that runs sends a bulletin each second. After this time, its last one says nothing.
+const BULLETIN_LIFE: Duration = Duration::from_secs(3);
+
+/// How long a report waits for views that are busy.
+const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// The most refused events that are told apart. Beyond it, one that two views refuse counts twice.
+const DISTINCT_REFUSED: usize = 10_000;
+
+const DAY_MS: u64 = 86_400_000;
+
+/// This node or another one.
+#[derive(Debug)]
+pub(super) struct Peer {
+    pub(super) status: NodeStatus,
+    pub(super) is_own: bool,
+    /// The last time at which it is known to have had the whole log.
+    pub(super) heard: Instant,
+    bulletin: Option<(Arc<Bulletin>, Instant)>,
+}
+
+/// The events that views have refused, as they were last looked up.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Refused {
+    events: u64,
+    first: Option<u64>,
+}
+
+impl Node {
+    /// Returns for how long the shared log has not answered, if it does not.
+    pub(super) fn store_silence(&self, now: Instant) -> Option<Duration> {
+        self.cluster.as_ref()?.members().store_silence(now)
+    }
+
+    /// Returns the part of that silence in which this node ran. Its own freeze says nothing about the store.
+    pub(super) fn store_silence_while_awake(&self, now: Instant) -> Option<Duration> {
+        let awake = lock(&self.status.awake).at(now);
+        self.store_silence(now).filter(|_| MAX_GAP < awake).map(|silence| silence.min(awake))
+    }
+
+    /// Waits until a node that has just started or woken up knows whether the store responds.
+    async fn wait_for_store_verdict(&self) {
+        let is_open = |now| {
+            self.store_silence(now).is_some() && self.store_silence_while_awake(now).is_none()
+        };
+        while is_open(Instant::now()) {
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+        }
+    }
+
+    /// Returns this node, and then the others by name.
+    pub(super) fn peers(&self, now: Instant) -> Vec<Peer> {
+        let mut own = NodeStatus::default();
+        (own.node, own.state) = (self.pulse().node, Liveness::Running);
+        own.position = self.views.state().position.get();
+        (own.lag, own.followers) =
+            (lag(&self.feed, own.position, now), self.status.followers.count());
+        own.write_trouble = self
+            .writer
+            .trouble()
+            .or_else(|| lock(&self.status.stall).clone())
+            .or_else(|| self.unfinished_transaction());
+        // These two have fields of their own.
+        let is_other =
+            |it: &&NodeTrouble| !matches!(it, NodeTrouble::Writes(_) | NodeTrouble::OutOfTouch);
+        own.trouble = self.health().gravest().filter(is_other).map(NodeTrouble::to_string);
+        let (mut heard, mut others) = (now, Vec::new());
+        if let Some(cluster) = &self.cluster {
+            let members = cluster.members();
+            (own.role, own.address) = (members.role(), members.own.address.clone());
+            (heard, others) = (members.touched.unwrap_or(now), members.heard_nodes(now));
+        }
+        let own = Peer { status: own, is_own: true, heard, bulletin: None };
+        let mut all = vec![own];
+        all.extend(others.into_iter().map(|other| self.peer(other, now)));
+        let latest = all.iter().map(|peer| peer.status.position).max().unwrap_or_default();
+        if self.feed.head().get() < latest && all[0].status.lag.events == 0 {
+            // Its copy of the log lacks them, so it cannot know their age.
+            (all[0].status.lag.events, all[0].status.lag.ms) =
+                (latest - all[0].status.position, None);
+        }
+        all
+    }
+
+    /// Returns the source as the node that reads it has told it.
+    pub(crate) fn source_of_others(&self) -> Option<SourceStatus> {
+        let heard = self.cluster.as_ref()?.members().heard_nodes(Instant::now());
+        let running = heard.into_iter().filter(|node| node.state == Liveness::Running);
+        let bulletins = running.filter_map(|node| node.bulletin);
+        bulletins
+            .filter(|(_, told)| told.elapsed() < BULLETIN_LIFE)
+            .find_map(|(it, _)| it.source.clone())
+    }
+
+    fn peer(&self, Heard { report, at, state, bulletin }: Heard, now: Instant) -> Peer {
+        let bulletin = bulletin.filter(|(_, told)| at - *told < BULLETIN_LIFE);
+        let mut status = NodeStatus::default();
+        (status.node, status.address, status.role) = (report.node, report.address, report.role);
+        (status.state, status.silent_ms) = (state, millis(now - at));
+        (status.position, status.followers) =
+            (report.head.saturating_sub(report.lag), report.followers);
+        // A node that runs is compared with the log as it was when the node told its position.
+        let mut compared = (status.position, at);
+        if let Some((bulletin, told)) = &bulletin {
+            status.write_trouble.clone_from(&bulletin.write_trouble);
+            status.trouble.clone_from(&bulletin.trouble);
+            status.position = status.position.max(bulletin.position);
+            (status.followers, compared) = (bulletin.connected, (bulletin.position, *told));
+        }
+        if state != Liveness::Running {
+            compared = (status.position, now);
+        }
+        status.lag = lag(&self.feed, compared.0, compared.1);
+        Peer { status, is_own: false, heard: at, bulletin }
+    }
+
+    /// Returns the followers that the nodes list, and those that nodes that are down had.
+    fn traced(&self, peers: &[Peer], now: Instant) -> Vec<FollowerStatus> {
+        let mut all = Vec::new();
+        for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
+            let (listed, age) = match &peer.bulletin {
+                _ if peer.is_own => (self.status.followers.list(&self.feed, LISTED, now), 0),
+                Some((bulletin, told)) => (bulletin.followers.clone(), millis(now - *told)),
+                None => continue,
+            };
+            all.extend(listed.into_iter().map(|mut follower| {
+                follower.node = Some(peer.status.node.clone());
+                follower.connected_ms = follower.connected_ms.saturating_add(age);
+                follower
+            }));
+        }
+        for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Down) {
+            if let Some((bulletin, _)) = &peer.bulletin {
+                trace(&mut all, (&peer.status.node, peer.status.silent_ms), &bulletin.followers);
+            }
+        }
+        all
+    }
+
+    /// Returns the nodes that the followers of one that is down came to. If it had more than it
+    /// listed, all that have come since count as its own.
+    fn moved(&self, lost: &Peer, peers: &[Peer], traced: &[FollowerStatus]) -> Vec<(String, u64)> {
+        let (name, mut moved) = (&lost.status.node, BTreeMap::new());
+        let listed = lost.bulletin.as_ref().map_or(0, |(it, _)| it.followers.len() as u64);
+        if listed == lost.status.followers {
+            let came = traced.iter().filter(|follower| follower.from.as_ref() == Some(name));
+            for node in came.filter_map(|follower| follower.node.clone()) {
+                *moved.entry(node).or_default() += 1;
+            }
+            return moved.into_iter().collect();
+        }
+        let mut left = lost.status.followers;
+        for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
+            let mut told = peer.bulletin.iter().flat_map(|(bulletin, _)| &bulletin.arrived);
+            let told = told.find(|(node, _)| node == name).map_or(0, |(_, count)| *count);
+            let came =
+                if peer.is_own { self.status.followers.come_after(lost.heard) } else { told };
+            moved.insert(peer.status.node.clone(), came.min(left));
+            left -= came.min(left);
+        }
+        moved.into_iter().filter(|(_, count)| 0 < *count).collect()
+    }
+
+    /// Records where the followers of lost nodes are, whenever more of them have moved.
+    pub(super) fn record_follower_moves(&self, peers: &[Peer], now: Instant, now_ms: u64) {
+        // Of a member that only the log lists, the followers are not known.
+        let is_lost = |it: &&Peer| it.status.state == Liveness::Down && it.status.address.is_some();
+        for lost in peers.iter().filter(is_lost) {
+            let node = lost.status.node.clone();
+            let had = lost.status.followers;
+            let silence = Interval::new(now_ms.saturating_sub(lost.status.silent_ms), now_ms);
+            let recorded = follower_moves(&lock(&self.status.observations).all, &node, silence);
+            let recorded = recorded.map(|moves| moves.total());
+            if Some(had) <= recorded {
+                continue;
+            }
+            let moves =
+                FollowerMoves { had, moved: self.moved(lost, peers, &self.traced(peers, now)) };
+            if recorded < Some(moves.total()) {
+                let fact = Fact::Followers { node, had, moved: moves.moved };
+                lock(&self.status.observations).all.add(fact, Interval::at(now_ms));
+            }
+        }
+    }
+
+    /// Completes the status of a silent node from the observations, so that it agrees with its incident.
+    fn with_observations(&self, mut status: NodeStatus, now_ms: u64) -> NodeStatus {
+        let observations = &lock(&self.status.observations).all;
+        let heard_ms = observations.of(&Fact::Heard { node: status.node.clone() }).end_ms();
+        status.last_heard_ms =
+            heard_ms.filter(|ms| status.state != Liveness::Running && *ms <= now_ms);
+        let Some(heard_ms) = status.last_heard_ms else { return status };
+        status.silent_ms = now_ms - heard_ms;
+        let silence = Interval::new(heard_ms, now_ms);
+        if let Some(moves) = follower_moves(observations, &status.node, silence) {
+            status.followers = moves.had;
+            status.moved = moves.moved;
+        }
+        status
+    }
+
+    /// Returns the events that views have refused. While those are busy, it is an earlier count.
+    async fn refused(&self) -> Refused {
+        let refusals = self.views.state().quarantined;
+        if refusals == 0 {
+            return Refused::default();
+        }
+        let found = self.views.run_on_latest(|it| it.set_aside(Position::START, DISTINCT_REFUSED));
+        if let Ok(Ok(positions)) = tokio::time::timeout(VIEWS_TIMEOUT, found).await {
+            let is_all = positions.len() < DISTINCT_REFUSED;
+            let events = if is_all { positions.len() as u64 } else { refusals };
+            *lock(&self.status.refused) =
+                Refused { events, first: positions.first().map(|it| it.get()) };
+        }
+        let known = *lock(&self.status.refused);
+        if known.events == 0 { Refused { events: refusals, first: None } } else { known }
+    }
+
+    /// Returns the health of the nodes. A limited key learns nothing of the events of others.
+    pub(crate) async fn status_report(&self, is_limited: bool) -> StatusReport {
+        self.wait_for_roster().await;
+        self.wait_for_store_verdict().await;
+        let mut report = StatusReport::default();
+        if !is_limited {
+            let Refused { events, first } = self.refused().await;
+            (report.refused, report.first_refused) = (events, first);
+        }
+        let (now, now_ms) = (Instant::now(), now_ms());
+        let peers = self.peers(now);
+        report.is_limited = is_limited;
+        if let Some(cluster) = &self.cluster {
+            let silence = self.store_silence_while_awake(now);
+            let (members, mut store) = (cluster.members(), StoreStatus::default());
+            if !is_limited {
+                store = members.store.clone();
+                store.name = members.facts.store.clone().unwrap_or_default();
+                let incidents = members.facts.incidents.iter();
+                let recent =
+                    incidents.filter(|it| now_ms.saturating_sub(it.failover.at_ms) < DAY_MS);
+                report.lost = recent.map(|it| it.course.lost).sum::<u64>();
+                report.has_faults = members.facts.faults.is_some();
+            }
+            store.silent_ms = silence.map(millis);
+            report.store = Some(store);
+        }
+        if is_limited {
+            report.nodes = peers.into_iter().map(|peer| discreet(peer.status)).collect();
+            return report;
+        }
+        self.record_follower_moves(&peers, now, now_ms);
+        report.nodes =
+            peers.into_iter().map(|it| self.with_observations(it.status, now_ms)).collect();
+        let losses = losses(&lock(&self.status.observations).all);
+        let recent = losses.iter().filter(|loss| now_ms.saturating_sub(loss.at_ms) < DAY_MS);
+        // A node of an earlier release may have reported the same loss.
+        report.lost = report.lost.max(recent.fold(0, |sum, loss| loss.events.saturating_add(sum)));
+        report.now_ms = now_ms;
+        (report.written, report.counted_ms) = lock(&self.status.hour).last_minute();
+        report.source = self.source_status();
+        report.failed_views = self.views.state().failed;
+        report.reactions = self.reactions.summary().statuses();
+        (report.region, report.is_apart) = (self.region, self.exchange_problem.borrow().is_some());
+        report
+    }
+
+    /// Returns the followers of all nodes, with or without their names and groups.
+    pub(crate) fn followers_report(&self, has_names: bool) -> FollowersReport {
+        let (now, mut report) = (Instant::now(), FollowersReport::default());
+        let peers = self.peers(now);
+        let running = peers.iter().filter(|peer| peer.status.state == Liveness::Running);
+        report.total = running.fold(0, |sum, peer| sum.saturating_add(peer.status.followers));
+        report.followers = self.traced(&peers, now);
+        if !has_names {
+            for follower in &mut report.followers {
+                (follower.name, follower.groups) = (None, Vec::new());
+            }
+        }
+        report.followers.sort_by_cached_key(|it| {
+            let order = (it.node.is_some(), it.from.is_none(), Reverse(it.lag.events));
+            (order, it.name.clone(), it.node.clone(), Reverse(it.connected_ms))
+        });
+        report
+    }
+}
+
+/// Returns the part of a node's status that `/cluster` and `/readyz` tell a limited key too.
+fn discreet(status: NodeStatus) -> NodeStatus {
+    let mut told = NodeStatus::default();
+    (told.node, told.address, told.role) = (status.node, status.address, status.role);
+    (told.state, told.silent_ms) = (status.state, status.silent_ms);
+    told.write_trouble = status.write_trouble.map(|_| "the log takes no writes".into());
+    told
+}

@@ -1,0 +1,40 @@
+//! The last login of the latest users, from which an operator's preview takes their groups.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use super::{Reach, Slice, Slices};
+
+/// The number of users whose last login is known at least. It may be twice as many.
+const LOGINS: usize = 2_000;
+
+/// The last login of the latest users. Only that tells the groups and patterns in a token.
+#[derive(Debug, Default)]
+pub(super) struct Logins {
+    newer: HashMap<String, Arc<Reach>>,
+    older: HashMap<String, Arc<Reach>>,
+}
+
+impl Slice {
+    /// Records that its user has made a request with these rights.
+    pub(crate) fn note_login(&self) {
+        let Some(user) = &self.reach.user else { return };
+        let logins = &mut self.slices.state().logins;
+        if LOGINS <= logins.newer.len() {
+            logins.older = std::mem::take(&mut logins.newer);
+        }
+        logins.newer.insert(user.clone(), Arc::clone(&self.reach));
+    }
+}
+
+impl Slices {
+    pub(crate) fn last_login(&self, user: &str) -> Option<Reach> {
+        let Logins { newer, older } = &self.state().logins;
+        newer.get(user).or(older.get(user)).map(|reach| (**reach).clone())
+    }
+
+    /// Forgets the names of users, since one of them may have been erased.
+    pub(crate) fn forget_logins(&self) {
+        self.state().logins = Logins::default();
+    }
+}

@@ -1,0 +1,50 @@
+//! The users whose slices are compared with the node's views, and the differences that were found.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use super::Reach;
+
+/// The number of users whose slices are compared.
+const MAX_USERS: usize = 16;
+
+/// The users to compare, and what was found.
+#[derive(Debug, Default)]
+pub(crate) struct Samples {
+    users: VecDeque<Arc<Reach>>,
+    /// By view, a notice and the user whose slice has shown it. It ends when that slice is equal.
+    found: BTreeMap<String, (String, Arc<Reach>)>,
+}
+
+impl Samples {
+    pub(crate) fn add(&mut self, reach: &Arc<Reach>) {
+        self.users.retain(|known| known.user != reach.user);
+        self.users.truncate(MAX_USERS - 1);
+        self.users.push_front(Arc::clone(reach));
+    }
+
+    pub(crate) fn notices(&self) -> Vec<String> {
+        self.found.values().map(|(notice, _)| notice.clone()).collect()
+    }
+
+    pub(crate) fn has_notice(&self, reach: &Reach) -> bool {
+        self.found.values().any(|(_, known)| known.user == reach.user)
+    }
+
+    pub(crate) fn round(&self) -> VecDeque<Arc<Reach>> {
+        let mut users = self.users.clone();
+        for (_, reach) in self.found.values() {
+            if users.iter().all(|known| known.user != reach.user) {
+                users.push_front(Arc::clone(reach));
+            }
+        }
+        users
+    }
+
+    pub(crate) fn record(&mut self, reach: &Arc<Reach>, notices: BTreeMap<String, String>) {
+        self.found.retain(|_, (_, known)| known.user != reach.user);
+        for (view, notice) in notices {
+            self.found.entry(view).or_insert((notice, Arc::clone(reach)));
+        }
+    }
+}

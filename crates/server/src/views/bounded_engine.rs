@@ -1,0 +1,367 @@
+//! An engine whose memory follows its rows.
+//!
+//! It forgets its oldest events, and writes snapshots. Texts and keys that no row has any more stay
+//! in an engine, so it is *renewed* when they outweigh the rows: a copy with only the rows catches up
+//! with it, and takes its place.
+
+mod pressure;
+
+use std::time::{Duration, Instant};
+
+use everview_core::{Changeover, Engine, Position};
+
+use super::admission::TrialFork;
+use super::replay_engine::SecondEngine;
+use super::snapshot::SnapshotWriter;
+use super::{Archive, LogEngine};
+use pressure::LastCollection;
+pub(crate) use pressure::MemoryPressure;
+
+/// The most events since the last snapshot for which a node that stops or pauses writes none, and
+/// their most bytes.
+const FEW_EVENTS: u64 = 20_000;
+const FEW_BYTES: u64 = 8 << 20;
+
+/// The most events that an engine numbers before it is renewed. It has 32 bits for that.
+const MOST_EVENTS: u64 = 1 << 31;
+
+/// How long a renewal waits until the events before it are no longer needed.
+const PARKING_TIME: Duration = Duration::from_secs(10);
+
+/// An engine, and the work that bounds its memory.
+pub(super) struct Windowed {
+    pub(super) folded: LogEngine,
+    /// The position after which it forgets no events, but spills them.
+    pub(super) kept_after: Option<Position>,
+    /// The head at the last look, if events before it were still needed then.
+    held_until: Option<Position>,
+    /// The intervals between its snapshots, if it writes any.
+    pub(super) spacing: Option<u64>,
+    /// The bytes outside the engine that count towards its budget.
+    pub(super) beside: u64,
+    /// The engine before the last renewal. It has the latest events up to there.
+    pub(super) retired: Option<Engine>,
+    /// The fork in which limited writes were last tried.
+    pub(super) trial_fork: Option<TrialFork>,
+    pressure: MemoryPressure,
+    last_collection: Option<LastCollection>,
+    chore: Option<Chore>,
+    /// Since when a complete renewal has waited, because events before it are still needed.
+    parked: Option<Instant>,
+    /// True if the views took too much memory at the last look.
+    is_over: bool,
+    /// True if it has spilled, and there was no room to renew it.
+    is_stuck: bool,
+    /// The positions at which the engine began, and of its last snapshot.
+    first: Position,
+    snapshot: Position,
+    /// The bytes of the views and of their rows when the views had no garbage.
+    fresh: (u64, u64),
+    /// The bytes of the views when their rows were last measured.
+    measured: u64,
+    /// The bytes of the constants of live queries after the last renewal.
+    fresh_constants: u64,
+}
+
+/// Work that is done in steps.
+enum Chore {
+    Snapshot(Box<SnapshotWriter>),
+    Renewal(Box<SecondEngine>),
+}
+
+impl Windowed {
+    pub(super) fn new(engine: Engine, spacing: Option<u64>) -> Self {
+        Self {
+            first: engine.head(),
+            snapshot: engine.head(),
+            folded: LogEngine::new(engine),
+            kept_after: None,
+            held_until: None,
+            parked: None,
+            spacing,
+            beside: 0,
+            retired: None,
+            trial_fork: None,
+            pressure: MemoryPressure::default(),
+            last_collection: None,
+            chore: None,
+            is_over: false,
+            is_stuck: false,
+            fresh: (0, 0),
+            measured: 0,
+            fresh_constants: 0,
+        }
+    }
+
+    pub(super) const fn engine(&self) -> &Engine {
+        &self.folded.engine
+    }
+
+    /// Returns the bytes of its engines.
+    pub(super) fn bytes(&self) -> u64 {
+        let renewed = match &self.chore {
+            Some(Chore::Renewal(second)) => second.bytes(),
+            _ => 0,
+        };
+        self.engine().views_bytes() + self.engine().window_bytes() + self.beside + renewed
+    }
+
+    /// Goes on as another one, and returns the present engine.
+    pub(super) fn hand_over(&mut self, next: Self) -> Engine {
+        (self.chore, self.first, self.fresh, self.measured) = (None, next.first, next.fresh, 0);
+        (self.snapshot, self.is_stuck) = (next.snapshot, false);
+        self.fresh_constants = 0;
+        self.trial_fork = None;
+        self.folded.unchecked = u64::MAX;
+        self.folded.engine.hand_over(next.folded.engine)
+    }
+
+    /// Goes on as one that has folded other events, and drops the present engine.
+    pub(super) fn change_over(&mut self, mut next: Self, changeover: Changeover) {
+        let mut engine = std::mem::take(&mut self.folded.engine);
+        engine.change_over(next.folded.engine, changeover);
+        next.folded.engine = engine;
+        next.folded.unchecked = u64::MAX;
+        // A snapshot that is under way has its file in another folder.
+        *self = Self { spacing: self.spacing, chore: None, ..next };
+    }
+
+    /// Looks for no garbage until the views have outgrown so many bytes. That reads all rows in one step.
+    pub(super) fn expecting(self, bytes: u64) -> Self {
+        Self { measured: bytes, ..self }
+    }
+
+    /// Gives up a renewal, because the engine may have other views written in Rust now.
+    pub(super) fn cancel_renewal(&mut self) {
+        self.chore.take_if(|chore| matches!(chore, Chore::Renewal(_)));
+    }
+
+    /// Bounds the memory and begins the chore that is due, if enough events came since the last time,
+    /// or those that had to stay then are no longer needed.
+    pub(super) fn tend(&mut self, archive: &Archive) {
+        let is_held = |head: &Position| self.kept_after.is_some_and(|kept| kept < *head);
+        if archive.budget.window / 32 < self.folded.unchecked
+            || self.chore.is_none() && self.has_many_constants(archive)
+        {
+            self.held_until = Some(self.folded.engine.head()).filter(is_held);
+        } else if self.held_until.take_if(|head| !is_held(head)).is_none() {
+            return;
+        }
+        self.folded.unchecked = 0;
+        if self.parked.take_if(|since| PARKING_TIME < since.elapsed()).is_some() {
+            self.cancel_renewal();
+        }
+        self.forget(archive);
+        self.check_views(archive);
+        self.measure();
+        if let Some(spacing) = self.spacing {
+            let views = self.engine().views_bytes();
+            let events = spacing * archive.budget.interval(views);
+            self.save_after(events, spacing * archive.budget.interval_bytes(views), archive);
+        }
+    }
+
+    /// Uses a pause of the events for a snapshot, unless folding the new ones takes only a moment.
+    pub(super) fn save_in_pause(&mut self, archive: &Archive) {
+        let views = self.engine().views_bytes();
+        let events = FEW_EVENTS.max(archive.budget.interval(views) / 8);
+        self.save_after(events, FEW_BYTES.max(views), archive);
+    }
+
+    /// Begins a snapshot if there are so many new events, or if they have so many bytes.
+    fn save_after(&mut self, events: u64, bytes: u64, archive: &Archive) {
+        let is_due = events <= self.unsaved() || bytes <= self.folded.unsaved_bytes;
+        if self.chore.is_none() && !archive.keeps_all && is_due {
+            archive.save_outline(self.engine().head());
+            self.folded.unsaved_bytes = 0;
+            let begun = SnapshotWriter::begin(self.engine(), &archive.snapshots);
+            self.chore = begun.map(|writer| Chore::Snapshot(writer.into()));
+            self.snapshot = self.engine().head();
+        }
+    }
+
+    /// Returns the number of events since the last snapshot.
+    fn unsaved(&self) -> u64 {
+        self.engine().head().get().saturating_sub(self.snapshot.get())
+    }
+
+    /// Notes that the earlier measures say nothing about the present views.
+    pub(super) fn note_other_views(&mut self) {
+        self.trial_fork = None;
+        self.last_collection = None;
+        (self.fresh, self.measured, self.folded.unchecked) = ((0, 0), 0, u64::MAX);
+    }
+
+    /// Notes that the snapshots so far are those of other table views.
+    pub(super) fn lose_snapshots(&mut self) {
+        (self.chore, self.snapshot, self.folded.unchecked) = (None, Position::START, u64::MAX);
+    }
+
+    fn forget(&mut self, archive: &Archive) {
+        let (engine, window) = (&mut self.folded.engine, archive.budget.window);
+        let kept = if archive.keeps_all { Some(Position::START) } else { self.kept_after };
+        let forget = |engine: &mut Engine, quarters| {
+            engine.forget_up_to(part_of_window(engine, quarters).min(kept.unwrap_or(engine.head())))
+        };
+        while window < engine.window_bytes() && (1..=4).any(|quarters| forget(engine, quarters)) {}
+        if kept.is_some_and(|kept| kept <= part_of_window(engine, 1)) || engine.storage().is_some()
+        {
+            return archive.spilling.bound(engine);
+        }
+        // Events all over a large table make each checkpoint a copy of it.
+        let most = window + engine.views_bytes() / 4;
+        while most < engine.checkpointed().rows as u64 && engine.thin() {}
+    }
+
+    /// Returns true if live queries have left so many constants that a renewal should remove them.
+    fn has_many_constants(&self, archive: &Archive) -> bool {
+        let added = self.engine().constants_bytes().saturating_sub(2 * self.fresh_constants);
+        !archive.keeps_all
+            && archive.budget.garbage() < added
+            && self.engine().views_bytes() / 8 < added
+    }
+
+    /// Begins a renewal if the views have much garbage, and makes one fail if they are too large without it.
+    fn check_views(&mut self, archive: &Archive) {
+        let (engine, floor) = (&self.folded.engine, archive.budget.garbage());
+        let (bytes, most) = (engine.views_bytes(), engine.memory_budget().unwrap_or(u64::MAX));
+        let unspilled = engine.storage().map_or(0, |_| engine.window_bytes());
+        let all = bytes + self.beside + unspilled.saturating_sub(archive.spilling.bytes);
+        let is_over = most < all;
+        self.is_over = is_over;
+        if self.is_renewing() {
+            // The copy stays within the memory that is left, or is given up.
+            return;
+        }
+        let is_near = |kept: Position| {
+            kept > Position::START
+                && engine.head().get() <= kept.get() + archive.budget.interval(bytes)
+        };
+        let may_renew = !archive.keeps_all && (is_over || self.kept_after.is_none_or(is_near));
+        let is_worn = engine.storage().is_some() && !self.is_stuck
+            || self.has_many_constants(archive)
+            || MOST_EVENTS < engine.head().get().saturating_sub(self.first.get());
+        let has_grown = engine.log().is_window() && self.measured + self.measured / 4 < bytes;
+        let mut has_garbage = false;
+        if may_renew && (is_over || has_grown && floor < bytes) {
+            // Derived views are taken to grow with the rows, as they did in the fresh views.
+            let [rows, fresh, fresh_rows, all] =
+                [engine.rows_bytes(), self.fresh.0, self.fresh.1, bytes]
+                    .map(|bytes| u128::from(bytes + floor));
+            has_garbage = if is_over {
+                rows + rows / 3 < all && fresh + fresh / 8 < all
+            } else {
+                2 * rows * fresh / fresh_rows < all
+            };
+            self.measured = bytes;
+        }
+        if may_renew
+            && (has_garbage || is_worn)
+            && engine.building().is_none_or(|_| engine.awaited().is_some())
+        {
+            self.begin_renewal();
+        } else if is_over {
+            self.chore = None;
+            let of_reactions = |view: &str| archive.reaction_memory.get(view).copied().unwrap_or(0);
+            self.folded.engine.fail_largest_with(&of_reactions);
+            self.note_other_views();
+        } else if has_garbage {
+            self.measured = 0;
+        }
+    }
+
+    fn begin_renewal(&mut self) {
+        if let Some(second) = SecondEngine::renewing(self.engine()) {
+            self.chore = Some(Chore::Renewal(second.into()));
+            self.parked = None;
+        }
+    }
+
+    /// Returns the bytes that a renewed engine may take. A small copy is always worth it, since it frees
+    /// all the rest.
+    fn room_for_copy(&self, archive: &Archive) -> u64 {
+        archive.budget.beside(self.bytes()).max(archive.budget.bytes / 8)
+    }
+
+    /// Returns true if a renewed engine would lack events that are needed.
+    fn must_wait(&self, renewed: &SecondEngine) -> bool {
+        !self.is_over && self.kept_after.is_some_and(|kept| kept < renewed.range().0)
+    }
+
+    pub(super) fn has_chore(&self) -> bool {
+        match &self.chore {
+            Some(Chore::Renewal(second)) => self.parked.is_none() || !self.must_wait(second),
+            chore => chore.is_some(),
+        }
+    }
+
+    /// Does a step of the chore.
+    pub(super) fn work(&mut self, archive: &mut Archive) {
+        let engine = &self.folded.engine;
+        match self.chore.take() {
+            None => {}
+            Some(Chore::Snapshot(mut writer)) => {
+                let has_more = writer.step(engine, &archive.snapshots);
+                self.chore = has_more.then_some(Chore::Snapshot(writer));
+            }
+            Some(Chore::Renewal(second)) if second.definitions != *engine.definitions() => {
+                self.measured = 0;
+            }
+            Some(Chore::Renewal(mut second)) => {
+                second.limit(self.room_for_copy(archive));
+                match second.step(engine, engine.head(), archive) {
+                    Ok(false) => self.chore = Some(Chore::Renewal(second)),
+                    Ok(true) if self.must_wait(&second) => {
+                        self.parked.get_or_insert_with(Instant::now);
+                        self.chore = Some(Chore::Renewal(second));
+                    }
+                    outcome => {
+                        self.end_renewal(
+                            outcome.ok().and_then(|_| second.into_windowed()),
+                            archive,
+                        );
+                    }
+                }
+            }
+        }
+    }
+
+    fn end_renewal(&mut self, renewed: Option<Windowed>, archive: &Archive) {
+        if let Some(renewed) = renewed {
+            let snapshot = self.snapshot;
+            let mut retired = self.hand_over(renewed);
+            retired.forget_up_to(part_of_window(&retired, 3));
+            (self.retired, self.snapshot) = (Some(retired), snapshot);
+        }
+        self.pressure.collections += 1;
+        self.note_collection();
+        // If the copy did not fit, the views were no garbage.
+        let engine = self.engine();
+        (self.fresh, self.measured) =
+            ((engine.views_bytes(), engine.rows_bytes()), engine.views_bytes());
+        self.fresh_constants = self.engine().constants_bytes();
+        self.is_stuck = self.engine().storage().is_some();
+        self.folded.unchecked = u64::MAX;
+        self.tend(archive);
+    }
+
+    /// Writes a snapshot for the next start, unless folding the new events takes only a moment.
+    pub(super) fn write_for_next_start(&mut self, archive: &Archive) {
+        let is_unfinished = matches!(self.chore.take(), Some(Chore::Snapshot(_)));
+        let is_due = FEW_EVENTS <= self.unsaved()
+            || FEW_BYTES.max(self.engine().views_bytes()) <= self.folded.unsaved_bytes;
+        if !archive.keeps_all
+            && (is_unfinished || is_due)
+            && let Some(mut writer) = SnapshotWriter::begin(self.engine(), &archive.snapshots)
+        {
+            archive.save_outline(self.engine().head());
+            while writer.step(self.engine(), &archive.snapshots) {}
+        }
+    }
+}
+
+/// Returns the position after so many quarters of the events that an engine has.
+fn part_of_window(engine: &Engine, quarters: u64) -> Position {
+    let base = engine.log().base().get();
+    Position::new(base + (engine.head().get() - base).div_ceil(4) * quarters)
+}

@@ -1,0 +1,222 @@
+//! An engine beside the one that answers, which is brought to a position in short steps.
+//!
+//! It gets its table views from a snapshot, from the other engine or from nothing, folds the log
+//! into them, and computes its derived views last.
+
+use everview_core::{Definitions, Engine, ImageReader, ImageWriter, Position};
+
+use super::Archive;
+use super::bounded_engine::Windowed;
+use super::snapshot::SnapshotReader;
+
+/// The most events that are folded in a step between tasks.
+pub(super) const STEP_EVENTS: usize = 2_048;
+
+/// The intervals between the snapshots of an engine that is far behind the log. Most would be thinned out.
+pub(super) const CATCHING_UP: u64 = 3;
+
+/// The same for the past. It writes only where snapshots are missing.
+const MENDING: u64 = 8;
+
+/// The reason for a second engine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// The same views without garbage.
+    Renewal,
+    /// The same views with all events after a position.
+    Whole(Position),
+    /// The same views at a position before the window.
+    Past,
+    /// New definitions.
+    Build,
+    /// A draft, which leaves nothing on disk.
+    DryRun,
+}
+
+/// A second engine, and how far it is.
+pub(super) struct SecondEngine {
+    pub(super) definitions: Definitions,
+    pub(super) purpose: Purpose,
+    stage: SecondStage,
+    has_derived: bool,
+    /// The most events of its next step.
+    pub(super) pace: usize,
+}
+
+enum SecondStage {
+    Copying(Box<(ImageWriter, ImageReader)>),
+    Loading(Box<SnapshotReader>),
+    Folding(Box<Windowed>),
+}
+
+impl SecondEngine {
+    /// Begins a copy of the rows of an engine. Returns none if it is not at its head.
+    pub(super) fn renewing(engine: &Engine) -> Option<Self> {
+        let definitions = engine.definitions().clone();
+        let reader = ImageReader::new(engine.blank_tables(&definitions).ok()?);
+        let stage = SecondStage::Copying((engine.image()?, reader).into());
+        Some(Self {
+            definitions,
+            purpose: Purpose::Renewal,
+            stage,
+            has_derived: false,
+            pace: STEP_EVENTS,
+        })
+    }
+
+    /// Begins with the last snapshot up to a position, and may take so many bytes.
+    pub(super) fn new(
+        (original, definitions): (&Engine, &Definitions),
+        purpose: Purpose,
+        (position, bytes): (Position, u64),
+        archive: &Archive,
+    ) -> Result<Self, String> {
+        let mut blank = original.blank_tables(definitions).map_err(|error| error.to_string())?;
+        blank.set_memory_budget(bytes);
+        let stage =
+            SecondStage::Loading(SnapshotReader::new(blank, &archive.snapshots, position).into());
+        Ok(Self {
+            definitions: definitions.clone(),
+            purpose,
+            stage,
+            has_derived: false,
+            pace: STEP_EVENTS,
+        })
+    }
+
+    /// Keeps an engine that has answered for questions about its events.
+    pub(super) fn retired(engine: Engine) -> Self {
+        let definitions = engine.definitions().clone();
+        let stage = SecondStage::Folding(Windowed::new(engine, None).into());
+        Self { definitions, purpose: Purpose::Past, stage, has_derived: true, pace: STEP_EVENTS }
+    }
+
+    /// Returns the engine, once it has rows.
+    pub(super) fn engine(&mut self) -> Option<&mut Engine> {
+        let SecondStage::Folding(windowed) = &mut self.stage else { return None };
+        Some(&mut windowed.folded.engine)
+    }
+
+    pub(super) fn into_windowed(self) -> Option<Windowed> {
+        let SecondStage::Folding(windowed) = self.stage else { return None };
+        Some(*windowed)
+    }
+
+    /// Returns the first and the last position that it has, or will have when it is loaded.
+    pub(super) fn range(&self) -> (Position, Position) {
+        match &self.stage {
+            SecondStage::Copying(_) => Default::default(),
+            SecondStage::Loading(reader) => (reader.position, reader.position),
+            SecondStage::Folding(it) => (it.engine().log().base(), it.engine().head()),
+        }
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        let SecondStage::Folding(windowed) = &self.stage else { return 0 };
+        windowed.bytes()
+    }
+
+    /// Sets the bytes that its views may take.
+    pub(super) fn limit(&mut self, bytes: u64) {
+        match &mut self.stage {
+            SecondStage::Copying(copy) => copy.1.set_memory_budget(bytes),
+            SecondStage::Loading(_) => {}
+            SecondStage::Folding(windowed) => windowed.folded.engine.set_memory_budget(bytes),
+        }
+    }
+
+    /// Takes a step. Returns true if all views have reached `target`.
+    ///
+    /// # Errors
+    ///
+    /// Why they cannot.
+    pub(super) fn step(
+        &mut self,
+        original: &Engine,
+        target: Position,
+        archive: &mut Archive,
+    ) -> Result<bool, String> {
+        let mut engine = match &mut self.stage {
+            SecondStage::Folding(_) => return self.fold(original, target, archive),
+            SecondStage::Loading(reader) => match reader.step(&archive.snapshots) {
+                Some(engine) => engine,
+                None => return Ok(false),
+            },
+            SecondStage::Copying(copy) => {
+                let (writer, reader) = &mut **copy;
+                if let Some(piece) = writer.next_piece(original) {
+                    reader.take(&piece).map_err(|error| error.to_string())?;
+                    return if reader.is_over_budget() { Err(no_room(archive)) } else { Ok(false) };
+                }
+                reader.finish().ok_or("the copy of the views lacks rows")?
+            }
+        };
+        let spacing = match self.purpose {
+            Purpose::Renewal | Purpose::Whole(_) | Purpose::DryRun => None,
+            Purpose::Past => Some(MENDING),
+            Purpose::Build => Some(CATCHING_UP),
+        };
+        if !matches!(self.purpose, Purpose::Build | Purpose::DryRun) {
+            engine.fail_like(original);
+        }
+        let mut windowed = Windowed::new(engine, spacing);
+        if let Purpose::Whole(position) = self.purpose {
+            windowed.kept_after = Some(position);
+        }
+        self.stage = SecondStage::Folding(windowed.into());
+        Ok(false)
+    }
+
+    fn fold(
+        &mut self,
+        original: &Engine,
+        target: Position,
+        archive: &mut Archive,
+    ) -> Result<bool, String> {
+        let SecondStage::Folding(windowed) = &mut self.stage else { return Ok(false) };
+        if windowed.has_chore() {
+            windowed.work(archive);
+            windowed.retired = None;
+            return Ok(false);
+        }
+        if windowed.engine().head() < target {
+            windowed.folded.read_up_to(&mut *archive.log, target, self.pace)?;
+            // The events up to a position of the past are about to be asked for.
+            if windowed.engine().head() < target || self.purpose != Purpose::Past {
+                windowed.tend(archive);
+            }
+        }
+        let has_chore = windowed.has_chore();
+        let engine = &mut windowed.folded.engine;
+        if !self.has_derived && !has_chore && target <= engine.head() {
+            engine.begin_derive(&self.definitions).map_err(|error| error.to_string())?;
+            if !matches!(self.purpose, Purpose::Build | Purpose::DryRun) {
+                engine.fail_like(original);
+            }
+            self.has_derived = true;
+        }
+        if engine.building().is_some() {
+            engine.build_step(self.pace);
+        }
+        if let Some(failure) = engine.failure() {
+            return Err(failure.to_string());
+        }
+        if matches!(self.purpose, Purpose::Renewal | Purpose::Whole(_))
+            && has_more_failures(engine, original)
+        {
+            return Err(no_room(archive));
+        }
+        Ok(self.has_derived && !has_chore && engine.building().is_none() && target <= engine.head())
+    }
+}
+
+/// Returns true if a view has failed in an engine, and not in the original.
+pub(super) fn has_more_failures(engine: &Engine, original: &Engine) -> bool {
+    let is_sound = |name| original.view(name).is_some_and(|view| view.failure().is_none());
+    engine.views().any(|view| view.failure().is_some() && is_sound(view.name()))
+}
+
+pub(super) fn no_room(archive: &Archive) -> String {
+    let mebibytes = archive.budget.bytes >> 20;
+    format!("a second copy of the views does not fit into {mebibytes} MiB: raise --memory")
+}

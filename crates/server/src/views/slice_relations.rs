@@ -1,0 +1,291 @@
+//! Copies the changes of an engine's log and of its relations into the index.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use everview_core::{Changeover, Definitions, Delta, Engine, Log, Position, Read, Row};
+use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
+
+use crate::platform::logging;
+use crate::slices::closing::{Closed, ClosingCause, RELATIONS, has_rights, pair_of};
+use crate::slices::index::{GainedRight, Index, PatternError, RightsAfter};
+use crate::slices::{ALL_USERS, Slices, State, TypeEffect};
+use crate::views::{Archive, ErasurePlan};
+
+/// The time between two searches for patterns that nobody uses.
+const UNUSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The part of the slices that lives on the thread of the views.
+#[derive(Default)]
+pub(crate) struct Relations {
+    slices: Arc<Slices>,
+    /// The position and the definitions of the engine as the index has them.
+    seen: Option<(Position, Definitions)>,
+    /// The subscriptions to the [`RELATIONS`].
+    subscriptions: [Option<u64>; RELATIONS.len()],
+    /// True if the engine may know more now, at the same position.
+    is_stale: bool,
+    /// The number of failed views at the last update. A view can fail between two events.
+    failed_views: usize,
+    bytes: u64,
+    closing_cause: Option<ClosingCause>,
+    unused_checked: Option<Instant>,
+}
+
+impl Relations {
+    pub(crate) fn new(slices: Arc<Slices>) -> Self {
+        Self { slices, ..Self::default() }
+    }
+
+    pub(crate) const fn has_index(&self) -> bool {
+        self.seen.is_some()
+    }
+
+    /// Makes the next update look at the engine, also without new events.
+    pub(crate) const fn look_again(&mut self) {
+        self.is_stale = true;
+    }
+
+    /// Returns the memory that the rows of the relations take in the index, roughly in bytes.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Returns why all slices are closed, if they are.
+    pub(crate) const fn closing_cause(&self) -> Option<ClosingCause> {
+        self.closing_cause
+    }
+
+    /// Drops the index, which ends its followers. The next update builds another one.
+    pub(crate) fn forget(&mut self, engine: &mut Engine) {
+        let _dropped_without_the_lock = self.slices.state().index.take();
+        for number in self.subscriptions.iter_mut().filter_map(Option::take) {
+            engine.unsubscribe(number);
+        }
+        (self.seen, self.bytes) = (None, 0);
+        self.closing_cause = None;
+    }
+
+    /// Returns a right that an erasure would add. The changeover has compared all relations.
+    pub(crate) fn gained_right(
+        &self,
+        plan: &ErasurePlan,
+        changeover: &Changeover,
+        closed: &Closed,
+    ) -> Option<GainedRight> {
+        let [streams, members, readers, everyone]: [Vec<_>; 4] =
+            RELATIONS.map(|view| changeover.deltas(view).into_iter().flatten().collect());
+        let after = RightsAfter { streams, members, readers: [readers, everyone].concat(), closed };
+        self.slices
+            .state()
+            .index
+            .as_ref()?
+            .gained_right(&after, |name| plan.slots.contains_key(name))
+    }
+
+    /// Takes erased streams out of all slices.
+    pub(crate) fn erase(&mut self, plan: &ErasurePlan) {
+        if let Some(index) = &mut self.slices.state().index {
+            plan.slots.keys().for_each(|stream| index.erase(stream));
+        }
+        self.look_again();
+    }
+
+    /// Brings the index up to the engine, if the node has slices.
+    ///
+    /// # Errors
+    ///
+    /// When the streams of forgotten events cannot be read. The index is incomplete then.
+    pub(crate) fn update(
+        &mut self,
+        engine: &mut Engine,
+        archive: &mut Archive,
+    ) -> Result<(), String> {
+        if self.seen.as_ref().is_some_and(|(position, _)| *position < engine.log().base()) {
+            self.forget(engine);
+        }
+        let (head, has_groups) = (engine.head(), engine.view(STREAMS).is_some());
+        let is_wanted = self.seen.is_some() || self.slices.is_wanted.load(Ordering::Acquire);
+        if !is_wanted && !has_rights(engine) || engine.position() != head {
+            return Ok(());
+        }
+        let failed_views = engine.views().filter(|view| view.failure().is_some()).count();
+        self.is_stale |= std::mem::replace(&mut self.failed_views, failed_views) != failed_views;
+        let after = self.seen.as_ref().map(|(position, _)| *position);
+        match &mut self.seen {
+            Some((position, definitions)) if definitions == engine.definitions() => {
+                if std::mem::replace(position, head) == head && !self.is_stale {
+                    return Ok(());
+                }
+            }
+            seen => {
+                self.slices.state().effects.clear();
+                *seen = Some((head, engine.definitions().clone()));
+            }
+        }
+        self.is_stale = false;
+        let [streams, members, readers, everyone] = &mut self.subscriptions;
+        let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
+        let readers = poll(engine, READERS, readers);
+        let everyone = poll(engine, EVERYONE, everyone);
+        let closed = Closed::of(engine);
+        self.closing_cause = closed.cause();
+
+        let mut state = self.slices.state();
+        let State { index, effects, .. } = &mut *state;
+        let index = index.get_or_insert_default();
+        match streams {
+            Some(deltas) => count(index, &deltas, Index::count_stream),
+            None => index.clear_streams(),
+        }
+        match members {
+            Some(deltas) => count(index, &deltas, Index::count_member),
+            None => index.clear_members(),
+        }
+        match readers {
+            Some(deltas) => count(index, &deltas, Index::count_reader),
+            None => index.clear_readers(|group| group != ALL_USERS),
+        }
+        match everyone {
+            Some(deltas) => count(index, &deltas, Index::count_reader),
+            None => index.clear_readers(|group| group == ALL_USERS),
+        }
+        give_versions(index, engine.log(), after.unwrap_or(head), archive)?;
+        index.settle(closed);
+        if let Some(after) = after {
+            for event in engine.log().after(after) {
+                index.add_event(event.subject, event.position);
+                if !effects.contains_key(event.event_type) {
+                    let reads = |view| engine.basis(&[view]).reads(event.event_type);
+                    let effect =
+                        TypeEffect { on_members: reads(MEMBERS), on_streams: reads(STREAMS) };
+                    effects.insert(event.event_type.into(), effect);
+                }
+            }
+        }
+        (index.position, index.has_groups) = (head, has_groups);
+        index.announce();
+        self.bytes = index.bytes();
+        self.slices.moved.notify_all();
+        Ok(())
+    }
+}
+
+/// The patterns of keys and tokens.
+impl Relations {
+    fn with_index<T: Default>(&self, task: impl FnOnce(&mut Index) -> T) -> T {
+        self.slices.state().index.as_mut().map(task).unwrap_or_default()
+    }
+
+    pub(crate) fn has_patterns(&self) -> bool {
+        self.with_index(|index| index.has_patterns())
+    }
+
+    /// Returns the memory of the streams that only patterns need, roughly in bytes.
+    pub(crate) fn pattern_bytes(&self) -> u64 {
+        self.with_index(|index| index.pattern_bytes)
+    }
+
+    pub(crate) fn is_loading(&self) -> bool {
+        self.with_index(|index| index.is_loading())
+    }
+
+    /// Takes a step towards the streams of the waiting patterns. A failure concerns only their users.
+    pub(crate) fn load_patterns(&self, window: &Log, archive: &mut Archive) {
+        let is_current = self.with_index(|index| index.position == window.head());
+        let loaded = if is_current {
+            self.load_step(window, archive).map_err(PatternError::Unreadable)
+        } else {
+            Err(PatternError::NotReady)
+        };
+        if let Err(error) = loaded {
+            self.with_index(|index| index.cancel_loading(&error));
+        }
+    }
+
+    /// Reads the disk without the lock of the index, which requests and the writer need.
+    fn load_step(&self, window: &Log, archive: &mut Archive) -> Result<(), String> {
+        let names = self.with_index(|index| index.waiting_names());
+        let versions = archive.versions(window, &names)?;
+        let next_block = self.with_index(|index| {
+            for (name, (version, last)) in names.iter().zip(versions) {
+                index.load_name(name, version, last);
+            }
+            index.next_block()
+        });
+        let Some(number) = next_block else { return Ok(()) };
+        let block = archive.stream_block(window, number)?;
+        self.with_index(|index| {
+            index.scan_block(&block.streams, block.last);
+            if window.head() <= block.last {
+                index.finish_scan();
+            }
+        });
+        Ok(())
+    }
+
+    /// Unloads the patterns that nobody uses, and those that do not fit into so many bytes.
+    pub(crate) fn limit_patterns(&mut self, free_bytes: u64) {
+        let now = Instant::now();
+        if self.unused_checked.is_none_or(|checked| checked + UNUSED_CHECK_INTERVAL <= now) {
+            self.unused_checked = Some(now);
+            self.with_index(|index| index.unload_unused(now));
+        }
+        let patterns = self.with_index(|index| index.limit_patterns(free_bytes));
+        if 0 < patterns {
+            logging::warn!(
+                patterns,
+                "slices are refused, since the streams of their patterns do not fit: raise --memory"
+            );
+        }
+    }
+}
+
+/// Gives the streams that enter the index the versions that they had at its position, `after`.
+fn give_versions(
+    index: &mut Index,
+    window: &Log,
+    after: Position,
+    archive: &mut Archive,
+) -> Result<(), String> {
+    if index.wants_versions() {
+        for event in window.after(after) {
+            index.set_version(event.subject, event.version.saturating_sub(1), after);
+        }
+    }
+    // The other streams have had no event since.
+    let names = index.take_entering();
+    for (name, (version, last)) in names.iter().zip(archive.versions(window, &names)?) {
+        index.set_version(name, version, last);
+    }
+    Ok(())
+}
+
+/// Returns the changes of a relation, or none if it is gone or has failed since the last call.
+fn poll(engine: &mut Engine, view: &str, subscription: &mut Option<u64>) -> Option<Vec<Delta>> {
+    if subscription.is_none() && engine.view(view).is_some() {
+        *subscription = engine.subscribe(&Read::new(view)).ok();
+    }
+    let Some(number) = *subscription else { return Some(Vec::new()) };
+    let polled = engine.poll(number, None).ok();
+    if polled.is_none() {
+        engine.unsubscribe(number);
+        *subscription = None;
+    }
+    // A row of the wrong width must not pass for one of another relation.
+    let width = if view == EVERYONE { 1 } else { 2 };
+    let fit = |row: Option<Row>| row.filter(|row| row.len() == width);
+    let fitting = |it: Delta| Delta { key: it.key, before: fit(it.before), after: fit(it.after) };
+    polled.map(|batch| batch.deltas.into_iter().map(fitting).collect())
+}
+
+fn count(index: &mut Index, deltas: &[Delta], count: fn(&mut Index, &str, &str, bool)) {
+    for Delta { before, after, .. } in deltas {
+        for (row, is_added) in [(before, false), (after, true)] {
+            if let Some((one, group)) = row.as_deref().and_then(pair_of) {
+                count(index, &one, &group, is_added);
+            }
+        }
+    }
+}

@@ -1,0 +1,264 @@
+//! The work of the thread between its tasks: second engines, snapshots and new definitions.
+
+use std::time::Instant;
+
+use everview_core::{DefineError, DefineProblem, Position};
+
+use super::{Folding, IDLE_TIME, give_back_memory};
+use crate::platform::logging;
+use crate::views::far_past::KEEP_TIME;
+use crate::views::replay_engine::{Purpose, STEP_EVENTS, SecondEngine};
+use crate::views::{PastError, snapshot};
+
+impl Folding {
+    /// Drops what is no longer needed, and begins the chore that is due.
+    pub(super) fn plan(&mut self) {
+        let is_recent = |time: &Instant| time.elapsed() < KEEP_TIME;
+        self.whole_failed = self.whole_failed.filter(is_recent);
+        self.run_waiting();
+        self.drop_outdated_erasure();
+        self.ranges.drop_unused();
+        if self.whole_needed.take_if(|time| !is_recent(time)).is_some()
+            | self.cursor.take_if(|(_, time)| !is_recent(time)).is_some()
+        {
+            self.current.folded.unchecked = u64::MAX;
+        }
+        let (engine, lacking) = (self.current.engine(), self.lacking());
+        let whole =
+            self.whole_needed.filter(|_| !engine.log().is_window()).map(|_| Position::START);
+        let is_outdated = |it: &mut SecondEngine| {
+            let serves = matches!((it.purpose, lacking), (Purpose::Whole(after), Some(wanted)) if after <= wanted);
+            !serves || it.definitions != *engine.definitions()
+        };
+        let has_dropped = self.whole.take_if(is_outdated).is_some()
+            | self.build.take_if(|it| Some(&it.definitions) != engine.awaited()).is_some()
+            | self.past.release_if_old();
+        self.current.kept_after = whole.or(self.cursor.map(|(position, _)| position));
+        if has_dropped {
+            give_back_memory();
+        }
+        self.limit_patterns();
+        if self.goes_on() {
+            self.current.tend(&self.archive);
+            if self.last_events.take_if(|time| IDLE_TIME <= time.elapsed()).is_some() {
+                self.current.save_in_pause(&self.archive);
+                give_back_memory();
+            }
+        }
+    }
+
+    /// Leaves to the patterns of slices only the memory that no view needs.
+    pub(super) fn limit_patterns(&mut self) {
+        if self.relations.has_patterns() {
+            let before = self.relations.pattern_bytes();
+            self.relations.limit_patterns(self.room(0));
+            if self.relations.pattern_bytes() + self.archive.budget.garbage() < before {
+                give_back_memory();
+            }
+        }
+    }
+
+    /// Returns the position after which events are wanted, if the engine has forgotten some of them.
+    fn lacking(&self) -> Option<Position> {
+        let (engine, may_try) = (self.current.engine(), self.whole_failed.is_none());
+        let wants_all = !self.waiting.is_empty();
+        let cursor = self.cursor.filter(|_| may_try).map(|(position, _)| position);
+        wants_all.then_some(Position::START).or(cursor).filter(|it| *it < engine.log().base())
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        self.current.has_chore()
+            || self.has_erasure_work()
+            || self.relations.is_loading()
+            || self.past.has_work()
+            || self.dry_runs.has_work()
+            || self.lacking().is_some()
+            || self.current.engine().building().is_some()
+    }
+
+    /// Takes a step of each work that there is.
+    pub(super) fn work(&mut self) {
+        if self.has_work() && self.past.has_engine() && !self.past.has_work() && self.is_crowded() {
+            self.past.clear().for_each(drop);
+            give_back_memory();
+        }
+        if self.current.has_chore() {
+            self.work_on_chore();
+        }
+        if self.has_erasure_work() {
+            self.work_on_erasure();
+        }
+        if self.relations.is_loading() {
+            self.relations.load_patterns(self.current.engine().log(), &mut self.archive);
+        }
+        if self.past.has_work() {
+            let bytes = self.room_for_reads(self.past.bytes());
+            self.past.work(&mut self.current.folded.engine, bytes, &mut self.archive);
+            if !self.past.has_work() {
+                give_back_memory();
+            }
+        }
+        // A dry run gets the memory that all other work leaves.
+        let bytes = if self.dry_runs.has_work() { self.room_for_reads(0) } else { 0 };
+        if self.dry_runs.work(self.current.engine(), bytes, &mut self.archive) {
+            give_back_memory();
+        }
+        if let Some(position) = self.lacking() {
+            self.work_on_whole(position);
+        }
+        if self.current.engine().building().is_some() {
+            if self.current.engine().awaited().is_some() {
+                self.work_on_build();
+            } else {
+                self.current.folded.engine.build_step(STEP_EVENTS);
+            }
+            if self.current.engine().building().is_none() {
+                self.end_build();
+            }
+        }
+    }
+
+    /// Returns the bytes of the engine that answers, and of those that are to replace it.
+    fn bytes(&self) -> u64 {
+        let others = [&self.build, &self.whole].into_iter().flatten().map(SecondEngine::bytes);
+        let erased = self.erased_views().map_or(0, |it| it.windowed.bytes());
+        self.current.bytes() + erased + others.sum::<u64>()
+    }
+
+    fn is_crowded(&self) -> bool {
+        self.room_for_reads(0) < self.archive.budget.bytes / 8
+    }
+
+    /// Returns the bytes that a second engine may take, which has so many now. The memory that readers
+    /// hold does not count, so no reader can make new views fail: readers give way instead.
+    pub(super) fn room(&self, own: u64) -> u64 {
+        self.archive.budget.beside(self.bytes() - own)
+    }
+
+    /// Returns the same for an engine that only serves a read of the past or a dry run.
+    fn room_for_reads(&self, own: u64) -> u64 {
+        let of_readers = self.past.bytes() + self.relations.pattern_bytes();
+        self.archive.budget.beside(self.bytes() + of_readers - own)
+    }
+
+    pub(super) fn work_on_chore(&mut self) {
+        self.current.work(&mut self.archive);
+        if let Some(retired) = self.current.retired.take() {
+            if self.room_for_reads(0) < retired.views_bytes() {
+                drop(retired);
+            } else {
+                self.past.keep(retired);
+            }
+            give_back_memory();
+        }
+    }
+
+    /// Runs the tasks that need all events, if the engine has them.
+    pub(super) fn run_waiting(&mut self) {
+        if self.waiting.is_empty() || self.current.engine().log().is_window() {
+            return;
+        }
+        self.update_slices();
+        for task in std::mem::take(&mut self.waiting) {
+            task(Ok(&mut self.current.folded.engine));
+        }
+        self.whole_needed = Some(Instant::now());
+        // A task may have added a view that is written in Rust.
+        self.current.cancel_renewal();
+        self.note_definitions();
+        for question in self.past.clear() {
+            self.past.ask(question, &mut self.current.folded.engine, &mut self.archive);
+        }
+    }
+
+    /// Takes a step with an engine that is to replace the current one. Returns it, and true if it is at the head.
+    fn advance(
+        &mut self,
+        second: Option<SecondEngine>,
+        purpose: Purpose,
+    ) -> Result<(SecondEngine, bool), String> {
+        let (engine, bytes) = (self.current.engine(), self.room(0));
+        let awaited = engine.awaited().filter(|_| purpose == Purpose::Build);
+        let views = (engine, awaited.unwrap_or(engine.definitions()));
+        let first = if let Purpose::Whole(position) = purpose { position } else { Position::START };
+        let begin = || SecondEngine::new(views, purpose, (first, bytes), &self.archive);
+        let mut second = second.map_or_else(begin, Ok)?;
+        second.limit(bytes);
+        let has_arrived = second.step(engine, engine.head(), &mut self.archive)?;
+        Ok((second, has_arrived))
+    }
+
+    fn work_on_whole(&mut self, position: Position) {
+        let whole = self.whole.take();
+        match self.advance(whole, Purpose::Whole(position)) {
+            Ok((whole, false)) => self.whole = Some(whole),
+            Ok((whole, true)) => {
+                self.go_on_as(whole);
+                self.current.kept_after = Some(position);
+                self.run_waiting();
+            }
+            Err(problem) => {
+                logging::error!("the past cannot be folded: {problem}");
+                self.whole_failed = Some(Instant::now());
+                for task in self.waiting.drain(..) {
+                    task(Err(PastError::Unreachable(problem.clone())));
+                }
+            }
+        }
+    }
+
+    fn work_on_build(&mut self) {
+        let build = self.build.take();
+        let advanced = self.advance(build, Purpose::Build);
+        let engine = &mut self.current.folded.engine;
+        let (mut build, has_arrived) = match advanced {
+            Ok(advanced) => advanced,
+            Err(problem) => {
+                logging::error!("the new views cannot be built: {problem}");
+                let problem = DefineProblem::HistoryMissing { base: engine.log().base() };
+                let error = DefineError { view: String::new(), place: "log".into(), problem };
+                return engine.note_awaited(Err(error));
+            }
+        };
+        // As in one engine, a view fails alone if there is nothing to keep.
+        let may_fail =
+            engine.views().next().is_none() || build.definitions == *engine.definitions();
+        match build.engine().and_then(|it| it.failed_definition()).filter(|_| !may_fail) {
+            Some(error) => engine.note_awaited(Err(error)),
+            None if has_arrived => {
+                engine.cancel_define();
+                self.label = snapshot::label(engine, &build.definitions);
+                self.go_on_as(build);
+            }
+            None => {
+                engine.note_awaited(Ok(build.range().1.get()));
+                self.build = Some(build);
+            }
+        }
+    }
+
+    fn go_on_as(&mut self, second: SecondEngine) {
+        if let Some(next) = second.into_windowed() {
+            self.current.hand_over(next);
+        }
+        give_back_memory();
+        self.relations.look_again();
+        // There may be new notices now.
+        self.state.send_modify(|_| {});
+    }
+
+    /// Removes the snapshots of the definitions that were replaced or refused.
+    fn end_build(&mut self) {
+        self.note_definitions();
+        self.archive.snapshots.retain(&[&self.label], self.current.engine().head());
+        self.current.note_other_views();
+        give_back_memory();
+    }
+
+    fn note_definitions(&mut self) {
+        let label = snapshot::label(self.current.engine(), self.current.engine().definitions());
+        if std::mem::replace(&mut self.label, label) != self.label {
+            self.current.lose_snapshots();
+        }
+    }
+}

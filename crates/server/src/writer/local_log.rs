@@ -1,0 +1,172 @@
+//! Writes to a log that the node has to itself.
+
+use std::collections::VecDeque;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use everview_core::Position;
+
+use super::commit_batch::{Group, GroupParts};
+use super::trial::OWN_TRIAL_TIME;
+use super::{ClusterJob, Erase, Erased, Job, Request, WriteError, WriterThread};
+use crate::feed::Publisher;
+use crate::log::EventLog;
+
+/// How often a log that refused events is tried again while no request comes.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+pub(super) struct OwnLog {
+    pub(super) log: Box<dyn EventLog>,
+    pub(super) publisher: Publisher,
+}
+
+impl AsMut<dyn EventLog> for OwnLog {
+    fn as_mut(&mut self) -> &mut (dyn EventLog + 'static) {
+        &mut *self.log
+    }
+}
+
+impl WriterThread<OwnLog> {
+    pub(super) fn run(mut self, jobs: &Receiver<Request>) {
+        let mut queue = VecDeque::new();
+        while let Some(first) = queue.pop_front().or_else(|| self.next(jobs)) {
+            let mut group = self.new_group();
+            queue.push_front(first);
+            while !group.is_full() && !self.rules.is_group_over() {
+                if queue.is_empty() {
+                    queue.extend(jobs.try_iter());
+                    self.sort_for_trial(queue.make_contiguous(), |(_, job, _)| job);
+                }
+                let Some(job) = queue.pop_front() else { break };
+                self.take(job, &mut group);
+            }
+            self.commit(group);
+        }
+    }
+
+    /// Waits for the next request. Returns None when the last `Writer` is dropped. If the log
+    /// refused events, this tries it again meanwhile, because clients may wait for `/readyz` before
+    /// they send more.
+    fn next(&mut self, jobs: &Receiver<Request>) -> Option<Request> {
+        loop {
+            if self.trouble.borrow().is_none() && !self.rules.has_trouble() {
+                return jobs.recv().ok();
+            }
+            match jobs.recv_timeout(RETRY_PAUSE) {
+                Ok(job) => return Some(job),
+                Err(RecvTimeoutError::Disconnected) => return None,
+                Err(RecvTimeoutError::Timeout) => {
+                    let trouble =
+                        self.log.as_mut().can_append().err().map(|error| error.to_string());
+                    self.trouble.send_replace(trouble);
+                    self.advance_rules();
+                }
+            }
+        }
+    }
+
+    fn take(&mut self, (trace, job, _): Request, group: &mut Group) {
+        if matches!(job, Job::Append(..) | Job::LimitedAppend(..) | Job::Command(..)) {
+            group.spans.begin("append", &trace);
+        }
+        if !group.shares_trial_with(&job) {
+            self.end_trial(group);
+        }
+        match job {
+            Job::Append(append, answer) => {
+                let result = self.append(group, append);
+                group.answer_later(result, answer);
+            }
+            Job::LimitedAppend(append, answer) => {
+                let result = self.take_limited(group, &append, group.requests());
+                group.answer_later(result, answer);
+            }
+            Job::Command(command, answer) => {
+                let result = loop {
+                    match self.take_command(group, &command, group.requests()) {
+                        Some(result) => break result,
+                        None => self.begin_anew(group),
+                    }
+                };
+                group.answer_later(result, answer);
+            }
+            Job::Memos(memos, answer) => {
+                let result = self.add_memos(group, &memos);
+                group.answer_later(result, answer);
+            }
+            Job::Source(batch, answer) => {
+                self.begin_anew(group);
+                let result = self.add_batch(group, batch);
+                group.answer_later(result, answer);
+                self.begin_anew(group);
+            }
+            Job::Erase(erase, answer) => {
+                // The group may have events of the stream, which need its key to be written.
+                self.begin_anew(group);
+                // The client may have hung up.
+                let _ = answer.send(self.erase(&erase));
+            }
+            Job::Cluster(ClusterJob::Define(text) | ClusterJob::Replace { text, .. }, answer) => {
+                self.define(&text);
+                drop(answer.send(Ok(())));
+            }
+            // A node on its own leads, has every event, and has nobody to tell.
+            Job::Cluster(_, answer) => drop(answer.send(Ok(()))),
+            Job::Aside(task) => self.run_aside(task),
+        }
+    }
+
+    fn erase(&mut self, erase: &Erase) -> Result<Erased, WriteError> {
+        if let Err(objection) = self.check_erasure(erase) {
+            return Ok(Err(objection));
+        }
+        let OwnLog { log, publisher } = &mut self.log;
+        let lineage = log.history().lineage();
+        let streams: Vec<_> = erase.plan.slots.keys().cloned().collect();
+        let erased =
+            log.erase_all(&streams).map(|all| all.into_iter().flatten().collect::<Vec<_>>());
+        // An erasure may count although its last step has failed.
+        if erased.is_ok() || lineage != log.history().lineage() {
+            publisher.rewritten(&mut **log, erased.iter().flatten().map(|it| it.stream.clone()));
+            self.rules.forget(&self.bus);
+        }
+        Ok(Ok(erased?))
+    }
+
+    /// Writes a group, and puts an empty one in its place.
+    fn begin_anew(&mut self, group: &mut Group) {
+        self.commit(std::mem::replace(group, Group::new(Position::START)));
+        *group = self.new_group();
+    }
+
+    fn end_trial(&mut self, group: &mut Group) {
+        for (request, error) in self.try_writes(group, OWN_TRIAL_TIME) {
+            group.refuse(request, error);
+        }
+    }
+
+    fn commit(&mut self, mut group: Group) {
+        self.end_trial(&mut group);
+        if let Err(error) = self.stamp(&mut group) {
+            return group.into_parts().replies.answer(&Err(error.into()));
+        }
+        let (events, answers) = group.content();
+        if events.is_empty() && answers.is_empty() {
+            group.spans.end();
+            return group.into_parts().replies.answer(&Ok(()));
+        }
+        let start = Instant::now();
+        let written = self.log.as_mut().append(events, answers);
+        let (took, GroupParts { events, replies, spans }) = (start.elapsed(), group.into_parts());
+        spans.end();
+        if let Err(error) = written {
+            self.trouble.send_replace(Some(error.to_string()));
+            return replies.answer(&Err(error.into()));
+        }
+        self.rules.note_written(events.len());
+        self.metrics.committed(events.len(), took);
+        self.trouble.send_if_modified(|trouble| trouble.take().is_some());
+        self.log.publisher.appended(&mut *self.log.log, events, spans);
+        replies.answer(&Ok(()));
+    }
+}

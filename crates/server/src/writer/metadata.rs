@@ -1,0 +1,69 @@
+//! Reads and adds [memos](crate::log::metadata) on the thread of the writer.
+
+use super::commit_batch::Group;
+use super::{Job, WriteError, Writer, WriterThread};
+use crate::log::metadata::{MemoReader, NumberedMemos, memo_key};
+use crate::log::{EventLog, LogError};
+
+/// Returns the text of a memo.
+pub(super) fn read(log: &mut dyn EventLog, name: &str) -> Result<Option<String>, LogError> {
+    log.answer(&memo_key(name))
+}
+
+impl Writer {
+    /// Stores memos, as names and texts. Returns false, and stores none, if a name is taken.
+    pub(crate) async fn add_memos(&self, memos: Vec<(String, String)>) -> Result<bool, WriteError> {
+        self.send(|answer| Job::Memos(memos, answer)).await
+    }
+
+    /// Returns the texts of memos, as far as this node has the log.
+    pub(crate) async fn memos(
+        &self,
+        names: Vec<String>,
+    ) -> Result<Vec<Option<String>>, WriteError> {
+        self.with_memos(move |memo| names.iter().map(|name| memo(name)).collect()).await
+    }
+
+    /// Returns the number and the text of the last of some memos. It is looked for each time, since
+    /// a store may lose its end.
+    pub(crate) async fn last_memo(
+        &self,
+        memos: NumberedMemos,
+    ) -> Result<Option<(u64, String)>, WriteError> {
+        self.with_memos(move |memo| memos.last(memo)).await
+    }
+
+    /// Returns true if a command with this idempotency key has been decided.
+    pub(crate) async fn has_answer(&self, key: String) -> Result<bool, WriteError> {
+        Ok(self.aside(move |_, log| log.answer(&key)).await??.is_some())
+    }
+
+    /// Runs a closure that reads memos by their names. The log does not change meanwhile.
+    pub(crate) async fn with_memos<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut MemoReader<'_>) -> Result<T, LogError> + Send + 'static,
+    ) -> Result<T, WriteError> {
+        Ok(self.aside(|_, log| task(&mut |name| read(log, name))).await??)
+    }
+}
+
+impl<L: AsMut<dyn EventLog>> WriterThread<L> {
+    /// Adds memos to a group, unless a name is taken.
+    pub(super) fn add_memos(
+        &mut self,
+        group: &mut Group,
+        memos: &[(String, String)],
+    ) -> Result<bool, WriteError> {
+        for (name, _) in memos {
+            if group.remembered(&memo_key(name)).is_some()
+                || read(self.log.as_mut(), name)?.is_some()
+            {
+                return Ok(false);
+            }
+        }
+        for (name, text) in memos {
+            group.remember(memo_key(name), text.clone());
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,323 @@
+//! Writes to a shared log: decides requests on the node's copy, and again if the log has moved on.
+//!
+//! A group is appended even if all of its requests were refused. That proves that they were decided
+//! on the latest events.
+
+use std::collections::VecDeque;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{Receiver, TryRecvError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use everview_core::command::Outcome;
+use everview_protocol::wire::MemberRole;
+use opentelemetry::Context;
+
+use super::commit_batch::Group;
+use super::trial::SHARED_TRIAL_TIME;
+use super::{Appended, Erased, Job, Request, SourceReceipt, WriteError, WriterThread, metadata};
+use crate::cluster::{Change, Replica};
+use crate::log::{Erasure, EventLog as _, LogError, OWN_SOURCE, erased_name};
+use crate::platform::traces::Spans;
+
+/// How long a request waits for the store or for a leader. An election of `JetStream` fits in.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The longest pause of the thread.
+const TICK: Duration = Duration::from_millis(25);
+
+/// A job that only a node in a cluster has.
+#[derive(Debug)]
+pub(crate) enum ClusterJob {
+    /// Copy every entry that the store has now.
+    CatchUp,
+    /// Make the node with this name the leader.
+    Lead(String),
+    /// If this node leads, make a standby the leader.
+    HandOver,
+    /// Give all nodes these definitions.
+    Define(String),
+    /// Do the same if the log still has these definitions, and lacks the memo of the next version.
+    /// Otherwise the answer is [`WriteError::Precondition`].
+    Replace { text: String, replaced: Option<String>, next_memo: String },
+}
+
+/// A job that is not answered yet.
+struct Pending {
+    job: Job,
+    trace: Context,
+    deadline: Instant,
+}
+
+/// The result of a job.
+enum Done {
+    Append(Appended),
+    Command(Outcome),
+    Memos(bool),
+    Source(SourceReceipt),
+    Erase(Erased),
+    Cluster,
+}
+
+/// The results of the first jobs. There are none if another node was faster.
+type Attempt = Result<Vec<Result<Done, WriteError>>, LogError>;
+
+impl WriterThread<Replica> {
+    pub(super) fn run(mut self, jobs: &Receiver<Request>) {
+        self.log.cluster.writer.get_or_init(thread::current);
+        self.log.trouble.reason = self.trouble.clone();
+        let mut queue = VecDeque::new();
+        let mut new = Vec::new();
+        while !self.log.cluster.has_left.load(Ordering::Relaxed) {
+            match jobs.try_recv() {
+                Ok((_, Job::Aside(task), _)) => self.run_aside(task),
+                Ok((trace, job, sent)) => {
+                    new.push(Pending { job, trace, deadline: sent + PATIENCE });
+                }
+                Err(TryRecvError::Disconnected) => return,
+                Err(TryRecvError::Empty) => {
+                    self.sort_for_trial(&mut new, |pending| &pending.job);
+                    queue.extend(new.drain(..));
+                    match self.step(&mut queue).inspect(|_| self.log.trouble.pass()) {
+                        Ok(true) => {}
+                        Ok(false) => thread::park_timeout(TICK),
+                        Err(error) => {
+                            self.log.trouble.fail(&error);
+                            refuse(&mut queue, error);
+                            thread::sleep(2 * TICK);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Keeps up with the log, and tries the first jobs. Returns false if there was nothing to try.
+    fn step(&mut self, queue: &mut VecDeque<Pending>) -> Result<bool, LogError> {
+        self.log.keep_up()?;
+        self.log.erase_again()?;
+        let is_destroying = self.log.destroy_secrets()?;
+        self.follow_log();
+        if queue.is_empty() {
+            self.log.try_store();
+            return Ok(is_destroying);
+        }
+        let reads = |pending: &Pending| matches!(pending.job, Job::Cluster(ClusterJob::CatchUp, _));
+        // A standby may have been made the leader a moment ago.
+        if queue.iter().any(reads) || !self.takes_writes() {
+            self.log.catch_up()?;
+            answer(queue, reads, || Ok(Done::Cluster));
+        }
+        let takes_writes = self.takes_writes();
+        let is_for_other = |pending: &Pending| !takes_writes && pending.job.needs_leader();
+        if !takes_writes && let Some(address) = self.other_writer() {
+            answer(queue, is_for_other, || Err(WriteError::Elsewhere(address.clone())));
+        }
+        refuse(queue, LogError::Unavailable(format!("no node took the write within {PATIENCE:?}")));
+        queue.make_contiguous().sort_by_key(is_for_other);
+        let count = queue.partition_point(|pending| !is_for_other(pending));
+        if count == 0 || !self.log.take_turn()? || self.takes_writes() != takes_writes {
+            return Ok(0 < count);
+        }
+        let results = self.attempt(&queue.make_contiguous()[..count])?;
+        for (pending, result) in queue.drain(..results.len()).zip(results) {
+            pending.job.answer(result);
+        }
+        Ok(true)
+    }
+
+    /// Takes the latest definitions of the log, and drops the states of an earlier lineage.
+    fn follow_log(&mut self) {
+        if self.log.definitions.has_changed().unwrap_or_default() {
+            let text = self.log.definitions.borrow_and_update().clone();
+            // Until the log has definitions, those of the start hold.
+            if let Some(text) = text {
+                self.define(&text);
+            }
+        }
+        self.advance_rules();
+        self.rules.begin_group(self.log.copy.history().lineage(), self.log.copy.head(), &self.bus);
+    }
+
+    fn takes_writes(&self) -> bool {
+        matches!(self.log.cluster.members().role(), MemberRole::Leader | MemberRole::Active)
+    }
+
+    fn other_writer(&self) -> Option<String> {
+        self.log.cluster.members().writer(Instant::now())
+    }
+
+    fn attempt(&mut self, jobs: &[Pending]) -> Attempt {
+        let (change, done) = match &jobs[0].job {
+            Job::Erase(erase, _) => {
+                self.log.catch_up()?;
+                if let Err(objection) = self.check_erasure(erase) {
+                    return Ok(vec![Ok(Done::Erase(Err(objection)))]);
+                }
+                let erased = erase.plan.slots.iter().map(|(stream, slot)| {
+                    Ok(Erasure {
+                        events: self.log.copy.version(stream)?,
+                        stream: erased_name(*slot),
+                    })
+                });
+                let erased = erased.collect::<Result<_, LogError>>()?;
+                (
+                    Change::erasure(erase.plan.slots.values().copied().collect()),
+                    Done::Erase(Ok(erased)),
+                )
+            }
+            Job::Cluster(ClusterJob::Define(text), _) => {
+                (Change::Definitions(text.clone()), Done::Cluster)
+            }
+            Job::Cluster(ClusterJob::Replace { text, replaced, next_memo }, _) => {
+                let has_changed = *self.log.cluster.definitions.borrow() != *replaced;
+                if has_changed || metadata::read(&mut self.log.copy, next_memo)?.is_some() {
+                    let stream = next_memo.clone();
+                    return Ok(vec![Err(WriteError::Precondition { stream, found: 1 })]);
+                }
+                (Change::Definitions(text.clone()), Done::Cluster)
+            }
+            Job::Cluster(job, _) => return self.change_leader(job),
+            Job::Source(..) => return self.write_group(&jobs[..1]),
+            Job::Append(..)
+            | Job::LimitedAppend(..)
+            | Job::Command(..)
+            | Job::Memos(..)
+            | Job::Aside(_) => {
+                return self.write_group(jobs);
+            }
+        };
+        Ok(settle(self.log.append(change, Spans::default(), jobs[0].deadline), vec![Ok(done)]))
+    }
+
+    fn change_leader(&mut self, job: &ClusterJob) -> Attempt {
+        let members = self.log.cluster.members();
+        let standby = members.alive(Instant::now()).find(|node| node.role == MemberRole::Standby);
+        let leader = match (job, members.role(), standby) {
+            (ClusterJob::Lead(to), ..) if members.leader.as_ref() != Some(to) => to.clone(),
+            (ClusterJob::HandOver, MemberRole::Leader, Some(standby)) => standby.node.clone(),
+            _ => return Ok(vec![Ok(Done::Cluster)]),
+        };
+        drop(members);
+        // The next attempt sees whether it is done.
+        self.log.begin_term(Some(leader)).map(|_| Vec::new())
+    }
+
+    fn end_trial(&mut self, group: &mut Group, results: &mut [Result<Done, WriteError>]) {
+        for (request, error) in self.try_writes(group, SHARED_TRIAL_TIME) {
+            results[request] = Err(error);
+        }
+    }
+
+    fn write_group(&mut self, jobs: &[Pending]) -> Attempt {
+        // All nodes change their rules at the same entry.
+        self.follow_log();
+        let (mut group, mut results) = (self.new_group(), Vec::new());
+        for Pending { job, trace, .. } in jobs {
+            if !group.shares_trial_with(job) {
+                self.end_trial(&mut group, &mut results);
+            }
+            results.push(match job {
+                _ if group.is_full() || self.rules.is_group_over() => break,
+                Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
+                Job::LimitedAppend(append, _) => {
+                    self.take_limited(&mut group, append, results.len()).map(Done::Append)
+                }
+                Job::Command(command, _) => {
+                    match self.take_command(&mut group, command, results.len()) {
+                        Some(decided) => decided.map(Done::Command),
+                        None => break,
+                    }
+                }
+                Job::Memos(memos, _) => self.add_memos(&mut group, memos).map(Done::Memos),
+                Job::Source(batch, _) if jobs.len() == 1 => {
+                    self.add_batch(&mut group, batch.clone()).map(Done::Source)
+                }
+                _ => break,
+            });
+            group.spans.begin("append", trace);
+        }
+        self.end_trial(&mut group, &mut results);
+        self.stamp(&mut group)?;
+        let (start, events) = (Instant::now(), group.len());
+        let change = self.log.group(group.content())?;
+        let written = self.log.append(change, group.spans, jobs[0].deadline);
+        match written {
+            Err(LogError::TooLarge { .. } | LogError::Refused(_)) if 1 < results.len() => {
+                return self.write_group(&jobs[..results.len() / 2]);
+            }
+            Ok(true) => {
+                self.rules.note_written(events);
+                self.metrics.committed(events, start.elapsed());
+            }
+            Ok(false) => drop(self.metrics.retries.inc()),
+            Err(_) => {}
+        }
+        Ok(settle(written, results))
+    }
+}
+
+/// Returns the results that hold after an entry was sent.
+fn settle(
+    written: Result<bool, LogError>,
+    results: Vec<Result<Done, WriteError>>,
+) -> Vec<Result<Done, WriteError>> {
+    match written.map_err(WriteError::from) {
+        Ok(true) => results,
+        Ok(false) => Vec::new(),
+        Err(error) => results.iter().map(|_| Err(error.clone())).collect(),
+    }
+}
+
+/// Refuses the jobs that have waited long enough, or all if waiting does not help.
+fn refuse(queue: &mut VecDeque<Pending>, error: LogError) {
+    let (may_pass, now) = (matches!(error, LogError::Unavailable(_)), Instant::now());
+    let error = WriteError::from(error);
+    answer(queue, |pending| !may_pass || pending.deadline <= now, || Err(error.clone()));
+}
+
+fn answer(
+    queue: &mut VecDeque<Pending>,
+    is_meant: impl Fn(&Pending) -> bool,
+    result: impl Fn() -> Result<Done, WriteError>,
+) {
+    for pending in std::mem::take(queue) {
+        if is_meant(&pending) { pending.job.answer(result()) } else { queue.push_back(pending) }
+    }
+}
+
+impl Job {
+    /// Returns true for the writes of clients. Every node may write its audit and memos, erase
+    /// and define.
+    fn needs_leader(&self) -> bool {
+        match self {
+            Self::Append(append, _) => {
+                append.events.iter().any(|(event, _)| event.source != OWN_SOURCE)
+            }
+            Self::LimitedAppend(..) | Self::Command(..) | Self::Source(..) => true,
+            Self::Memos(..) | Self::Aside(_) | Self::Erase(..) | Self::Cluster(..) => false,
+        }
+    }
+
+    /// Sends the result. The client may have hung up.
+    fn answer(self, result: Result<Done, WriteError>) {
+        match (self, result) {
+            (Self::Append(_, to) | Self::LimitedAppend(_, to), Ok(Done::Append(done))) => {
+                drop(to.send(Ok(done)));
+            }
+            (Self::Command(_, to), Ok(Done::Command(done))) => drop(to.send(Ok(done))),
+            (Self::Memos(_, to), Ok(Done::Memos(done))) => drop(to.send(Ok(done))),
+            (Self::Source(_, to), Ok(Done::Source(done))) => drop(to.send(Ok(done))),
+            (Self::Erase(_, to), Ok(Done::Erase(done))) => drop(to.send(Ok(done))),
+            (Self::Append(_, to) | Self::LimitedAppend(_, to), Err(error)) => {
+                drop(to.send(Err(error)));
+            }
+            (Self::Command(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Memos(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Source(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Erase(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Cluster(_, to), result) => drop(to.send(result.map(drop))),
+            _ => unreachable!("each job gets the result of its own kind"),
+        }
+    }
+}
