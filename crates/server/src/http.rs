@@ -17,9 +17,9 @@ use axum::response::Response;
 use axum::routing::post;
 use axum::{Extension, Router};
 
-use crate::node::Node;
 use crate::platform::metrics::{Answered, Requests};
 use crate::platform::traces;
+use crate::services::Services;
 use crate::views::Stopped;
 pub(crate) use listener::Listener;
 pub(crate) use middleware::authorization::Guard;
@@ -32,11 +32,12 @@ pub(crate) use service::ServiceOwner;
 
 /// Returns the service that answers all requests, from the first check to the dashboard.
 pub(crate) fn router(
-    node: Arc<Node>,
+    services: Arc<Services>,
     allowed: Allowed,
     guard: Guard,
     forwarder: Forwarder,
 ) -> Router {
+    let node = Arc::clone(&services.node);
     let (routes, document) = routes::interface().split_for_parts();
     let scheme = if guard.is_encrypted { "https" } else { "http" };
     let forwarder = Arc::new(forwarder);
@@ -61,7 +62,7 @@ pub(crate) fn router(
         .layer(from_fn(gzip::pack))
         .layer(from_fn_with_state((Arc::new(allowed), node.cluster.clone()), cors::check))
         .layer(from_fn_with_state((Arc::clone(&node.metrics.requests), scheme), observe))
-        .with_state(node)
+        .with_state(routes::RouteState(services))
 }
 
 /// Traces a request, and counts it.

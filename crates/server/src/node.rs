@@ -8,6 +8,7 @@ mod definitions_versions;
 mod erasure;
 mod health;
 mod health_monitor;
+mod hooks;
 mod membership;
 mod memory_pool;
 mod paging;
@@ -15,7 +16,7 @@ mod setup;
 mod supervisor;
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -33,9 +34,6 @@ use crate::platform::metrics::Metrics;
 use crate::reads::SharedLists;
 use crate::reads::slice::replay::ReplayBudget;
 use crate::reads::slice::snapshot::SnapshotTurns;
-use crate::services::reactions::Reactions;
-use crate::services::sources::SourceWatch;
-use crate::services::status::Status;
 use crate::views::{Archive, LogStreams, MemoryBudget, Views};
 use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
 pub(crate) use audit::{Action, Audit, RefusedRequest};
@@ -48,6 +46,7 @@ pub(crate) use definitions_versions::{KEPT_BYTES, Publication};
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use health::NodeTrouble;
+pub(crate) use hooks::NodeHooks;
 pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
 use paging::ResponseMemory;
 pub(crate) use paging::{PAGE_BYTES, Pager, ResponseReservation};
@@ -74,9 +73,6 @@ pub(crate) struct Node {
     pub(crate) readers: Readers,
     pub(crate) response_memory: ResponseMemory,
     pub(crate) metrics: Metrics,
-    pub(crate) reactions: Reactions,
-    pub(crate) source: SourceWatch,
-    pub(crate) status: Status,
     pub(crate) supervisor: Supervisor,
     /// How far after the node's clock an event may be dated, if that is limited.
     max_ahead: Option<Duration>,
@@ -85,6 +81,9 @@ pub(crate) struct Node {
     pub(crate) memory: MemoryBudget,
     /// The keys of an encrypted log.
     pub(crate) keys: Option<Arc<LogKeys>>,
+    /// The head of the log before the writer ran.
+    pub(crate) head_at_start: Position,
+    hooks: OnceLock<Weak<dyn NodeHooks>>,
     erasures: ErasureQueue,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
@@ -115,11 +114,12 @@ struct LastHeartbeat {
 }
 
 impl Node {
-    /// Starts the threads of the node.
+    /// Starts the threads of the node. With `guards_tables`, only a source may write the events of tables.
     pub(crate) fn start<E: From<LogError> + Send + 'static>(
         folder: Option<PathBuf>,
         mut node_log: NodeLog,
         setup: NodeSetup<E>,
+        guards_tables: bool,
     ) -> Result<(Arc<Self>, Threads), E> {
         let cluster = node_log.cluster();
         let log: &mut dyn EventLog = match &mut node_log {
@@ -151,7 +151,6 @@ impl Node {
         let metrics = Metrics::default();
         let recent = Arc::default();
         let publisher = publisher(hold, Arc::clone(&feed), views.clone(), Arc::clone(&recent));
-        let source = SourceWatch::new(setup.source, definitions.text());
         let writing = WriterSetup {
             recent,
             metrics: metrics.clone(),
@@ -160,7 +159,7 @@ impl Node {
             definitions: definitions.text().into(),
             module: setup.module,
             hold: publisher.holds(),
-            guards_tables: source.owns_tables(),
+            guards_tables,
         };
         let (writer, writing) = Writer::start(node_log, writing, register_commands, publisher)?;
         let node = Self {
@@ -179,13 +178,12 @@ impl Node {
             readers,
             response_memory: ResponseMemory::new(budget),
             metrics,
-            reactions: Reactions::new(setup.reactions, definitions.text(), head),
-            source,
-            status: Status::default(),
             max_ahead: setup.max_ahead,
             folder,
             memory: budget,
             keys,
+            head_at_start: head,
+            hooks: OnceLock::new(),
             erasures: ErasureQueue::default(),
             definitions: definitions.into(),
             heartbeat: Mutex::default(),

@@ -31,13 +31,13 @@ use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, NodeSetup};
 use crate::platform::tls::{Acceptor, Certificate, CertificateError};
 use crate::platform::{logging, os};
-use crate::services::example;
 use crate::services::example::ExamplePast;
 use crate::services::reactions::{
     ReactionCall, ReactionError, ReactionFunctions, ReactionSettings,
 };
 use crate::services::region::{self, Exchange, Region};
 use crate::services::sources::Source;
+use crate::services::{ServiceSettings, example};
 use crate::writer::NodeLog;
 use app_file::AppFile;
 #[cfg(not(feature = "demo"))]
@@ -445,13 +445,12 @@ impl Server {
             keys,
             region: self.region.as_ref().map(|region| region.number),
             max_ahead: self.max_ahead,
-            reactions,
-            source,
             memory: self.memory,
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
         let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;
-        let everview = Everview::start(Some(self.folder.clone()), log, setup)?;
+        let settings = ServiceSettings { reactions, source };
+        let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
         app.iter().try_for_each(|app| app.check(everview.node()))?;
         let running = entrance.open(everview)?;
         let node = Arc::clone(running.everview().node());

@@ -22,13 +22,31 @@ pub(super) mod views;
 
 use std::sync::Arc;
 
+use axum::extract::FromRef;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::node::Node;
+use crate::services::Services;
+
+/// The state of the router. A handler extracts the services, or only their node.
+#[derive(Clone)]
+pub(super) struct RouteState(pub(super) Arc<Services>);
+
+impl FromRef<RouteState> for Arc<Services> {
+    fn from_ref(state: &RouteState) -> Self {
+        Self::clone(&state.0)
+    }
+}
+
+impl FromRef<RouteState> for Arc<Node> {
+    fn from_ref(state: &RouteState) -> Self {
+        Self::clone(&state.0.node)
+    }
+}
 
 /// Returns all routes. Their handlers also describe them for the `OpenAPI` document.
-pub(super) fn interface() -> OpenApiRouter<Arc<Node>> {
+pub(super) fn interface() -> OpenApiRouter<RouteState> {
     OpenApiRouter::with_openapi(openapi::begin())
         .routes(routes!(events::follow, events::append))
         .routes(routes!(events::follow_stream, events::append_to))

@@ -243,11 +243,11 @@ impl Node {
             check_for_regions(&parsed)?;
         }
         let tables = sources::parse(text)?;
-        #[cfg(not(feature = "demo"))]
-        crate::services::sources::postgres::check_draft(self, tables).await?;
+        let hooks = self.hooks()?;
+        hooks.check_source_tables(tables).await?;
         check_keeps_hidden(current, text)?;
         self.check_module(current, text).await?;
-        Ok(self.check_reactions(text).await??)
+        hooks.check_definitions(text).await
     }
 
     /// Begins to build the views of other definitions, while the old views answer.
@@ -305,15 +305,16 @@ impl Node {
             }
             states.wait_for(|state| state.building.is_none()).await.map_err(|_| Stopped)?;
         };
+        let hooks = self.hooks()?;
         let shared = async {
-            self.begin_reactions(&text).await?;
+            hooks.before_publish(&text).await?;
             self.put_to_use(&current, &text, &publication).await
         };
         let version = match shared.await {
             Ok(version) => version,
             Err(error) => {
                 self.build(&current.text).await?;
-                self.declare_reactions(&current.text).await;
+                hooks.definitions_published(&current.text).await;
                 return Err(error);
             }
         };
@@ -333,8 +334,7 @@ impl Node {
         );
         self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         stored?;
-        self.declare_reactions(&text).await;
-        self.source.define(&text);
+        hooks.definitions_published(&text).await;
         *current = DefinitionsText::new(text, false);
         current.version = Some(version);
         Ok(Some(version))
@@ -345,7 +345,7 @@ impl Node {
         if self.region.is_some() {
             check_for_regions(&parsed)?;
         }
-        self.let_reactions_catch_up().await;
+        self.hooks()?.before_build().await;
         let building = self.views.run_on_latest(move |engine| {
             engine.begin_define_or_await(&parsed).map(|()| engine.building())
         });
@@ -403,16 +403,15 @@ impl Node {
             current.is_chosen = true;
             return;
         }
-        match self.build(&text).await {
-            Ok(_) => {
+        match self.build(&text).await.and_then(|_| Ok(self.hooks()?)) {
+            Ok(hooks) => {
                 if self.cluster.is_none() {
                     // It fails only if the node is stopping.
                     let _ = self.writer.in_cluster(ClusterJob::Define(text.clone())).await;
                 }
-                self.declare_reactions(&text).await;
+                hooks.definitions_published(&text).await;
                 let digest = blake3::hash(text.as_bytes()).to_hex();
                 logging::info!(digest = &digest[..16], "the node takes the stored definitions");
-                self.source.define(&text);
                 *current = DefinitionsText::new(text, false);
             }
             Err(error) => logging::error!(

@@ -206,7 +206,7 @@ impl Node {
                 continue;
             }
             let mut preparation = self.writer.prepare_erasure(&plan).await?;
-            self.note_work_before_erasure().await?;
+            self.hooks().map_err(|_| WriteError::Stopped)?.before_erasure().await?;
             let mut timeout = FIRST_TIMEOUT;
             loop {
                 let is_ready = tokio::select! {

@@ -9,8 +9,6 @@ use everview_core::command::CommandBus;
 use super::DefinitionsText;
 use crate::log::LogKeys;
 use crate::rules::AppModule;
-use crate::services::reactions::ReactionSettings;
-use crate::services::sources::Source;
 
 /// The deciders of commands and the views in Rust that a program adds to a node.
 pub(crate) struct NodeSetup<E> {
@@ -25,7 +23,5 @@ pub(crate) struct NodeSetup<E> {
     pub(crate) is_audited: bool,
     pub(crate) region: Option<u8>,
     pub(crate) max_ahead: Option<Duration>,
-    pub(crate) reactions: ReactionSettings,
-    pub(crate) source: Option<Source>,
     pub(crate) memory: Option<u64>,
 }

@@ -23,7 +23,7 @@ use crate::log::{EventLog, LogError, MemoryLog};
 use crate::node::{DefinitionsText, Node, NodeSetup, Publication, Threads};
 use crate::reads;
 use crate::server::{Running, ServeError, Server, new_engine, open_log, outside_runtime};
-use crate::services::reactions::ReactionSettings;
+use crate::services::{ServiceSettings, Services};
 use crate::views::{PastEngine, PointInTime};
 use crate::writer::{Append, NodeLog, WriteError, add_deciders, as_line};
 pub use error::{Error, Result};
@@ -37,7 +37,7 @@ pub use view::NamedView;
 #[derive(Clone)]
 pub struct Everview {
     /// The node comes first: its threads end only after it is dropped.
-    shared: Arc<(Arc<Node>, Threads)>,
+    shared: Arc<(Arc<Services>, Threads)>,
     /// The position at which views are read; none for the latest.
     playhead: Option<Position>,
 }
@@ -96,22 +96,28 @@ impl Everview {
             is_audited: false,
             region: None,
             max_ahead: None,
-            reactions: ReactionSettings::default(),
-            source: None,
             memory: None,
         };
-        Ok(Self::start(folder, NodeLog::Own(log), setup)?)
+        Ok(Self::start(folder, NodeLog::Own(log), setup, ServiceSettings::default())?)
     }
 
     pub(crate) fn start(
         folder: Option<PathBuf>,
         log: NodeLog,
         setup: NodeSetup<ServeError>,
+        settings: ServiceSettings,
     ) -> Result<Self, ServeError> {
-        Ok(Self { shared: Arc::new(Node::start(folder, log, setup)?), playhead: None })
+        Ok(Self {
+            shared: Arc::new(Services::start(folder, log, setup, settings)?),
+            playhead: None,
+        })
     }
 
     pub(crate) fn node(&self) -> &Arc<Node> {
+        &self.services().node
+    }
+
+    pub(crate) fn services(&self) -> &Arc<Services> {
         &self.shared.0
     }
 

@@ -20,6 +20,7 @@ use crate::platform::file_watch::CHECK_PAUSE;
 use crate::platform::logging;
 use crate::platform::os::stop_signal;
 use crate::platform::tls::{Acceptor, Certificate};
+use crate::services::Services;
 use crate::services::reactions::{ReactionFunctions, Working};
 use crate::writer::ClusterJob;
 
@@ -109,7 +110,8 @@ impl Entrance {
         let socket = self.socket.take().map_or_else(|| self.listen(None), Ok)?;
         let Self { allowed, access, tls, forwarder, service_scope, functions, .. } = self;
         let Socket { address, ready, stop, serving, runtime } = socket;
-        let node = everview.node();
+        let services = everview.services();
+        let node = &services.node;
         let supervisor = &node.supervisor;
         node.set_stopping(false);
         if let Some(cluster) = &node.cluster {
@@ -138,13 +140,13 @@ impl Entrance {
         if node.is_in_touch() {
             drop(runtime.block_on(recording));
         }
-        spawn_regular_tasks(&runtime, node);
+        spawn_regular_tasks(&runtime, services);
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());
         let reloading = read_again((access, tls), Arc::clone(node), reloaded);
         runtime.spawn(supervisor.watch("access file", reloading));
-        let working = Working::start(&runtime, Arc::clone(node));
-        let routes = http::router(Arc::clone(node), allowed.clone(), guard, forwarder);
+        let working = Working::start(&runtime, Arc::clone(services));
+        let routes = http::router(Arc::clone(services), allowed.clone(), guard, forwarder);
         let mounted = ServiceOwner::new(routes.clone(), allowed, runtime.clone());
         ready(routes);
         // The listener is older than the node and its supervisor.
@@ -169,7 +171,8 @@ impl Entrance {
     }
 }
 
-fn spawn_regular_tasks(runtime: &NodeRuntime, node: &Arc<Node>) {
+fn spawn_regular_tasks(runtime: &NodeRuntime, services: &Arc<Services>) {
+    let node = &services.node;
     let supervisor = &node.supervisor;
     runtime.spawn(supervisor.watch("vitals", Arc::clone(node).watch_vitals()));
     let beating = Arc::clone(node);
@@ -179,10 +182,10 @@ fn spawn_regular_tasks(runtime: &NodeRuntime, node: &Arc<Node>) {
             tokio::time::sleep(Duration::from_millis(500)).await;
         }
     }));
-    runtime.spawn(supervisor.watch("status", Arc::clone(node).observe()));
+    runtime.spawn(supervisor.watch("status", Arc::clone(services).observe()));
     #[cfg(not(feature = "demo"))]
     runtime.spawn(
-        supervisor.watch("source", crate::services::sources::postgres::run(Arc::clone(node))),
+        supervisor.watch("source", crate::services::sources::postgres::run(Arc::clone(services))),
     );
     let views = node.views.clone();
     let rules = node.writer.rules.clone();
@@ -328,7 +331,7 @@ impl Running {
         let node = self.everview.node();
         let stopping = async {
             self.working.stop().await;
-            node.record_shutdown().await;
+            self.everview.services().record_shutdown().await;
             // If this fails, a standby takes over when the lease has expired.
             if node.is_in_touch() {
                 let _ = node.writer.in_cluster(ClusterJob::HandOver).await;

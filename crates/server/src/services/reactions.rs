@@ -36,7 +36,7 @@ use everview_protocol::definitions::reactions::{self, Reaction};
 use everview_protocol::definitions::{self, DefinitionsError, to_toml};
 use tokio::sync::{Notify, watch};
 
-use crate::node::Node;
+use crate::services::Services;
 use crate::views::Stopped;
 use crate::writer::WriteError;
 use columns::Columns;
@@ -198,24 +198,24 @@ pub(crate) fn check(
     Ok(())
 }
 
-impl Node {
+impl Services {
     /// Returns an error for a reaction in definitions that this node could not carry out.
     pub(crate) async fn check_reactions(
         &self,
         text: &str,
     ) -> Result<Result<(), DefinitionsError>, Stopped> {
         let (text, settings) = (text.to_owned(), self.reactions.settings.clone());
-        self.views.run_on_latest(move |engine| check(&text, &settings, engine)).await
+        self.node.views.run_on_latest(move |engine| check(&text, &settings, engine)).await
     }
 
     /// Waits until this node's worker has seen the events so far. Under other definitions, they might
     /// make other rows appear, which would then be work.
     pub(crate) async fn let_reactions_catch_up(&self) {
-        let head = self.feed.head().get();
+        let head = self.node.feed.head().get();
         if !self.reactions.declared().reactions.is_empty() {
             self.reactions.changed.notify_one();
             // A store may lose its last events meanwhile.
-            let has_seen = |looked: &u64| head.min(self.feed.head().get()) <= *looked;
+            let has_seen = |looked: &u64| head.min(self.node.feed.head().get()) <= *looked;
             // This cannot fail: the sender is a field of the node.
             let _ = self.reactions.looked.subscribe().wait_for(has_seen).await;
         }
@@ -224,7 +224,7 @@ impl Node {
     /// Notes where the new reactions of definitions begin. This comes before the definitions are
     /// stored, so that no later event is missed, whichever node works and whenever it does.
     pub(crate) async fn begin_reactions(&self, text: &str) -> Result<(), WriteError> {
-        let declared = Declared::new(text, self.feed.head());
+        let declared = Declared::new(text, self.node.feed.head());
         if declared.reactions.is_empty() {
             return Ok(());
         }
@@ -233,7 +233,7 @@ impl Node {
 
     /// Works with the reactions of definitions that are stored or shared.
     pub(crate) async fn declare_reactions(&self, text: &str) {
-        let declared = Arc::new(Declared::new(text, self.feed.head()));
+        let declared = Arc::new(Declared::new(text, self.node.feed.head()));
         let last = self.reactions.declared.send_replace(Arc::clone(&declared));
         if last.reactions.iter().any(|reaction| declared.get(&reaction.name).is_none()) {
             let end = |journal: &mut Journal| {
@@ -248,7 +248,7 @@ impl Node {
 
     /// Returns false if the cluster has other definitions.
     fn are_latest(&self, declared: &Declared) -> bool {
-        let cluster = self.cluster.as_ref();
+        let cluster = self.node.cluster.as_ref();
         cluster.is_none_or(|it| it.definitions.borrow().as_ref() == Some(&declared.text))
     }
 
@@ -259,7 +259,7 @@ impl Node {
             journal.read(self).await?;
             let result = change(&mut journal);
             journal.has_news |= journal.has_unsaved();
-            if journal.save(&self.writer).await? {
+            if journal.save(&self.node.writer).await? {
                 self.reactions.changed.notify_one();
                 return Ok(result);
             }

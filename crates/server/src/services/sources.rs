@@ -15,8 +15,8 @@ use everview_protocol::wire::{SourcePhase, SourceStatus};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::time::timeout;
 
-use crate::node::Node;
 use crate::rules::development;
+use crate::services::Services;
 use crate::writer::ClusterJob;
 pub use settings::Source;
 
@@ -108,7 +108,7 @@ impl SourceWatch {
     }
 }
 
-impl Node {
+impl Services {
     /// Returns the status of the source, if the settings or the definitions name one.
     pub(crate) fn source_status(&self) -> Option<SourceStatus> {
         let unread = || {
@@ -121,17 +121,9 @@ impl Node {
         self.source.is_wanted().then(|| known().unwrap_or_else(unread))
     }
 
-    /// Returns true if the log has the latest changes of the tables, or none without any.
-    pub(crate) fn is_source_current(&self) -> Option<bool> {
-        if !self.source.has_tables() {
-            return None;
-        }
-        self.source_status().map(|status| status.is_current())
-    }
-
     /// Returns a sentence if writes wait for the rest of a transaction that is not coming now.
     pub(crate) fn unfinished_transaction(&self) -> Option<String> {
-        let is_held = self.writer.hold.borrow().is_on();
+        let is_held = self.node.writer.hold.borrow().is_on();
         (is_held && self.source_status()?.problem.is_some())
             .then(|| "writes wait for the rest of a transaction of the source".into())
     }
@@ -153,7 +145,7 @@ impl Node {
             while !self.source_status().is_none_or(has_end) {
                 let _ = timeout(SYNC_PAUSE, own.changed()).await;
             }
-            self.writer.in_cluster(ClusterJob::CatchUp).await.ok()
+            self.node.writer.in_cluster(ClusterJob::CatchUp).await.ok()
         };
         timeout(SYNC_TIMEOUT, synced).await == Ok(Some(()))
     }

@@ -51,7 +51,7 @@ pub(super) struct CommandsQuery {
     params(CommandsQuery),
     responses((status = 200, description = "Up to 200 commands, the latest first", body = CommandsReport))
 )]
-pub(crate) async fn commands(
+pub(super) async fn commands(
     State(node): State<Arc<Node>>,
     Extension(forwarder): Extension<Arc<Forwarder>>,
     Query(CommandsQuery { search, accepted }): Query<CommandsQuery>,

@@ -19,11 +19,12 @@ use utoipa::IntoParams;
 
 use super::views::paged;
 use crate::http::middleware::authorization::{Limited, Within};
+use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, event_stream};
 use crate::log::LogError;
 use crate::node::{Node, NodeTrouble};
 use crate::reads::{KeyedFollower, ListChange, ListFollower};
-use crate::services::status::{Connected, Visitor};
+use crate::services::status::Connected;
 use crate::views::Stopped;
 use crate::writer::ClusterJob;
 
@@ -76,7 +77,7 @@ pub(crate) async fn changes(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<ChangesQuery>,
-    (visitor, headers, limited, within): (Visitor, HeaderMap, Limited, Within),
+    (new_follower, headers, limited, within): (NewFollower, HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
         // The client has rows, maybe from another node. Older ones must not replace them.
@@ -108,7 +109,7 @@ pub(crate) async fn changes(
     };
     let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
     let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
-    let connected = node.connect(visitor, &reads, node.views.state().position);
+    let connected = new_follower.register(&reads, node.views.state().position);
     let mut changes = ChangeStream {
         node,
         connected,

@@ -16,6 +16,7 @@ use crate::http::Problem;
 use crate::http::middleware::authorization::NoOperator;
 use crate::node::{KEPT_BYTES, Node, ReplaceError, for_viewers};
 use crate::rules::{AppModule, CommandChange};
+use crate::services::Services;
 use crate::views::DryRunError;
 use crate::writer::CommandShape;
 
@@ -46,7 +47,7 @@ pub(super) struct DryRunQuery {
     )
 )]
 pub(crate) async fn dry_run(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Query(DryRunQuery { event }): Query<DryRunQuery>,
     NoOperator(is_no_operator): NoOperator,
     text: String,
@@ -58,15 +59,15 @@ pub(crate) async fn dry_run(
     }
     // Others are told neither the module nor the reactions, so their drafts lack both.
     if !is_no_operator {
-        node.check_draft(&text).await.map_err(|error| placed(error, &text))?;
+        services.node.check_draft(&text).await.map_err(|error| placed(error, &text))?;
     }
-    let in_use = node.definitions().await;
+    let in_use = services.node.definitions().await;
     let in_use = if is_no_operator { for_viewers(in_use) } else { in_use };
-    replay(&node, &in_use, text, event).await.map(Json)
+    replay(&services, &in_use, text, event).await.map(Json)
 }
 
 async fn replay(
-    node: &Node,
+    services: &Services,
     in_use: &str,
     draft: String,
     event: Option<u64>,
@@ -76,13 +77,15 @@ async fn replay(
     };
     let removed = removed_parts(in_use, &draft);
     let copied = newly_read(in_use, &draft);
-    let forecast = node.forecast_reactions(&draft).await?;
+    let forecast = services.forecast_reactions(&draft).await?;
     let mut run =
-        node.views.dry_run(draft, event, forecast).await?.map_err(|error| match error {
-            DryRunError::Mistake(mistake) => mistake.into(),
-            DryRunError::Busy => unavailable("dry-run-busy", error),
-            DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
-        })?;
+        services.node.views.dry_run(draft, event, forecast).await?.map_err(
+            |error| match error {
+                DryRunError::Mistake(mistake) => mistake.into(),
+                DryRunError::Busy => unavailable("dry-run-busy", error),
+                DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
+            },
+        )?;
     run.removed = removed;
     run.copied = copied;
     Ok(run)
@@ -114,18 +117,23 @@ pub(super) struct AppDryRun {
     )
 )]
 pub(crate) async fn dry_run_app(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     text: String,
 ) -> Result<Json<AppDryRun>, Problem> {
-    let description = node.describe_app(&AppModule::new("app.js".into(), text).into()).await?;
-    node.check_reactions(&description.definitions).await?.map_err(ReplaceError::from)?;
+    let description =
+        services.node.describe_app(&AppModule::new("app.js".into(), text).into()).await?;
+    services.check_reactions(&description.definitions).await?.map_err(ReplaceError::from)?;
     let changes =
-        node.writer.commands().await?.into_iter().filter_map(|(name, shape)| match shape {
-            CommandShape::Schema(schema) => description.change_of(name, &schema),
-            CommandShape::Needs(_) => None,
-        });
+        services.node.writer.commands().await?.into_iter().filter_map(
+            |(name, shape)| match shape {
+                CommandShape::Schema(schema) => description.change_of(name, &schema),
+                CommandShape::Needs(_) => None,
+            },
+        );
     let commands = changes.collect();
-    let views = replay(&node, &node.definitions().await, description.definitions, None).await?;
+    let views =
+        replay(&services, &services.node.definitions().await, description.definitions, None)
+            .await?;
     Ok(Json(AppDryRun { commands, views }))
 }
 

@@ -21,10 +21,10 @@ use super::slice;
 use crate::feed::{EventFilter, Followed, cursor_at};
 use crate::http::middleware::authorization::{Caller, Limited, Within};
 use crate::http::middleware::preconditions::precondition;
+use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, cloudevents, event_stream};
 use crate::log::LogError;
 use crate::node::{Node, Pager};
-use crate::services::status::Visitor;
 use crate::slices::Slice;
 use crate::writer::{Append, Appended, ClusterJob, Precondition};
 
@@ -61,9 +61,9 @@ pub(super) struct EventsQuery {
 pub(crate) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<EventsQuery>,
-    (visitor, headers, limited): (Visitor, HeaderMap, Limited),
+    (new_follower, headers, limited): (NewFollower, HeaderMap, Limited),
 ) -> Result<Response, Problem> {
-    answer(node, query, (visitor, &headers, limited, None), None).await
+    answer(node, query, (new_follower, &headers, limited, None), None).await
 }
 
 /// Returns the events of one stream after a cursor. The `ETag` of NDJSON is the version of the stream.
@@ -83,19 +83,19 @@ pub(crate) async fn follow_stream(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
     Query(query): Query<EventsQuery>,
-    (visitor, headers, limited, within): (Visitor, HeaderMap, Limited, Within),
+    (new_follower, headers, limited, within): (NewFollower, HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     let query = EventsQuery { stream: Some(stream.clone()), ..query };
     let slice = within.slice(&node)?;
     let expected = Some((stream, precondition(&headers)?));
-    answer(node, query, (visitor, &headers, limited, slice), expected).await
+    answer(node, query, (new_follower, &headers, limited, slice), expected).await
 }
 
 /// `expected` is the stream of the address, and what the request expects of it.
 async fn answer(
     node: Arc<Node>,
     query: EventsQuery,
-    (visitor, headers, limited, slice): (Visitor, &HeaderMap, Limited, Option<Slice>),
+    (new_follower, headers, limited, slice): (NewFollower, &HeaderMap, Limited, Option<Slice>),
     expected: Option<(String, Precondition)>,
 ) -> Result<Response, Problem> {
     let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
@@ -155,7 +155,7 @@ async fn answer(
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
     let (pause, start) = (heartbeat_pause(query.heartbeat), (history, shared, wanted));
-    let reader = (visitor, limited, slice);
+    let reader = (new_follower, limited, slice);
     let mut events = FollowerStream::new(node, start, (fields, &answer), pause, reader);
     events.takes_pieces = event_stream::takes_pieces(headers);
     Ok((cursor, event_stream::response(events.body())).into_response())

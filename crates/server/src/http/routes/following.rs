@@ -22,10 +22,11 @@ use super::slice;
 use crate::feed::{EventFilter, Followed, Next, frames, pieces};
 use crate::http::event_stream;
 use crate::http::middleware::authorization::Limited;
+use crate::http::routes::status::NewFollower;
 use crate::log::LogError;
 use crate::node::{Node, Pager};
 use crate::platform::metrics::FollowerGuard;
-use crate::services::status::{Connected, Visitor};
+use crate::services::status::Connected;
 use crate::slices::Slice;
 
 /// The state of a follower's connection.
@@ -66,7 +67,7 @@ impl FollowerStream {
         (history, position, wanted): (History, Position, EventFilter),
         (mut text, answer): (String, &Frame),
         pause: Duration,
-        (visitor, limited, slice): (Visitor, Limited, Option<Slice>),
+        (new_follower, limited, slice): (NewFollower, Limited, Option<Slice>),
     ) -> Self {
         answer.write(&mut text);
         let heads = node.feed.heads();
@@ -80,7 +81,7 @@ impl FollowerStream {
             (None, false) => "some types",
             (None, true) => "everything",
         };
-        let connected = node.connect(visitor, reads, position);
+        let connected = new_follower.register(reads, position);
         let has_failed = false;
         Self {
             pager: Pager::new(Arc::clone(&node)),

@@ -11,7 +11,8 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::http::middleware::authorization::{Caller, NoOperator};
 use crate::http::{Problem, to_its_end};
-use crate::node::{Action, Node};
+use crate::node::Action;
+use crate::services::Services;
 use crate::services::reactions::{
     Decision, ImportReceipt, ImportStage, ImportStep, ReactionList, WorkSelection,
 };
@@ -38,10 +39,10 @@ pub(super) struct ListQuery {
     responses((status = 200, description = "The reactions, and the node that works", body = ReactionList))
 )]
 pub(crate) async fn list(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Query(ListQuery { limit }): Query<ListQuery>,
 ) -> Result<Json<ReactionList>, Problem> {
-    Ok(Json(node.reactions_report(limit.unwrap_or(DEFAULT_WORK)).await?))
+    Ok(Json(services.reactions_report(limit.unwrap_or(DEFAULT_WORK)).await?))
 }
 
 /// The work that is tried again or given up.
@@ -63,11 +64,11 @@ pub(super) struct ResolvedWork {
     )
 )]
 pub(crate) async fn retry(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Query(selection): Query<WorkSelection>,
     Caller(by): Caller,
 ) -> Result<Json<ResolvedWork>, Problem> {
-    to_its_end(resolve(node, selection, by, Decision::Retry)).await?
+    to_its_end(resolve(services, selection, by, Decision::Retry)).await?
 }
 
 /// Gives up the work that waits for an operator, one piece in any state, skipped rows, or all work
@@ -83,15 +84,15 @@ pub(crate) async fn retry(
     )
 )]
 pub(crate) async fn discard(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Query(selection): Query<WorkSelection>,
     Caller(by): Caller,
 ) -> Result<Json<ResolvedWork>, Problem> {
-    to_its_end(resolve(node, selection, by, Decision::Discard)).await?
+    to_its_end(resolve(services, selection, by, Decision::Discard)).await?
 }
 
 async fn resolve(
-    node: Arc<Node>,
+    services: Arc<Services>,
     selection: WorkSelection,
     by: Option<String>,
     decision: Decision,
@@ -100,7 +101,7 @@ async fn resolve(
         let detail = "expected `skipped` with the name of a `reaction`, and without `work`";
         return Err(Problem::bad_request("query-invalid", detail));
     }
-    let resolved = node.resolve_work(&selection, decision).await?;
+    let resolved = services.resolve_work(&selection, decision).await?;
     let reaction = selection.reaction;
     let work = resolved.ok_or_else(|| unknown(reaction.as_deref()))?;
     if 0 < work {
@@ -108,7 +109,7 @@ async fn resolve(
             Decision::Retry => Action::WorkRetried { by, reaction, work },
             Decision::Discard => Action::WorkDiscarded { by, reaction, work },
         };
-        node.audit.record(&action).await;
+        services.node.audit.record(&action).await;
     }
     Ok(Json(ResolvedWork { work }))
 }
@@ -145,15 +146,15 @@ pub(super) struct ChangedReactions {
     )
 )]
 pub(crate) async fn pause(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Query(ReactionQuery { reaction }): Query<ReactionQuery>,
     Caller(by): Caller,
 ) -> Result<Json<ChangedReactions>, Problem> {
     to_its_end(async move {
         let name = reaction.as_deref();
-        let reactions = node.pause_reactions(name).await?.ok_or_else(|| unknown(name))?;
+        let reactions = services.pause_reactions(name).await?.ok_or_else(|| unknown(name))?;
         if 0 < reactions {
-            node.audit.record(&Action::ReactionPaused { by, reaction }).await;
+            services.node.audit.record(&Action::ReactionPaused { by, reaction }).await;
         }
         Ok(Json(ChangedReactions { reactions }))
     })
@@ -172,15 +173,15 @@ pub(crate) async fn pause(
     )
 )]
 pub(crate) async fn resume(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Query(ReactionQuery { reaction }): Query<ReactionQuery>,
     Caller(by): Caller,
 ) -> Result<Json<ChangedReactions>, Problem> {
     to_its_end(async move {
         let name = reaction.as_deref();
-        let reactions = node.resume_reactions(name).await?.ok_or_else(|| unknown(name))?;
+        let reactions = services.resume_reactions(name).await?.ok_or_else(|| unknown(name))?;
         if 0 < reactions {
-            node.audit.record(&Action::ReactionResumed { by, reaction }).await;
+            services.node.audit.record(&Action::ReactionResumed { by, reaction }).await;
         }
         Ok(Json(ChangedReactions { reactions }))
     })
@@ -200,7 +201,7 @@ pub(crate) async fn resume(
     )
 )]
 pub(crate) async fn announce_import(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     NoOperator(is_no_operator): NoOperator,
     text: String,
 ) -> Result<Json<ImportReceipt>, Problem> {
@@ -210,13 +211,14 @@ pub(crate) async fn announce_import(
         let detail = "only an operator may ask for overdue work";
         return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
     }
-    if node.reacts_elsewhere() {
+    if services.reacts_elsewhere() {
         let detail =
             "the reactions of the other region would take these events for news: import there";
         return Err(Problem::new(StatusCode::CONFLICT, "two-regions", detail));
     }
-    let has_reactions = node.announce_import(&step).await?;
-    let skipped = if step.stage == ImportStage::End { node.skipped_rows().await? } else { None };
+    let has_reactions = services.announce_import(&step).await?;
+    let skipped =
+        if step.stage == ImportStage::End { services.skipped_rows().await? } else { None };
     Ok(Json(ImportReceipt { has_reactions, skipped }))
 }
 
@@ -232,7 +234,9 @@ struct WebhookSecret {
     path = "/reactions/secret",
     responses((status = 200, description = "The secret, as Standard Webhooks writes it", body = WebhookSecret))
 )]
-pub(crate) async fn secret(State(node): State<Arc<Node>>) -> Result<impl IntoResponse, Problem> {
-    let secret = node.webhook_secret().await?;
+pub(crate) async fn secret(
+    State(services): State<Arc<Services>>,
+) -> Result<impl IntoResponse, Problem> {
+    let secret = services.webhook_secret().await?;
     Ok(([(header::CACHE_CONTROL, "no-store")], Json(WebhookSecret { secret })))
 }

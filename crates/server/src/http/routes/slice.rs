@@ -19,9 +19,9 @@ use super::events;
 use crate::feed::Followed;
 use crate::http::middleware::authorization::Within;
 use crate::http::middleware::gzip::Dense;
+use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, event_stream};
 use crate::node::Node;
-use crate::services::status::Visitor;
 use crate::slices::{Held, PatternError, Reach, Slice};
 use sending::Sending;
 
@@ -52,12 +52,12 @@ pub(super) struct SliceQuery {
         (status = 409, description = "The node is one of two regions"),
     )
 )]
-pub(crate) async fn follow(
+pub(super) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (visitor, headers, within): (Visitor, HeaderMap, Within),
+    (new_follower, headers, within): (NewFollower, HeaderMap, Within),
 ) -> Result<Response, Problem> {
-    answer(node, query, (visitor, &headers, within), None).await
+    answer(node, query, (new_follower, &headers, within), None).await
 }
 
 /// The same for a follower that lists how many events it has of each stream.
@@ -73,19 +73,19 @@ pub(crate) async fn follow(
         (status = 422, description = "The body is not a number for each stream"),
     )
 )]
-pub(crate) async fn compare(
+pub(super) async fn compare(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (visitor, headers, within): (Visitor, HeaderMap, Within),
+    (new_follower, headers, within): (NewFollower, HeaderMap, Within),
     Json(counts): Json<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
-    answer(node, query, (visitor, &headers, within), Some(counts)).await
+    answer(node, query, (new_follower, &headers, within), Some(counts)).await
 }
 
 async fn answer(
     node: Arc<Node>,
     query: SliceQuery,
-    (visitor, headers, Within(reach)): (Visitor, &HeaderMap, Within),
+    (new_follower, headers, Within(reach)): (NewFollower, &HeaderMap, Within),
     counts: Option<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
     let resume = events::resume(query.after.as_deref())?;
@@ -114,7 +114,7 @@ async fn answer(
     let _lease = slice.load_patterns(&node.views).await?;
     let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
     let pause = events::heartbeat_pause(query.heartbeat);
-    let mut sending = Sending::new(node, (history, shared, claim), followed, pause, visitor);
+    let mut sending = Sending::new(node, (history, shared, claim), followed, pause, new_follower);
     sending.takes_pieces = event_stream::takes_pieces(headers);
     let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));

@@ -16,8 +16,8 @@ use crate::feed::cursor_at;
 use crate::http::Problem;
 use crate::http::middleware::authorization::{Caller, Limited};
 use crate::node::{Action, EndedPart, Node, NodeTrouble};
-use crate::services::region;
 use crate::services::status::metrics_text;
+use crate::services::{Services, region};
 use crate::writer::ClusterJob;
 
 /// Returns 200 unless a thread of the node has ended.
@@ -59,13 +59,13 @@ pub(crate) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static 
     path = "/cluster",
     responses((status = 200, description = "The state of each node", body = ClusterReport))
 )]
-pub(crate) async fn cluster(
-    State(node): State<Arc<Node>>,
+pub(super) async fn cluster(
+    State(services): State<Arc<Services>>,
     Limited(is_limited): Limited,
 ) -> Json<ClusterReport> {
-    let mut report = node.report();
+    let mut report = services.node.report();
     if !is_limited {
-        report.incidents = node.failovers().await.unwrap_or(report.incidents);
+        report.incidents = services.failovers().await.unwrap_or(report.incidents);
         return Json(report);
     }
     // A follower of a slice needs the addresses. Digests and incidents tell of others.
@@ -158,21 +158,21 @@ pub(super) struct MemberQuery {
     )
 )]
 pub(crate) async fn remove_member(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Query(MemberQuery { node: name }): Query<MemberQuery>,
     Caller(by): Caller,
 ) -> Result<Json<ClusterReport>, Problem> {
-    let member = node.report().nodes.into_iter().find(|member| member.node == name);
-    if name == node.pulse().node || member.as_ref().is_some_and(|member| !member.is_down) {
+    let member = services.node.report().nodes.into_iter().find(|member| member.node == name);
+    if name == services.node.pulse().node || member.as_ref().is_some_and(|member| !member.is_down) {
         let detail = format!("expected a node that is down, found `{name}` running: stop it first");
         return Err(Problem::new(StatusCode::CONFLICT, "member-runs", detail));
     }
     let remove = async move {
-        if let Some(cluster) = node.cluster.as_ref().filter(|_| member.is_some()) {
-            node.remove_member(cluster, &name).await?;
-            node.audit.record(&Action::MemberRemoved { by, node: name }).await;
+        if let Some(cluster) = services.node.cluster.as_ref().filter(|_| member.is_some()) {
+            services.remove_member(cluster, &name).await?;
+            services.node.audit.record(&Action::MemberRemoved { by, node: name }).await;
         }
-        Ok(Json(node.report()))
+        Ok(Json(services.node.report()))
     };
     crate::http::to_its_end(remove).await?
 }
@@ -183,9 +183,9 @@ pub(crate) async fn remove_member(
     path = "/metrics",
     responses((status = 200, description = "The metrics in the OpenMetrics format", body = String, content_type = "application/openmetrics-text"))
 )]
-pub(crate) async fn metrics(State(node): State<Arc<Node>>) -> Response {
+pub(crate) async fn metrics(State(services): State<Arc<Services>>) -> Response {
     let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-    ([(header::CONTENT_TYPE, kind)], metrics_text(&node).await).into_response()
+    ([(header::CONTENT_TYPE, kind)], metrics_text(&services).await).into_response()
 }
 
 /// Returns a snapshot of the views, so that clients with the same definitions need not read all

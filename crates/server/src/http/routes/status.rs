@@ -7,21 +7,38 @@ use axum::Json;
 use axum::extract::{FromRequestParts, State};
 use axum::http::header;
 use axum::http::request::Parts;
+use everview_core::Position;
 use everview_protocol::wire::{FollowersReport, HistoryReport, StatusReport};
 
+use super::RouteState;
 use crate::http::middleware::authorization::{Caller, Limited, NoOperator, Within};
-use crate::node::Node;
-use crate::services::status::Visitor;
+use crate::services::Services;
+use crate::services::status::{Connected, Visitor};
+
+/// The sender of a request that is about to follow, and the list of followers that it will join.
+pub(super) struct NewFollower {
+    visitor: Visitor,
+    services: Arc<Services>,
+}
+
+impl NewFollower {
+    /// Lists the follower in `/status/followers` until the result is dropped.
+    pub(super) fn register(self, reads: &str, position: Position) -> Connected {
+        self.services.connect(self.visitor, reads, position)
+    }
+}
 
 /// It has to come before [`Caller`] and [`Within`], which take what it reads.
-impl<S: Sync> FromRequestParts<S> for Visitor {
+impl FromRequestParts<RouteState> for NewFollower {
     type Rejection = Infallible;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+    async fn from_request_parts(parts: &mut Parts, state: &RouteState) -> Result<Self, Infallible> {
         let name = parts.extensions.get().and_then(|Caller(name)| name.as_deref());
         let reach = parts.extensions.get().and_then(|Within(reach)| reach.as_ref());
         let agent = parts.headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
-        Ok(Self::new(name, reach.map_or(&[], |reach| &reach.groups), agent.unwrap_or_default()))
+        let visitor =
+            Visitor::new(name, reach.map_or(&[], |reach| &reach.groups), agent.unwrap_or_default());
+        Ok(Self { visitor, services: Arc::clone(&state.0) })
     }
 }
 
@@ -33,10 +50,10 @@ impl<S: Sync> FromRequestParts<S> for Visitor {
     responses((status = 200, description = "The health, as this node knows it", body = StatusReport))
 )]
 pub(crate) async fn status(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     Limited(is_limited): Limited,
 ) -> Json<StatusReport> {
-    Json(node.status_report(is_limited).await)
+    Json(services.status_report(is_limited).await)
 }
 
 /// Returns the clients that follow each node, and how far they are behind. Only operators are told
@@ -47,10 +64,10 @@ pub(crate) async fn status(
     responses((status = 200, description = "The followers, those of lost nodes first", body = FollowersReport))
 )]
 pub(crate) async fn followers(
-    State(node): State<Arc<Node>>,
+    State(services): State<Arc<Services>>,
     NoOperator(is_no_operator): NoOperator,
 ) -> Json<FollowersReport> {
-    Json(node.followers_report(!is_no_operator))
+    Json(services.followers_report(!is_no_operator))
 }
 
 /// Returns writes, answer times and lag of the last hour, the times of the last 30 days in which
@@ -60,6 +77,6 @@ pub(crate) async fn followers(
     path = "/status/history",
     responses((status = 200, description = "The measurements", body = HistoryReport))
 )]
-pub(crate) async fn history(State(node): State<Arc<Node>>) -> Json<HistoryReport> {
-    Json(node.history_report().await)
+pub(crate) async fn history(State(services): State<Arc<Services>>) -> Json<HistoryReport> {
+    Json(services.history_report().await)
 }

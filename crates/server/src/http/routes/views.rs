@@ -20,6 +20,7 @@ use crate::http::middleware::authorization::{Limited, Within};
 use crate::node::{Node, ResponseReservation};
 use crate::platform::quoting::{csv_header, quoted};
 use crate::reads::{self, RowsError, group_column};
+use crate::services::Services;
 use crate::slices::matches;
 use crate::views::{NotInLog, PastEngine, PastError, PointInTime, notices};
 use body::{RowsBody, find_within_memory};
@@ -145,25 +146,26 @@ pub(super) struct ViewListQuery {
 /// Returns the names, columns and sizes of all views, the progress of new definitions, and notices
 /// about what may be wrong. A key or token with a slice gets the names and columns of its views.
 #[utoipa::path(get, path = "/views", params(ViewListQuery), responses((status = 200, description = "All views", body = ViewList)))]
-pub(crate) async fn list(
-    State(node): State<Arc<Node>>,
+pub(super) async fn list(
+    State(services): State<Arc<Services>>,
     Query(query): Query<ViewListQuery>,
     Within(reach): Within,
 ) -> Result<Response, Problem> {
-    if query.source == Some(true) && !node.sync_with_source().await {
+    if query.source == Some(true) && !services.sync_with_source().await {
         let detail = "the node lacks the latest changes of its database: /status says why";
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "source-behind", detail)
             .for_limited(None));
     }
-    let source = node.source_status().unwrap_or_default();
+    let source = services.source_status().unwrap_or_default();
     let of_source = source.problem.into_iter().chain(source.notices);
-    let slices = Arc::clone(&node.views.slices);
+    let slices = Arc::clone(&services.node.views.slices);
     // Asking for a slice makes the node keep an index, which a key for views alone does not need.
     let with_streams = reach.clone().filter(|it| it.user.is_some() || !it.streams.is_empty());
-    let slice = with_streams.filter(|_| node.region.is_none()).map(|reach| slices.of(reach));
-    let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
-    let ambiguities = node.writer.rules.borrow().ambiguities.clone();
-    let views = node.views.run_on_latest(move |engine| {
+    let slice =
+        with_streams.filter(|_| services.node.region.is_none()).map(|reach| slices.of(reach));
+    let of_reactions = services.reactions.summary().notices().into_iter().map(|(_, text)| text);
+    let ambiguities = services.node.writer.rules.borrow().ambiguities.clone();
+    let views = services.node.views.run_on_latest(move |engine| {
         let position = engine.position().get();
         let named = |view: View<'_>| ListedView {
             name: view.name().into(),
@@ -195,7 +197,7 @@ pub(crate) async fn list(
     });
     let views = axum::Json(views.await?);
     let advice = match slice {
-        Some(slice) if slice.gains_from_snapshot(&node.views).await => {
+        Some(slice) if slice.gains_from_snapshot(&services.node.views).await => {
             Some([("everview-start", "snapshot")])
         }
         _ => None,
@@ -262,7 +264,7 @@ struct RowsPage {
         (status = 504, description = "The views did not reach the position within 10 s"),
     )
 )]
-pub(crate) async fn read(
+pub(super) async fn read(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<RowsQuery>,

@@ -16,8 +16,8 @@ use super::id::Id;
 use super::ledger::{Delivery, Work};
 use super::webhook::{Inputs, NoResponse, Response, RowError, Webhook, WebhookClient};
 use crate::log::LogError;
-use crate::node::Node;
 use crate::platform::quoting::quoted;
+use crate::services::Services;
 use crate::writer::{Dispatch, NeededRow, Precondition, WriteError};
 
 /// The name that the events of a reaction's command have as their cause.
@@ -28,7 +28,7 @@ const REFUSALS: [u16; 5] = [400, 402, 413, 415, 422];
 
 /// The things that all attempts need.
 pub(super) struct WorkSender {
-    pub(super) node: Arc<Node>,
+    pub(super) services: Arc<Services>,
     pub(super) client: Result<WebhookClient, NoResponse>,
     /// The keys that sign for receivers without their own.
     pub(super) keys: Vec<Vec<u8>>,
@@ -99,11 +99,11 @@ pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
 
 impl DueWork {
     pub(super) async fn run(&mut self, sender: &WorkSender) -> Ending {
-        let node = &sender.node;
+        let services = &sender.services;
         let mut row = String::new();
         self.columns.all.write_object(&self.row, &mut row);
         if let ReactionAction::Command { command_type, .. } = &self.reaction.action {
-            return self.send(node, command_type, row, Some(self.needed_row())).await;
+            return self.send(services, command_type, row, Some(self.needed_row())).await;
         }
         let reply = match self.reply.take() {
             Some(reply) => reply,
@@ -113,7 +113,7 @@ impl DueWork {
             },
         };
         // The receiver has acted, so the rules must learn of it even if the row has left.
-        let ending = self.send(node, &reply.command_type, reply.data.clone(), None).await;
+        let ending = self.send(services, &reply.command_type, reply.data.clone(), None).await;
         match (ending, &self.reply.insert(reply).failure) {
             (Ending::Done, Some(reason)) => Ending::Rejected(reason.clone()),
             (ending, _) => ending,
@@ -129,7 +129,7 @@ impl DueWork {
     /// Sends a command. All commands of this work have one idempotency key, so only one happens.
     async fn send(
         &self,
-        node: &Node,
+        services: &Services,
         command_type: &str,
         data: String,
         row: Option<NeededRow>,
@@ -145,7 +145,7 @@ impl DueWork {
             command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
         let precondition = Precondition::default();
         let dispatch = Dispatch { precondition, row, ..Dispatch::new(envelope) };
-        match node.writer.decide(dispatch).await {
+        match services.node.writer.decide(dispatch).await {
             Ok(Outcome::Accepted { .. }) => Ending::Done,
             Ok(Outcome::Rejected(reason)) => {
                 Ending::Rejected(RejectionReason::split(&reason).message.into())
@@ -158,10 +158,12 @@ impl DueWork {
     async fn call(&mut self, sender: &WorkSender, row: &str) -> Result<ReplyCommand, Ending> {
         let needs_body = !commands_of(&self.reaction).is_empty();
         // A node may have failed between the command and its record in the journal.
-        if needs_body && sender.node.writer.has_answer(self.work.chain.key(self.id)).await? {
+        if needs_body
+            && sender.services.node.writer.has_answer(self.work.chain.key(self.id)).await?
+        {
             return Err(Ending::Done);
         }
-        let settings = &sender.node.reactions.settings;
+        let settings = &sender.services.reactions.settings;
         if let Some(function) = settings.function(&self.reaction).map_err(|_| Ending::Postponed)? {
             return self.call_function(function, row, settings.timeout).await;
         }

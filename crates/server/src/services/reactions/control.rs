@@ -13,8 +13,8 @@ use super::settings::secret_of;
 use super::skipped_rows::{Census, Decision};
 use crate::log::LogError;
 use crate::log::metadata::IMPORTS;
-use crate::node::Node;
 use crate::platform::{clock, logging};
+use crate::services::Services;
 use crate::writer::{ClusterJob, WriteError};
 
 /// How long an import or an erasure waits for the worker, and how often it looks.
@@ -36,7 +36,7 @@ pub(crate) struct WorkSelection {
     pub(crate) skipped: bool,
 }
 
-impl Node {
+impl Services {
     /// Tries failed work or skipped rows, or gives them up. Returns their number, or none if there is no
     /// such reaction.
     pub(crate) async fn resolve_work(
@@ -131,7 +131,7 @@ impl Node {
         reaction: Option<&str>,
         change: impl Fn(&mut Journal, &str) -> u64,
     ) -> Result<Option<u64>, WriteError> {
-        self.writer.in_cluster(ClusterJob::CatchUp).await?;
+        self.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         self.change_journal(|journal| {
             let names = journal.ledgers.keys().filter(|name| reaction.is_none_or(|it| it == *name));
             let names: Vec<String> = names.cloned().collect();
@@ -149,7 +149,7 @@ impl Node {
 
     /// Records a step of an import. Returns false if there is no reaction that it could concern.
     pub(crate) async fn announce_import(&self, step: &ImportStep) -> Result<bool, WriteError> {
-        self.writer.in_cluster(ClusterJob::CatchUp).await?;
+        self.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         let mut journal = self.reactions.journal.lock().await;
         loop {
             journal.read(self).await?;
@@ -160,12 +160,17 @@ impl Node {
                 return Ok(false);
             }
             let record = ImportRecord {
-                position: self.writer.head().await?.get(),
+                position: self.node.writer.head().await?.get(),
                 time,
                 step: step.clone(),
             };
             let text = serde_json::to_string(&record).map_err(|it| LogError::Other(it.into()))?;
-            if self.writer.add_memos(vec![(IMPORTS.name(journal.imports.last + 1), text)]).await? {
+            if self
+                .node
+                .writer
+                .add_memos(vec![(IMPORTS.name(journal.imports.last + 1), text)])
+                .await?
+            {
                 self.reactions.changed.notify_one();
                 return Ok(has_reactions);
             }
@@ -174,7 +179,7 @@ impl Node {
 
     /// Returns the skipped rows of each reaction after the imports so far, or none if the worker takes long.
     pub(crate) async fn skipped_rows(&self) -> Result<Option<BTreeMap<String, u64>>, WriteError> {
-        let head = self.feed.head().get();
+        let head = self.node.feed.head().get();
         self.wait_for_journal(|journal| {
             let skipped = journal.ledgers.iter().map(|(name, it)| (name.clone(), it.skipped()));
             journal.imports.ends().all(|end| head < end).then(|| skipped.collect())
@@ -188,7 +193,7 @@ impl Node {
         if self.reactions.declared().reactions.is_empty() || self.reacts_elsewhere() {
             return Ok(());
         }
-        let head = self.feed.head().get();
+        let head = self.node.feed.head().get();
         let is_noted = |journal: &Journal| journal.first_cursor().is_none_or(|it| head <= it);
         self.reactions.changed.notify_one();
         // An erasure is a duty, so a reaction that has stopped must not prevent it.
@@ -225,7 +230,7 @@ impl Node {
         if let Some(secret) = self.reactions.settings.secrets.first() {
             return Ok(secret.clone());
         }
-        Ok(secret_of(&self.reactions.journal.lock().await.webhook_key(&self.writer).await?))
+        Ok(secret_of(&self.reactions.journal.lock().await.webhook_key(&self.node.writer).await?))
     }
 }
 

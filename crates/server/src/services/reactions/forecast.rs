@@ -11,8 +11,8 @@ use super::columns::Columns;
 use super::id::Id;
 use super::skipped_rows::KnownRows;
 use super::view_poll::{all_rows, key_id};
-use crate::node::Node;
 use crate::platform::clock;
+use crate::services::Services;
 use crate::views::ReactionForecast;
 use crate::writer::WriteError;
 
@@ -27,7 +27,7 @@ struct Drafted {
     open: Vec<[Option<Id>; 2]>,
 }
 
-impl Node {
+impl Services {
     pub(crate) async fn forecast_reactions(
         &self,
         draft: &str,
@@ -49,7 +49,7 @@ impl Node {
             });
             // Otherwise the log may have no salt yet, and a dry run must not write one.
             if ledger.is_some() {
-                salt = journal.salt(&self.writer).await?;
+                salt = journal.salt(&self.node.writer).await?;
             }
         }
         Ok(Box::new(move |before, after| {

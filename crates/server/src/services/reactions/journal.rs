@@ -16,7 +16,7 @@ use super::ledger::{Ledger, LedgerChange};
 use super::skipped_rows::Census;
 use crate::log::LogError;
 use crate::log::metadata::{IMPORTS, JOURNAL, NumberedMemos, SEED};
-use crate::node::Node;
+use crate::services::Services;
 use crate::writer::{WriteError, Writer};
 
 /// The most changes in a record, so that a store takes it as one entry.
@@ -107,12 +107,14 @@ async fn records<T: DeserializeOwned>(
 
 impl Journal {
     /// Reads the records that this node's log has, and drops changes that were not saved.
-    pub(super) async fn read(&mut self, node: &Node) -> Result<(), WriteError> {
+    pub(super) async fn read(&mut self, services: &Services) -> Result<(), WriteError> {
         // A store that has lost its last entries may have lost records too.
-        let lineage = Some(node.feed.history().lineage());
+        let lineage = Some(services.node.feed.history().lineage());
         if self.lineage != lineage || self.has_unsaved() {
-            let last = node.writer.last_memo(JOURNAL).await?.map_or(1, |(number, _)| number);
-            let last: Option<JournalRecord> = records(&node.writer, JOURNAL, last).await?.pop();
+            let last =
+                services.node.writer.last_memo(JOURNAL).await?.map_or(1, |(number, _)| number);
+            let last: Option<JournalRecord> =
+                records(&services.node.writer, JOURNAL, last).await?.pop();
             let from = last.as_ref().map_or(1, |record| record.from);
             *self = Self {
                 lineage,
@@ -124,7 +126,7 @@ impl Journal {
             self.imports.last = last.map_or(0, |record| record.imports);
         }
         loop {
-            let page = records(&node.writer, JOURNAL, self.last + 1).await?;
+            let page = records(&services.node.writer, JOURNAL, self.last + 1).await?;
             if page.is_empty() {
                 break;
             }
@@ -134,7 +136,7 @@ impl Journal {
         }
         loop {
             self.imports.pass(self.first_cursor().unwrap_or(u64::MAX));
-            if !self.read_imports(&node.writer).await? {
+            if !self.read_imports(&services.node.writer).await? {
                 return Ok(());
             }
         }
@@ -177,13 +179,13 @@ impl Journal {
         self.ledgers.values().filter_map(|ledger| ledger.cursor).min()
     }
 
-    pub(super) fn pause(&self, node: &Node, reaction: &str, now: i64) -> Option<Pause> {
+    pub(super) fn pause(&self, services: &Services, reaction: &str, now: i64) -> Option<Pause> {
         let ledger = self.ledgers.get(reaction)?;
         if ledger.is_paused {
             Some(Pause::Operator)
         } else if self.imports.running(now).next().is_some() {
             Some(Pause::Import)
-        } else if !ledger.open.is_empty() && node.is_source_current() == Some(false) {
+        } else if !ledger.open.is_empty() && services.node.is_source_current() == Some(false) {
             Some(Pause::Source)
         } else {
             None
@@ -224,9 +226,9 @@ impl Journal {
     pub(super) async fn claim(
         &mut self,
         writer: &Writer,
-        node: String,
+        services: String,
     ) -> Result<bool, WriteError> {
-        let record = JournalRecord { worker: Some(node), ..self.record(self.from, &[]) };
+        let record = JournalRecord { worker: Some(services), ..self.record(self.from, &[]) };
         self.add(writer, record).await
     }
 

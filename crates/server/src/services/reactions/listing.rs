@@ -16,8 +16,8 @@ use super::ledger::{Work, WorkState};
 use super::skipped_rows::{KnownRows, unknown_rows};
 use super::summary::{ReactionProblem, Summary, Tally};
 use super::view_poll::locate;
-use crate::node::Node;
 use crate::platform::clock;
+use crate::services::Services;
 use crate::writer::{ClusterJob, WriteError};
 
 /// The reactions of a node.
@@ -102,14 +102,14 @@ struct Excerpt {
     resumes: Option<i64>,
 }
 
-impl Node {
+impl Services {
     /// Returns each reaction with its numbers and up to `most` pieces of open work, failed ones first.
     pub(crate) async fn reactions_report(&self, most: usize) -> Result<ReactionList, WriteError> {
         // A test needs the work of all events so far. An operator needs an answer also from a worker that lags.
         if clock::stopped().is_some() {
             self.let_reactions_catch_up().await;
         }
-        self.writer.in_cluster(ClusterJob::CatchUp).await?;
+        self.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         let mut journal = self.reactions.journal.lock().await;
         journal.read(self).await?;
         let known = |name: &str| match &self.reactions.summary().reactions.get(name)?.problem {
@@ -120,7 +120,7 @@ impl Node {
         for (name, tally) in Summary::new(self, &journal, false, known).reactions {
             let reaction = self.reactions.declared().get(&name).cloned();
             let has_rows = 0 < tally.skipped + tally.states.iter().sum::<u64>();
-            let salt = if has_rows { journal.salt(&self.writer).await? } else { [0; 32] };
+            let salt = if has_rows { journal.salt(&self.node.writer).await? } else { [0; 32] };
             let ledger = &journal.ledgers[&name];
             let mut open: Vec<_> = ledger.open.iter().collect();
             open.sort_by_key(|(_, work)| (work.state(), work.position));
@@ -136,7 +136,8 @@ impl Node {
                 salt,
             };
             let listed = ListedReaction::new(name, &tally, excerpt.reaction.as_deref(), &journal);
-            let listed = self.views.run_on_latest(move |engine| excerpt.add_rows(listed, engine));
+            let listed =
+                self.node.views.run_on_latest(move |engine| excerpt.add_rows(listed, engine));
             reactions.push(listed.await.map_err(|_| WriteError::Stopped)?);
         }
         explain_waiting(&mut reactions);

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use crate::node::Node;
 use crate::platform::clock;
+use crate::services::Services;
 
 const SYNC_PAUSE: Duration = Duration::from_millis(500);
 
-impl Node {
+impl Services {
     /// Returns the time up to which the views have all changes, in milliseconds since 1970. Work with a
     /// later time waits.
     pub(super) fn synced_until(&self) -> i64 {
@@ -27,7 +27,7 @@ impl Node {
         loop {
             let start = clock::now().millis();
             let is_needed = self.source.has_tables() && self.reactions.summary().is_working;
-            if is_needed && self.sync_with_source().await && self.views.catch_up().await {
+            if is_needed && self.sync_with_source().await && self.node.views.catch_up().await {
                 self.reactions.synced_until.store(start, Ordering::Relaxed);
                 self.reactions.changed.notify_one();
             }

@@ -12,8 +12,8 @@ use prometheus_client::registry::Registry;
 use super::journal::{Journal, Pause};
 use super::ledger::{Ledger, OUTCOMES, STATES};
 use super::settings::Unfit;
-use crate::node::Node;
 use crate::platform::clock;
+use crate::services::Services;
 
 /// Why none of the work of a reaction is done.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -54,15 +54,15 @@ pub(super) struct Tally {
 impl Summary {
     /// `problem` returns why the view of a reaction cannot be followed.
     pub(super) fn new(
-        node: &Node,
+        services: &Services,
         journal: &Journal,
         is_working: bool,
         problem: impl Fn(&str) -> Option<String>,
     ) -> Self {
-        let declared = node.reactions.declared();
+        let declared = services.reactions.declared();
         let tally = |(name, ledger): (&String, &Ledger)| {
             let problem = match declared.get(name) {
-                Some(reaction) => node
+                Some(reaction) => services
                     .reactions
                     .problem(reaction, journal)
                     .or_else(|| problem(name).map(ReactionProblem::View)),
@@ -74,7 +74,7 @@ impl Summary {
                 totals: ledger.totals,
                 skipped: ledger.skipped(),
                 problem,
-                pause: journal.pause(node, name, clock::now().millis()),
+                pause: journal.pause(services, name, clock::now().millis()),
                 lacks_identity: declared.without_identity.contains(name),
             };
             Some((name.clone(), tally))

@@ -29,9 +29,9 @@ use super::settings::key_of;
 use super::summary::Summary;
 use super::view_poll::{Look, Subscriptions};
 use super::webhook::{NoResponse, WebhookClient};
-use crate::node::Node;
 use crate::platform::logging::printable;
 use crate::platform::{clock, logging};
+use crate::services::Services;
 use crate::views::ReactionMemory;
 use crate::writer::WriteError;
 
@@ -57,16 +57,16 @@ pub(crate) struct Working {
 }
 
 impl Working {
-    pub(crate) fn start(runtime: &Handle, node: Arc<Node>) -> Self {
+    pub(crate) fn start(runtime: &Handle, services: Arc<Services>) -> Self {
         let (stop, stopped) = oneshot::channel();
         // A release right after the start has to wait for the first turn.
-        node.reactions.looked.send_replace(0);
-        let worker = Worker::new(Arc::clone(&node));
-        let supervisor = node.supervisor.clone();
+        services.reactions.looked.send_replace(0);
+        let worker = Worker::new(Arc::clone(&services));
+        let supervisor = services.node.supervisor.clone();
         let task = runtime.spawn(supervisor.watch("reactions", async move {
             tokio::select! {
                 () = worker.run(stopped) => {}
-                _ = node.keep_reactions_synced() => {}
+                _ = services.keep_reactions_synced() => {}
             }
         }));
         Self { stop, task }
@@ -81,7 +81,7 @@ impl Working {
 }
 
 struct Worker {
-    node: Arc<Node>,
+    services: Arc<Services>,
     client: Result<WebhookClient, NoResponse>,
     /// The definitions of the last turn.
     declared: Arc<Declared>,
@@ -113,18 +113,18 @@ struct Worker {
 
 impl Drop for Worker {
     fn drop(&mut self) {
-        self.node.reactions.looked.send_replace(u64::MAX);
+        self.services.reactions.looked.send_replace(u64::MAX);
     }
 }
 
 impl Worker {
-    fn new(node: Arc<Node>) -> Self {
+    fn new(services: Arc<Services>) -> Self {
         Self {
-            client: WebhookClient::new(node.reactions.settings.timeout),
-            declared: node.reactions.declared(),
+            client: WebhookClient::new(services.reactions.settings.timeout),
+            declared: services.reactions.declared(),
             is_settled: false,
             is_working: false,
-            history: node.feed.history(),
+            history: services.node.feed.history(),
             agendas: BTreeMap::new(),
             chains: ChainCounts::default(),
             lanes: Lanes::default(),
@@ -137,21 +137,23 @@ impl Worker {
             took: Duration::ZERO,
             printed: BTreeSet::new(),
             memory: ReactionMemory::new(),
-            node,
+            services,
         }
     }
 
     async fn run(mut self, mut stopped: oneshot::Receiver<()>) {
-        let node = Arc::clone(&self.node);
+        let services = Arc::clone(&self.services);
         let _seat = tokio::select! {
-            seat = node.reactions.seat.lock() => seat,
+            seat = services.reactions.seat.lock() => seat,
             _ = &mut stopped => return,
         };
-        let (mut states, mut declared) = (node.views.states(), node.reactions.declared.subscribe());
+        let (mut states, mut declared) =
+            (services.node.views.states(), services.reactions.declared.subscribe());
         loop {
-            let head = node.feed.head().get();
+            let head = services.node.feed.head().get();
             let has_failed = !self.turn(true).await;
-            node.reactions
+            services
+                .reactions
                 .looked
                 .send_replace(self.behind().filter(|_| !has_failed).unwrap_or(head));
             // The views get two thirds of their time for writes and readers.
@@ -164,7 +166,7 @@ impl Worker {
                 _ = &mut stopped => break,
                 Some(landed) = self.flights.join_next() => self.landed.extend(landed.unwrap_or_default()),
                 _ = declared.changed() => {}
-                () = node.reactions.changed.notified() => {}
+                () = services.reactions.changed.notified() => {}
                 Ok(()) = states.changed(), if follows_views => {}
                 () = sleep(pause), if !is_idle || !self.printed.is_empty() => {}
             }
@@ -191,15 +193,15 @@ impl Worker {
 
     /// Returns the time until the next work is due, or until the next tick.
     fn pause(&self) -> Duration {
-        let wake = self.next_turn.filter(|_| self.node.health().allows_reactions());
+        let wake = self.next_turn.filter(|_| self.services.node.health().allows_reactions());
         let millis = wake.map(|wake| wake.saturating_sub(clock::now().millis()).max(0));
         millis.map_or(TICK, |millis| Duration::from_millis(millis.unsigned_abs()).min(TICK))
     }
 
     /// Takes a turn, and tells how the reactions are. Returns false if it could not be taken.
     async fn turn(&mut self, may_act: bool) -> bool {
-        let node = Arc::clone(&self.node);
-        let mut journal = node.reactions.journal.lock().await;
+        let services = Arc::clone(&self.services);
+        let mut journal = services.reactions.journal.lock().await;
         self.took = Duration::ZERO;
         let result = self.try_turn(&mut journal, may_act).await;
         if journal.has_unsaved() {
@@ -212,7 +214,7 @@ impl Worker {
         self.next_turn = self.next_turn(&journal, clock::now().millis());
         self.report_memory(&journal);
         let problem = |name: &str| self.agendas.get(name)?.problem.clone();
-        let summary = Summary::new(&node, &journal, self.is_working, problem);
+        let summary = Summary::new(&services, &journal, self.is_working, problem);
         let mut notices = summary.notices();
         if let Err(WriteError::Log(error)) = &result
             && !self.declared.reactions.is_empty()
@@ -223,7 +225,7 @@ impl Worker {
             logging::warn!("{}", printable(text));
         }
         self.printed = notices.into_iter().map(|(name, _)| name).collect();
-        *node.reactions.summary() = summary;
+        *services.reactions.summary() = summary;
         matches!(result, Ok(true))
     }
 
@@ -237,12 +239,12 @@ impl Worker {
         memory.retain(|_, bytes| 0 < *bytes);
         if memory != self.memory {
             self.memory.clone_from(&memory);
-            self.node.views.count_reactions(memory);
+            self.services.node.views.count_reactions(memory);
         }
     }
 
     async fn try_turn(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
-        let node = Arc::clone(&self.node);
+        let services = Arc::clone(&self.services);
         while let Some(landed) = self.flights.try_join_next() {
             self.landed.extend(landed.unwrap_or_default());
         }
@@ -251,30 +253,32 @@ impl Worker {
                 agenda.release(&mut self.lanes, task.id);
             }
         }
-        journal.read(&node).await?;
+        journal.read(&services).await?;
         self.notice_changes(journal);
         self.ask_rules().await?;
         if !self.settle(journal).await? {
             return Ok(false);
         }
-        let name = node.pulse().node;
+        let name = services.node.pulse().node;
         let is_wanted = !self.declared.reactions.is_empty() || !self.landed.is_empty();
-        if !is_wanted || !may_work(&node, journal.worker.as_deref()) {
+        if !is_wanted || !may_work(&services, journal.worker.as_deref()) {
             self.rest();
             return Ok(true);
         }
-        if journal.worker.as_ref() != Some(&name) && !journal.claim(&node.writer, name).await? {
+        if journal.worker.as_ref() != Some(&name)
+            && !journal.claim(&services.node.writer, name).await?
+        {
             return Ok(false);
         }
         self.is_working = true;
-        self.work(journal, may_act && node.health().allows_reactions()).await
+        self.work(journal, may_act && services.node.health().allows_reactions()).await
     }
 
     /// Learns which commands the rules take. A module may be loaded, or a decider registered, at any time.
     async fn ask_rules(&mut self) -> Result<(), WriteError> {
         let is_needed = self.declared.reactions.iter().any(|it| !commands_of(it).is_empty());
         if is_needed && self.rules_asked.is_none_or(|asked| TICK <= asked.elapsed()) {
-            self.declared.commands.send_replace(self.node.writer.command_types().await?);
+            self.declared.commands.send_replace(self.services.node.writer.command_types().await?);
             self.rules_asked = Some(Instant::now());
         }
         Ok(())
@@ -282,7 +286,8 @@ impl Worker {
 
     /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
     fn notice_changes(&mut self, journal: &mut Journal) {
-        let (declared, history) = (self.node.reactions.declared(), self.node.feed.history());
+        let (declared, history) =
+            (self.services.reactions.declared(), self.services.node.feed.history());
         let mut is_outdated = std::mem::take(&mut journal.has_news);
         if !Arc::ptr_eq(&declared, &self.declared) {
             self.declared = declared;
@@ -297,7 +302,7 @@ impl Worker {
                 let plain = |term: &Term| Term { lineage: Lineage::default(), ..*term };
                 history.terms().iter().map(plain).collect::<History>()
             });
-            let shared = old.parting(self.node.feed.head(), &new).get();
+            let shared = old.parting(self.services.node.feed.head(), &new).get();
             for agenda in self.agendas.values_mut() {
                 agenda.rewind(shared);
             }
@@ -314,12 +319,12 @@ impl Worker {
         if self.is_settled {
             return Ok(true);
         }
-        let are_latest = self.node.are_latest(&self.declared);
+        let are_latest = self.services.are_latest(&self.declared);
         if are_latest {
             self.declared.begin(journal, self.declared.since);
             self.declared.end_others(journal);
         }
-        let is_saved = journal.save(&self.node.writer).await?;
+        let is_saved = journal.save(&self.services.node.writer).await?;
         let is_moot =
             self.declared.reactions.is_empty() && self.declared.others(journal).is_empty();
         self.is_settled = is_saved && (are_latest || is_moot);
@@ -332,22 +337,26 @@ impl Worker {
         if std::mem::take(&mut self.is_working) {
             self.agendas.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
             let mut subscriptions = std::mem::take(&mut self.subscriptions);
-            self.node.views.run_detached_on_latest(move |it| subscriptions.keep_for(&[], it));
+            self.services
+                .node
+                .views
+                .run_detached_on_latest(move |it| subscriptions.keep_for(&[], it));
         }
     }
 
     /// Records outcomes and new work, and then begins the work that is due.
     async fn work(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
-        let (node, declared) = (Arc::clone(&self.node), Arc::clone(&self.declared));
-        let (settings, salt) = (&node.reactions.settings, journal.salt(&node.writer).await?);
+        let (services, declared) = (Arc::clone(&self.services), Arc::clone(&self.declared));
+        let (settings, salt) =
+            (&services.reactions.settings, journal.salt(&services.node.writer).await?);
         let keys = if settings.secrets.is_empty() {
-            vec![journal.webhook_key(&node.writer).await?.to_vec()]
+            vec![journal.webhook_key(&services.node.writer).await?.to_vec()]
         } else {
             settings.secrets.iter().filter_map(|secret| key_of(secret)).collect()
         };
-        if self.is_settled && node.are_latest(&declared) {
+        if self.is_settled && services.are_latest(&declared) {
             // A node that started just as a reaction was defined may have ended it.
-            declared.begin(journal, node.feed.head());
+            declared.begin(journal, services.node.feed.head());
         }
         let mut chains = std::mem::take(&mut self.chains);
         let mut lanes = std::mem::take(&mut self.lanes);
@@ -359,7 +368,7 @@ impl Worker {
             definitions: declared.digest,
             lineage: self.history.terms().first().map(|term| Id(term.lineage.get())),
             now: clock::now().millis(),
-            synced_until: node.synced_until(),
+            synced_until: services.synced_until(),
             attempts: settings.attempts,
         };
         for (task, ending) in &self.landed {
@@ -374,7 +383,7 @@ impl Worker {
         self.lanes = lanes;
         let tasks = tasks?;
         self.note_cursors(journal);
-        let saved = journal.save(&node.writer).await;
+        let saved = journal.save(&services.node.writer).await;
         if !matches!(saved, Ok(true)) {
             for task in &tasks {
                 if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
@@ -387,13 +396,16 @@ impl Worker {
         let (commands, posts): (Vec<_>, Vec<_>) = tasks
             .into_iter()
             .partition(|task| matches!(task.reaction.action, ReactionAction::Command { .. }));
-        let sender =
-            Arc::new(WorkSender { node: Arc::clone(&node), client: self.client.clone(), keys });
+        let sender = Arc::new(WorkSender {
+            services: Arc::clone(&services),
+            client: self.client.clone(),
+            keys,
+        });
         // Commands share a task, so that they reach the writer in their order.
         for tasks in posts.into_iter().map(|post| vec![post]).chain([commands]) {
             self.begin(tasks, Arc::clone(&sender));
         }
-        journal.write_checkpoint(&node.writer).await.map(|()| true)
+        journal.write_checkpoint(&services.node.writer).await.map(|()| true)
     }
 
     fn wake(&mut self, lanes: &mut Lanes) {
@@ -434,7 +446,7 @@ impl Worker {
         let (declared, salt) = (Arc::clone(&self.declared), turn.salt);
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
         let cursor = looks.iter().map(Look::first).min();
-        let answered = self.node.views.run_in_past(cursor, move |past| {
+        let answered = self.services.node.views.run_in_past(cursor, move |past| {
             let start = Instant::now();
             if *past.engine().definitions() == declared.definitions {
                 subscriptions.answer(&mut looks, past, &salt);
@@ -453,8 +465,8 @@ impl Worker {
             .iter()
             .any(|it| !it.sight.changes.is_empty() || !it.sight.gone_missing.is_empty());
         while has_changes
-            && self.node.cluster.is_some()
-            && turn.journal.read_imports(&self.node.writer).await?
+            && self.services.node.cluster.is_some()
+            && turn.journal.read_imports(&self.services.node.writer).await?
         {}
         let mut tasks = Vec::new();
         for look in looks {
@@ -468,7 +480,7 @@ impl Worker {
     /// Adds the cursors to a record that is written anyway, or to one of their own now and then.
     fn note_cursors(&mut self, journal: &mut Journal) {
         // An erasure waits for the cursors.
-        let pause = if self.node.is_erasing() { TICK } else { CURSOR_PAUSE };
+        let pause = if self.services.node.is_erasing() { TICK } else { CURSOR_PAUSE };
         let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < pause);
         // An import waits for the cursors at its end.
         let reached = self
@@ -498,7 +510,7 @@ impl Worker {
         if let Some(agenda) = self.agendas.get_mut(&first.reaction.name) {
             agenda.started = clock::now().millis();
         }
-        self.flights.spawn(self.node.supervisor.watch("reaction attempts", async move {
+        self.flights.spawn(self.services.node.supervisor.watch("reaction attempts", async move {
             let mut attempts = FuturesOrdered::new();
             for task in &mut tasks {
                 attempts.push_back(task.run(&sender));
@@ -510,8 +522,8 @@ impl Worker {
 }
 
 /// Returns true if this node may do the work, which the journal gives to `worker` so far.
-fn may_work(node: &Node, worker: Option<&str>) -> bool {
-    let nodes = node.report().nodes;
+fn may_work(services: &Services, worker: Option<&str>) -> bool {
+    let nodes = services.node.report().nodes;
     let Some((own, others)) = nodes.split_first() else { return false };
     let keeps_it = |other: &MemberReport| {
         let is_able = other.role == MemberRole::Active
@@ -519,6 +531,6 @@ fn may_work(node: &Node, worker: Option<&str>) -> bool {
         worker == Some(&other.node) && is_able && !other.is_down
     };
     let takes_writes = matches!(own.role, MemberRole::Leader | MemberRole::Active) && !own.is_down;
-    node.reactions.settings.is_in_working_region()
-        && (node.cluster.is_none() || takes_writes && !others.iter().any(keeps_it))
+    services.reactions.settings.is_in_working_region()
+        && (services.node.cluster.is_none() || takes_writes && !others.iter().any(keeps_it))
 }

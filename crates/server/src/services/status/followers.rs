@@ -13,7 +13,7 @@ use everview_protocol::wire::FollowerStatus;
 
 use super::{lag, lock, millis, shortened};
 use crate::feed::Feed;
-use crate::node::Node;
+use crate::services::Services;
 
 /// A follower that is back within this time has not moved. Each new term ends all connections.
 const RETURN: Duration = Duration::from_secs(5);
@@ -81,7 +81,7 @@ impl Visitor {
     }
 }
 
-impl Node {
+impl Services {
     /// Lists a follower of some data, which has the events up to a position.
     pub(crate) fn connect(&self, visitor: Visitor, reads: &str, position: Position) -> Connected {
         self.status.followers.add(

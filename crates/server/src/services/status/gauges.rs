@@ -11,23 +11,24 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::cluster;
-use crate::node::Node;
 use crate::platform::metrics::Metrics;
 use crate::platform::os;
+use crate::services::Services;
 use crate::views::ViewsState;
 
 /// How long the metrics wait for views that are busy.
 const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Returns all metrics in the `OpenMetrics` format.
-pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
+pub(crate) async fn metrics_text(services: &Arc<Services>) -> String {
     // The state includes all answered writes once the views get to this, unless they are busy.
-    let _ = tokio::time::timeout(VIEWS_TIMEOUT, node.views.run_on_latest(|_| ())).await;
-    let ViewsState { position, quarantined, failed, closing_cause, .. } = node.views.state();
+    let _ = tokio::time::timeout(VIEWS_TIMEOUT, services.node.views.run_on_latest(|_| ())).await;
+    let ViewsState { position, quarantined, failed, closing_cause, .. } =
+        services.node.views.state();
     let position = position.get();
-    let head = node.feed.head().get();
+    let head = services.node.feed.head().get();
     let Metrics { commits, events, retries, left_out, followers, shared_rates, .. } =
-        node.metrics.clone();
+        services.node.metrics.clone();
     let mut registry = Registry::with_prefix("everview");
     registry.register_with_unit(
         "commit",
@@ -41,27 +42,27 @@ pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
     registry.register("followers", "Clients that follow the log", followers);
     let help = "1 if the requests to several nodes are counted together";
     registry.register("shared_rates", help, shared_rates);
-    let is_ready = u64::from(node.health().is_ready());
+    let is_ready = u64::from(services.node.health().is_ready());
     for (name, help, value) in [
         ("log_head", "Position of the last event", head),
         ("views_position", "Position of the views", position),
         ("views_lag", "Events that the views have not folded yet", head.saturating_sub(position)),
-        ("epoch", "Leadership term of the log", node.feed.history().epoch().get()),
+        ("epoch", "Leadership term of the log", services.node.feed.history().epoch().get()),
         (
             "leader",
             "1 if this node takes writes",
-            u64::from(node.pulse().role == everview_cluster::Role::Leader),
+            u64::from(services.node.pulse().role == everview_cluster::Role::Leader),
         ),
         (
             "region_apart",
             "1 while events of the other region do not arrive",
-            node.exchange_problem.borrow().is_some().into(),
+            services.node.exchange_problem.borrow().is_some().into(),
         ),
         ("quarantined_events", "Events in quarantine", quarantined),
         (
             "slices_closed",
             "1 while errors close streams or groups",
-            u64::from(!node.views.slices.notices().is_empty()),
+            u64::from(!services.node.views.slices.notices().is_empty()),
         ),
         ("all_slices_closed", "1 while no user gets any stream", closing_cause.is_some().into()),
         ("failed_views", "Views that have outgrown their budget", failed),
@@ -69,12 +70,12 @@ pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
     ] {
         registry.register(name, help, gauge(value));
     }
-    node.metrics.requests.register(&mut registry);
-    register_budgets(node, &mut registry);
-    register_cluster(node, &mut registry);
-    register_source(node, &mut registry);
-    register_machine(node, &mut registry);
-    node.reactions.summary().register(&mut registry);
+    services.node.metrics.requests.register(&mut registry);
+    register_budgets(services, &mut registry);
+    register_cluster(services, &mut registry);
+    register_source(services, &mut registry);
+    register_machine(services, &mut registry);
+    services.reactions.summary().register(&mut registry);
     let mut text = String::new();
     // Writing to a `String` cannot fail.
     let _ = encode(&mut text, &registry);
@@ -87,35 +88,35 @@ fn gauge(value: u64) -> Gauge<u64, AtomicU64> {
     gauge
 }
 
-fn register_budgets(node: &Node, registry: &mut Registry) {
+fn register_budgets(services: &Services, registry: &mut Registry) {
     let help = "Writes of limited keys and users for which the views had no room";
-    registry.register("views_full_refusals", help, node.metrics.unadmitted.clone());
-    let percent = u32::try_from(node.views.state().pressure.percent).unwrap_or(u32::MAX);
+    registry.register("views_full_refusals", help, services.node.metrics.unadmitted.clone());
+    let percent = u32::try_from(services.node.views.state().pressure.percent).unwrap_or(u32::MAX);
     let ratio = Gauge::<f64, AtomicU64>::default();
     ratio.set(f64::from(percent) / 100.0);
     registry.register("views_budget_ratio", "Used part of the fullest budget of the views", ratio);
 }
 
-fn register_cluster(node: &Node, registry: &mut Registry) {
-    let (nodes, lost) = (node.report().nodes, Counter::<u64>::default());
+fn register_cluster(services: &Services, registry: &mut Registry) {
+    let (nodes, lost) = (services.node.report().nodes, Counter::<u64>::default());
     let down = nodes.iter().skip(1).filter(|other| other.is_down).count();
-    let files = node.folder.as_deref().map_or(0, cluster::count_lost_files);
+    let files = services.node.folder.as_deref().map_or(0, cluster::count_lost_files);
     for (name, help, value) in [
-        ("store_up", "0 while the shared log does not answer", node.is_in_touch().into()),
+        ("store_up", "0 while the shared log does not answer", services.node.is_in_touch().into()),
         ("nodes", "Members of the cluster, with this node", nodes.len()),
         ("nodes_down", "Other nodes that have fallen silent", down),
         ("lost_files", "Backups with events that the shared log has lost", files),
     ] {
         registry.register(name, help, gauge(value as u64));
     }
-    lost.inc_by(node.cluster.as_ref().map_or(0, |cluster| cluster.members().all_lost));
+    lost.inc_by(services.node.cluster.as_ref().map_or(0, |cluster| cluster.members().all_lost));
     registry.register("lost_events", "Events of this node that the shared log has lost", lost);
     let help = "Other nodes whose views have another digest at the same position";
-    registry.register("differing_digests", help, node.metrics.differing.clone());
+    registry.register("differing_digests", help, services.node.metrics.differing.clone());
 }
 
-fn register_source(node: &Node, registry: &mut Registry) {
-    let Some(source) = node.source_status() else { return };
+fn register_source(services: &Services, registry: &mut Registry) {
+    let Some(source) = services.source_status() else { return };
     let lag = Gauge::<f64, AtomicU64>::default();
     lag.set(Duration::from_millis(source.lag_ms).as_secs_f64());
     let help = "Time for which the log has lacked a change of the database";
@@ -134,14 +135,14 @@ fn register_source(node: &Node, registry: &mut Registry) {
 }
 
 /// Registers the figures that are known. A 0 for the others would raise alarms.
-fn register_machine(node: &Node, registry: &mut Registry) {
-    let disk = node.folder.as_deref().and_then(os::disk_bytes);
-    let end = Some(node.metrics.certificate_end.get()).filter(|end| 0 < *end);
+fn register_machine(services: &Services, registry: &mut Registry) {
+    let disk = services.node.folder.as_deref().and_then(os::disk_bytes);
+    let end = Some(services.node.metrics.certificate_end.get()).filter(|end| 0 < *end);
     for (name, help, value) in [
         ("disk_free_bytes", "Free space for the data folder", disk.map(|[free, _]| free)),
         ("disk_size_bytes", "Size of the data folder's file system", disk.map(|[_, all]| all)),
         ("memory_bytes", "Resident memory of the process", os::resident_bytes()),
-        ("memory_limit_bytes", "Memory that the node may use", node.memory.limit()),
+        ("memory_limit_bytes", "Memory that the node may use", services.node.memory.limit()),
         ("certificate_expiry_timestamp_seconds", "End of the node's certificate", end),
     ] {
         if let Some(value) = value {

@@ -9,8 +9,8 @@ use everview_protocol::wire::{HistoryReport, Incident, IncidentReport, Period, W
 
 use super::incidents::{incidents, writers};
 use super::{MAX_GAP_MS, lock, now_ms};
-use crate::node::Node;
 use crate::platform::metrics::{Fact, Interval, Observations};
+use crate::services::Services;
 
 /// The most incidents in `/status/history`, and in `/cluster`.
 const MAX_INCIDENTS: usize = 200;
@@ -121,7 +121,7 @@ fn failover(incident: &Incident, observations: &Observations) -> Option<Incident
     Some(IncidentReport { cause: incident.cause.clone(), failover, course })
 }
 
-impl Node {
+impl Services {
     /// Returns none until the log is read, since a part of the observations would show false outages.
     async fn uptime_analysis(&self) -> Option<Arc<UptimeAnalysis>> {
         if !*self.status.has_observations.borrow() {
@@ -129,7 +129,7 @@ impl Node {
         }
         let mut cache = self.status.analysis.lock().await;
         if cache.as_ref().is_none_or(|cached| CACHE_LIFETIME < cached.computed_at.elapsed()) {
-            let stored = self.report().incidents;
+            let stored = self.node.report().incidents;
             let observations = lock(&self.status.observations).all.clone();
             let analyse = move || Arc::new(UptimeAnalysis::new(observations, stored, now_ms()));
             *cache = tokio::task::spawn_blocking(analyse).await.ok();
@@ -150,7 +150,7 @@ impl Node {
 
     /// Returns the latest failovers of a cluster, the latest first.
     pub(crate) async fn failovers(&self) -> Option<Vec<IncidentReport>> {
-        self.cluster.as_ref()?;
+        self.node.cluster.as_ref()?;
         Some(self.uptime_analysis().await?.failovers.clone())
     }
 }

@@ -7,15 +7,15 @@ use super::{log_failure, now_ms};
 use crate::cluster::{Cluster, Roster};
 use crate::log::LogError;
 use crate::log::metadata::MEMBERS;
-use crate::node::Node;
+use crate::services::Services;
 use crate::writer::WriteError;
 
 const PAUSE: Duration = Duration::from_millis(500);
 
-impl Node {
+impl Services {
     /// Reads the list from the log, and returns it with its number.
     async fn read_roster(&self, cluster: &Cluster) -> Result<(u64, Roster), WriteError> {
-        let (number, text) = self.writer.last_memo(MEMBERS).await?.unwrap_or((0, "{}".into()));
+        let (number, text) = self.node.writer.last_memo(MEMBERS).await?.unwrap_or((0, "{}".into()));
         let roster = serde_json::from_str(&text).map_err(|error| LogError::Corrupt {
             detail: format!("the memo `{}` cannot be read: {error}", MEMBERS.name(number)),
         })?;
@@ -38,13 +38,13 @@ impl Node {
                 return Ok(());
             }
             let text = serde_json::json!(roster).to_string();
-            self.writer.add_memos(vec![(MEMBERS.name(number + 1), text)]).await?;
+            self.node.writer.add_memos(vec![(MEMBERS.name(number + 1), text)]).await?;
         }
     }
 
     /// Follows the list. The node that saves the uptime also keeps it current.
     pub(super) async fn keep_roster(self: Arc<Self>) {
-        let Some(cluster) = &self.cluster else { return };
+        let Some(cluster) = &self.node.cluster else { return };
         let update = |roster: &mut Roster| {
             if self.saves_uptime() {
                 cluster.members().update_roster(roster, Instant::now(), now_ms());
@@ -59,9 +59,11 @@ impl Node {
     /// Waits a moment for the list, so that a node that has just started does not say that it is the only one.
     pub(super) async fn wait_for_roster(&self) {
         let mut has_roster = self.status.has_roster.subscribe();
-        let _ =
-            tokio::time::timeout(PAUSE, has_roster.wait_for(|it| *it || self.cluster.is_none()))
-                .await;
+        let _ = tokio::time::timeout(
+            PAUSE,
+            has_roster.wait_for(|it| *it || self.node.cluster.is_none()),
+        )
+        .await;
     }
 
     /// Removes a node from the list. It joins again if it starts again.

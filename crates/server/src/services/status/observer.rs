@@ -10,9 +10,10 @@ use super::recorder::{ClusterSample, Recorder};
 use super::report::Peer;
 use super::{MAX_GAP, SINGLE_NODE, lock, millis, now_ms, shortened};
 use crate::cluster::Bulletin;
-use crate::node::{Action, Node};
+use crate::node::Action;
 use crate::platform::logging;
 use crate::platform::metrics::{Counts, Fact, Interval, UptimeRecord};
+use crate::services::Services;
 
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -56,7 +57,7 @@ impl AwakeTime {
 
 /// The state of the task.
 struct Observer {
-    node: Arc<Node>,
+    services: Arc<Services>,
     name: String,
     recorder: Recorder,
     /// The time and the head of the log at the last sample.
@@ -73,7 +74,7 @@ struct Observer {
     told_write_failure: bool,
 }
 
-impl Node {
+impl Services {
     /// Observes the node for as long as it listens.
     pub(crate) async fn observe(self: Arc<Self>) {
         let _seat = self.status.seat.lock().await;
@@ -85,18 +86,18 @@ impl Node {
         let started = Fact::Started { node: name.clone() };
         lock(&self.status.observations).all.add(started, Interval::at(started_ms));
         let mut observer = Observer {
-            node: Arc::clone(&self),
+            services: Arc::clone(&self),
             recorder: Recorder::new(name.clone(), started_ms),
             name,
             sampled: now,
-            head: self.feed.head().get(),
+            head: self.node.feed.head().get(),
             trusts_heartbeats_from: now,
             answered: now,
             untold: Counts::default(),
             told: now,
             told_write_failure: false,
         };
-        let supervisor = &self.supervisor;
+        let supervisor = &self.node.supervisor;
         tokio::spawn(supervisor.watch("uptime", Arc::clone(&self).sync_observations(started_ms)));
         tokio::spawn(supervisor.watch("uptime file", Arc::clone(&self).keep_uptime_file()));
         tokio::spawn(supervisor.watch("roster", Arc::clone(&self).keep_roster()));
@@ -108,7 +109,7 @@ impl Node {
 
     /// Returns the name that this node has in observations.
     pub(super) fn observed_name(&self) -> String {
-        let cluster = self.cluster.as_ref();
+        let cluster = self.node.cluster.as_ref();
         cluster.map_or_else(|| SINGLE_NODE.into(), |cluster| cluster.members().own.node.clone())
     }
 
@@ -116,38 +117,38 @@ impl Node {
     pub(super) fn saves_uptime(&self) -> bool {
         let peers = self.peers(Instant::now());
         let first = peers.iter().filter(|peer| peer.accepts()).min_by_key(|it| &it.status.node);
-        first.is_some_and(|first| first.is_own) && self.is_in_touch()
+        first.is_some_and(|first| first.is_own) && self.node.is_in_touch()
     }
 }
 
 impl Observer {
     fn sample(&mut self, now: Instant, now_ms: u64) {
-        let node = Arc::clone(&self.node);
-        let (mut answers, is_waiting) = node.metrics.answers.take();
+        let services = Arc::clone(&self.services);
+        let (mut answers, is_waiting) = services.node.metrics.answers.take();
         if !is_waiting || !answers.is_empty() {
             self.answered = now;
         }
-        *lock(&node.status.stall) = (STALL < now - self.answered)
+        *lock(&services.status.stall) = (STALL < now - self.answered)
             .then(|| format!("no write was answered for more than {STALL:?}"));
         self.untold.add(&answers);
-        let news = node.cluster.as_ref().map(|cluster| cluster.members().take_bulletins());
-        let peers = node.peers(now);
+        let news = services.node.cluster.as_ref().map(|cluster| cluster.members().take_bulletins());
+        let peers = services.peers(now);
         for bulletin in news.iter().flatten() {
             answers.add(&bulletin.answers);
-            lock(&node.status.observations).all.merge(&bulletin.uptime, now_ms);
+            lock(&services.status.observations).all.merge(&bulletin.uptime, now_ms);
         }
         let elapsed = now - std::mem::replace(&mut self.sampled, now);
-        let head = node.feed.head().get();
+        let head = services.node.feed.head().get();
         let written = head.saturating_sub(std::mem::replace(&mut self.head, head));
-        let is_interrupted = MAX_GAP < elapsed || node.store_silence(now).is_some();
+        let is_interrupted = MAX_GAP < elapsed || services.store_silence(now).is_some();
         if is_interrupted {
             self.trusts_heartbeats_from = now + BUFFER_DRAIN_TIME;
         }
         self.record_store_facts(now, now_ms);
         let facts = self.node_facts(&peers, now, now_ms);
         let sample = ClusterSample { now_ms, elapsed_ms: millis(elapsed), head, facts };
-        self.recorder.record(sample, &mut lock(&node.status.observations).all);
-        let mut hour = lock(&node.status.hour);
+        self.recorder.record(sample, &mut lock(&services.status.observations).all);
+        let mut hour = lock(&services.status.hour);
         // After an interruption, the new events may be those of any time before.
         if !is_interrupted {
             hour.count(now_ms, written, millis(elapsed));
@@ -160,16 +161,16 @@ impl Observer {
         }
         drop(hour);
         let all_heard = peers.iter().map(|peer| peer.heard).min().unwrap_or(now);
-        node.status.followers.forget_old(now, all_heard);
+        services.status.followers.forget_old(now, all_heard);
         // The others take this node's heartbeats as proof of accepted writes, until it says otherwise.
         let has_write_failure = peers.first().is_some_and(|own| own.status.write_trouble.is_some());
-        let is_urgent = node.status.has_urgent_news.swap(false, Ordering::Relaxed)
+        let is_urgent = services.status.has_urgent_news.swap(false, Ordering::Relaxed)
             || has_write_failure != self.told_write_failure;
         if is_urgent || BULLETIN_INTERVAL <= now - self.told {
             self.told = now;
             self.told_write_failure = has_write_failure;
-            node.record_follower_moves(&peers, now, now_ms);
-            if let Some(cluster) = &node.cluster {
+            services.record_follower_moves(&peers, now, now_ms);
+            if let Some(cluster) = &services.node.cluster {
                 let bulletin = self.bulletin(&peers, now);
                 cluster.members().unsent = bulletin;
                 cluster.wake();
@@ -179,9 +180,9 @@ impl Observer {
 
     /// Returns the facts about this node and its peers, each with the time of its latest evidence.
     fn node_facts(&self, peers: &[Peer], now: Instant, now_ms: u64) -> Vec<(Fact, u64)> {
-        let awake = lock(&self.node.status.awake).at(now);
+        let awake = lock(&self.services.status.awake).at(now);
         let mut facts = Vec::new();
-        if self.node.store_silence(now).is_some() {
+        if self.services.store_silence(now).is_some() {
             return facts;
         }
         for peer in peers {
@@ -208,10 +209,10 @@ impl Observer {
 
     /// Records a store that does not respond, and what the replica has found in the shared log.
     fn record_store_facts(&self, now: Instant, now_ms: u64) {
-        let Some(cluster) = &self.node.cluster else { return };
+        let Some(cluster) = &self.services.node.cluster else { return };
         let facts = std::mem::take(&mut cluster.members().new_facts);
-        let silence = self.node.store_silence_while_awake(now);
-        let observations = &mut lock(&self.node.status.observations).all;
+        let silence = self.services.store_silence_while_awake(now);
+        let observations = &mut lock(&self.services.status.observations).all;
         if let Some(silence) = silence {
             let cut_off = Interval::new(now_ms.saturating_sub(millis(silence)), now_ms);
             observations.add(Fact::CutOff { node: self.name.clone() }, cut_off);
@@ -234,13 +235,13 @@ impl Observer {
         let cause = format!("{from} {what}");
         let ms = last_heard_ms.map(|heard_ms| at_ms.saturating_sub(heard_ms));
         logging::warn!(from = &*from, to = &*to, ms, cause = &*cause, "a failover is complete");
-        let node = Arc::clone(&self.node);
+        let services = Arc::clone(&self.services);
         let action = Action::LeaderChanged { from, to, cause };
-        tokio::spawn(async move { node.audit.record(&action).await });
+        tokio::spawn(async move { services.node.audit.record(&action).await });
     }
 
     fn observations_to_gossip(&self) -> UptimeRecord {
-        let known = lock(&self.node.status.observations);
+        let known = lock(&self.services.status.observations);
         let mut bytes = 0;
         let fitting = known.latest_up().chain(known.news(now_ms())).take_while(|observation| {
             bytes += serde_json::json!(observation).to_string().len() + 1;
@@ -250,11 +251,11 @@ impl Observer {
     }
 
     fn bulletin(&mut self, peers: &[Peer], now: Instant) -> Option<Bulletin> {
-        let (status, own) = (&self.node.status, &peers.first()?.status);
+        let (status, own) = (&self.services.status, &peers.first()?.status);
         let short = |trouble: &Option<String>| trouble.as_deref().map(|it| shortened(it, 200));
         let down = peers.iter().filter(|peer| peer.status.state == Liveness::Down);
         let arrived = |it: &Peer| (it.status.node.clone(), status.followers.come_after(it.heard));
-        let views = self.node.views.state();
+        let views = self.services.node.views.state();
         let mut bulletin = Bulletin {
             node: own.node.clone(),
             position: own.position,
@@ -266,7 +267,7 @@ impl Observer {
             arrived: down.map(arrived).take(8).collect(),
             answers: std::mem::take(&mut self.untold),
             uptime: self.observations_to_gossip(),
-            source: self.node.source.own_status().map(|mut source| {
+            source: self.services.source.own_status().map(|mut source| {
                 source.problem = source.problem.map(|problem| shortened(&problem, 600));
                 source.notices =
                     source.notices.iter().take(4).map(|it| shortened(it, 200)).collect();
@@ -274,7 +275,8 @@ impl Observer {
             }),
         };
         let mut bytes = serde_json::to_vec(&bulletin).ok()?.len();
-        bulletin.followers = status.followers.list(&self.node.feed, BULLETIN_FOLLOWERS, now);
+        bulletin.followers =
+            status.followers.list(&self.services.node.feed, BULLETIN_FOLLOWERS, now);
         bulletin.followers.retain(|follower| {
             bytes += serde_json::to_vec(follower).map_or(BULLETIN_BYTES, |json| json.len() + 1);
             bytes <= BULLETIN_BYTES

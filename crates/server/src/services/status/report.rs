@@ -15,8 +15,9 @@ use super::incidents::{FollowerMoves, follower_moves, losses};
 use super::observer::SAMPLE_INTERVAL;
 use super::{MAX_GAP, lag, lock, millis, now_ms};
 use crate::cluster::{Bulletin, Heard};
-use crate::node::{Node, NodeTrouble};
+use crate::node::NodeTrouble;
 use crate::platform::metrics::{Fact, Interval};
+use crate::services::Services;
 
 /// The most followers of its own that a node lists.
 const LISTED: usize = 500;
@@ -49,10 +50,10 @@ pub(super) struct Refused {
     first: Option<u64>,
 }
 
-impl Node {
+impl Services {
     /// Returns for how long the shared log has not answered, if it does not.
     pub(super) fn store_silence(&self, now: Instant) -> Option<Duration> {
-        self.cluster.as_ref()?.members().store_silence(now)
+        self.node.cluster.as_ref()?.members().store_silence(now)
     }
 
     /// Returns the part of that silence in which this node ran. Its own freeze says nothing about the store.
@@ -74,11 +75,12 @@ impl Node {
     /// Returns this node, and then the others by name.
     pub(super) fn peers(&self, now: Instant) -> Vec<Peer> {
         let mut own = NodeStatus::default();
-        (own.node, own.state) = (self.pulse().node, Liveness::Running);
-        own.position = self.views.state().position.get();
+        (own.node, own.state) = (self.node.pulse().node, Liveness::Running);
+        own.position = self.node.views.state().position.get();
         (own.lag, own.followers) =
-            (lag(&self.feed, own.position, now), self.status.followers.count());
+            (lag(&self.node.feed, own.position, now), self.status.followers.count());
         own.write_trouble = self
+            .node
             .writer
             .trouble()
             .or_else(|| lock(&self.status.stall).clone())
@@ -86,9 +88,9 @@ impl Node {
         // These two have fields of their own.
         let is_other =
             |it: &&NodeTrouble| !matches!(it, NodeTrouble::Writes(_) | NodeTrouble::OutOfTouch);
-        own.trouble = self.health().gravest().filter(is_other).map(NodeTrouble::to_string);
+        own.trouble = self.node.health().gravest().filter(is_other).map(NodeTrouble::to_string);
         let (mut heard, mut others) = (now, Vec::new());
-        if let Some(cluster) = &self.cluster {
+        if let Some(cluster) = &self.node.cluster {
             let members = cluster.members();
             (own.role, own.address) = (members.role(), members.own.address.clone());
             (heard, others) = (members.touched.unwrap_or(now), members.heard_nodes(now));
@@ -97,7 +99,7 @@ impl Node {
         let mut all = vec![own];
         all.extend(others.into_iter().map(|other| self.peer(other, now)));
         let latest = all.iter().map(|peer| peer.status.position).max().unwrap_or_default();
-        if self.feed.head().get() < latest && all[0].status.lag.events == 0 {
+        if self.node.feed.head().get() < latest && all[0].status.lag.events == 0 {
             // Its copy of the log lacks them, so it cannot know their age.
             (all[0].status.lag.events, all[0].status.lag.ms) =
                 (latest - all[0].status.position, None);
@@ -107,7 +109,7 @@ impl Node {
 
     /// Returns the source as the node that reads it has told it.
     pub(crate) fn source_of_others(&self) -> Option<SourceStatus> {
-        let heard = self.cluster.as_ref()?.members().heard_nodes(Instant::now());
+        let heard = self.node.cluster.as_ref()?.members().heard_nodes(Instant::now());
         let running = heard.into_iter().filter(|node| node.state == Liveness::Running);
         let bulletins = running.filter_map(|node| node.bulletin);
         bulletins
@@ -133,7 +135,7 @@ impl Node {
         if state != Liveness::Running {
             compared = (status.position, now);
         }
-        status.lag = lag(&self.feed, compared.0, compared.1);
+        status.lag = lag(&self.node.feed, compared.0, compared.1);
         Peer { status, is_own: false, heard: at, bulletin }
     }
 
@@ -142,7 +144,7 @@ impl Node {
         let mut all = Vec::new();
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
             let (listed, age) = match &peer.bulletin {
-                _ if peer.is_own => (self.status.followers.list(&self.feed, LISTED, now), 0),
+                _ if peer.is_own => (self.status.followers.list(&self.node.feed, LISTED, now), 0),
                 Some((bulletin, told)) => (bulletin.followers.clone(), millis(now - *told)),
                 None => continue,
             };
@@ -224,11 +226,12 @@ impl Node {
 
     /// Returns the events that views have refused. While those are busy, it is an earlier count.
     async fn refused(&self) -> Refused {
-        let refusals = self.views.state().quarantined;
+        let refusals = self.node.views.state().quarantined;
         if refusals == 0 {
             return Refused::default();
         }
-        let found = self.views.run_on_latest(|it| it.set_aside(Position::START, DISTINCT_REFUSED));
+        let found =
+            self.node.views.run_on_latest(|it| it.set_aside(Position::START, DISTINCT_REFUSED));
         if let Ok(Ok(positions)) = tokio::time::timeout(VIEWS_TIMEOUT, found).await {
             let is_all = positions.len() < DISTINCT_REFUSED;
             let events = if is_all { positions.len() as u64 } else { refusals };
@@ -251,7 +254,7 @@ impl Node {
         let (now, now_ms) = (Instant::now(), now_ms());
         let peers = self.peers(now);
         report.is_limited = is_limited;
-        if let Some(cluster) = &self.cluster {
+        if let Some(cluster) = &self.node.cluster {
             let silence = self.store_silence_while_awake(now);
             let (members, mut store) = (cluster.members(), StoreStatus::default());
             if !is_limited {
@@ -280,9 +283,10 @@ impl Node {
         report.now_ms = now_ms;
         (report.written, report.counted_ms) = lock(&self.status.hour).last_minute();
         report.source = self.source_status();
-        report.failed_views = self.views.state().failed;
+        report.failed_views = self.node.views.state().failed;
         report.reactions = self.reactions.summary().statuses();
-        (report.region, report.is_apart) = (self.region, self.exchange_problem.borrow().is_some());
+        (report.region, report.is_apart) =
+            (self.node.region, self.node.exchange_problem.borrow().is_some());
         report
     }
 

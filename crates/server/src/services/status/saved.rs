@@ -13,10 +13,10 @@ use super::observer::SAMPLE_INTERVAL;
 use super::recorder::no_writes;
 use super::{MAX_GAP_MS, lock, log_failure, now_ms};
 use crate::log::metadata::UPTIME;
-use crate::node::Node;
 use crate::platform::metrics::{
     Fact, Interval, Observation, Observations, RETENTION_MS, UptimeRecord,
 };
+use crate::services::Services;
 use crate::writer::WriteError;
 
 /// The first interval between two records without news, and the longest. Memos are never removed, so they are rare.
@@ -98,23 +98,26 @@ pub(super) struct RecordCursor(u64);
 
 impl RecordCursor {
     /// Reads the new records, the latest first, as far back as observations are retained.
-    async fn read(&mut self, node: &Node) -> Result<(), WriteError> {
-        let last = node.writer.last_memo(UPTIME).await?.map_or(0, |(number, _)| number);
+    async fn read(&mut self, services: &Services) -> Result<(), WriteError> {
+        let last = services.node.writer.last_memo(UPTIME).await?.map_or(0, |(number, _)| number);
         let now_ms = now_ms();
         if last < self.0 {
             // The store has lost its end, so this node may be the only one with those observations.
             self.0 = 0;
-            lock(&node.status.observations).saved = Observations::default();
+            lock(&services.status.observations).saved = Observations::default();
         }
         let mut next = last;
         while self.0 < next {
             let before = self.0.max(next.saturating_sub(PAGE_RECORDS));
-            let texts =
-                node.writer.memos((before + 1..=next).map(|it| UPTIME.name(it)).collect()).await?;
+            let texts = services
+                .node
+                .writer
+                .memos((before + 1..=next).map(|it| UPTIME.name(it)).collect())
+                .await?;
             // The time of a record that cannot be read stays unknown.
             let records = texts.iter().flatten().filter_map(|it| serde_json::from_str(it).ok());
             let records: Vec<UptimeRecord> = records.collect();
-            let mut known = lock(&node.status.observations);
+            let mut known = lock(&services.status.observations);
             for record in &records {
                 known.merge_saved(record, now_ms);
             }
@@ -128,23 +131,23 @@ impl RecordCursor {
     }
 
     /// Adds a record, unless another node has just done so, or is the one to do it.
-    async fn write(&mut self, node: &Node) -> Result<(), WriteError> {
-        self.read(node).await?;
-        let unsaved = lock(&node.status.observations).unsaved(now_ms());
-        if unsaved.is_empty() || !node.saves_uptime() {
+    async fn write(&mut self, services: &Services) -> Result<(), WriteError> {
+        self.read(services).await?;
+        let unsaved = lock(&services.status.observations).unsaved(now_ms());
+        if unsaved.is_empty() || !services.saves_uptime() {
             return Ok(());
         }
         let record: UptimeRecord = unsaved.into_iter().take(MAX_RECORD_OBSERVATIONS).collect();
         let text = serde_json::json!(record).to_string();
-        if node.writer.add_memos(vec![(UPTIME.name(self.0 + 1), text)]).await? {
+        if services.node.writer.add_memos(vec![(UPTIME.name(self.0 + 1), text)]).await? {
             self.0 += 1;
-            lock(&node.status.observations).merge_saved(&record, now_ms());
+            lock(&services.status.observations).merge_saved(&record, now_ms());
         }
         Ok(())
     }
 }
 
-impl Node {
+impl Services {
     /// Reads the observations in the log, and from then on keeps the log and this node up to date.
     pub(super) async fn sync_observations(self: Arc<Self>, started_ms: u64) {
         let status = &self.status;
@@ -152,14 +155,15 @@ impl Node {
         lock(&status.observations).add_downtime_before(started_ms);
         status.has_observations.send_replace(true);
         // A single node has nobody to tell, and its file holds the news until they fill a record.
-        let max_waiting_news = if self.cluster.is_some() { 0 } else { MAX_RECORD_OBSERVATIONS };
+        let max_waiting_news =
+            if self.node.cluster.is_some() { 0 } else { MAX_RECORD_OBSERVATIONS };
         let mut interval = MIN_SAVE_INTERVAL;
         let mut saved_at = Instant::now();
         loop {
             lock(&status.observations).forget_old(now_ms());
             sleep(POLL_INTERVAL).await;
             let mut cursor = status.record_cursor.lock().await;
-            if self.cluster.is_some() {
+            if self.node.cluster.is_some() {
                 log_failure("the uptime", cursor.read(&self).await);
             }
             if max_waiting_news < lock(&status.observations).news(now_ms()).len() {
@@ -180,7 +184,7 @@ impl Node {
         lock(&self.status.observations).all.add(stopped, Interval::at(now_ms()));
         let saving = async {
             self.write_uptime_file(true).await;
-            if self.cluster.is_some() && !self.saves_uptime() {
+            if self.node.cluster.is_some() && !self.saves_uptime() {
                 // Gossip is not acknowledged, so the observer gets two samples' time to send it.
                 self.status.has_urgent_news.store(true, Ordering::Relaxed);
                 sleep(2 * SAMPLE_INTERVAL).await;

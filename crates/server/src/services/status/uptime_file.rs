@@ -13,10 +13,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{lock, now_ms};
-use crate::node::Node;
 use crate::platform::logging;
 use crate::platform::metrics::{Fact, Interval, UptimeRecord};
 use crate::platform::os::for_owner;
+use crate::services::Services;
 
 const NAME: &str = "uptime";
 
@@ -60,10 +60,10 @@ pub(super) struct UptimeFileWriter {
     has_failed: bool,
 }
 
-impl Node {
+impl Services {
     /// Takes in the observations of the previous run, and records the time since then.
     pub(super) async fn read_uptime_file(&self, started_ms: u64) {
-        let Some(path) = self.folder.as_ref().map(|folder| folder.join(NAME)) else { return };
+        let Some(path) = self.node.folder.as_ref().map(|folder| folder.join(NAME)) else { return };
         match UptimeFile::read(&path) {
             Ok(UptimeFile { node, written_ms, record }) => {
                 let mut known = lock(&self.status.observations);

@@ -17,10 +17,11 @@ use crate::feed::{Followed, for_followers, lineage_at};
 use crate::http::event_stream;
 use crate::http::middleware::authorization::Limited;
 use crate::http::routes::following::{heartbeat, spread, until_next_history};
+use crate::http::routes::status::NewFollower;
 use crate::log::LogError;
 use crate::node::{Node, PAGE_BYTES, Pager};
 use crate::platform::metrics::FollowerGuard;
-use crate::services::status::{Connected, Visitor};
+use crate::services::status::Connected;
 use crate::slices::{Following, Missing, SliceChange};
 
 /// The most events in a piece. It also ends after [`PAGE_BYTES`].
@@ -65,11 +66,11 @@ impl Sending {
         (history, position, claim): (History, Position, Option<SliceSum>),
         (following, change): (Following, SliceChange),
         pause: Duration,
-        visitor: Visitor,
+        new_follower: NewFollower,
     ) -> Self {
         Self {
             followed: node.metrics.follow(),
-            connected: node.connect(visitor, "its slice", position),
+            connected: new_follower.register("its slice", position),
             pager: Pager::new(Arc::clone(&node)),
             node,
             history,

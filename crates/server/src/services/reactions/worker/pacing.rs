@@ -29,8 +29,8 @@ impl Worker {
         now: i64,
     ) -> Option<Allowance> {
         let free = AT_ONCE.saturating_sub(self.agendas.get(&reaction.name)?.flying());
-        let is_stopped = self.node.reactions.problem(reaction, journal).is_some();
-        if free == 0 || is_stopped || journal.pause(&self.node, &reaction.name, now).is_some() {
+        let is_stopped = self.services.reactions.problem(reaction, journal).is_some();
+        if free == 0 || is_stopped || journal.pause(&self.services, &reaction.name, now).is_some() {
             return None;
         }
         let receiver = receiver_of(reaction);
@@ -65,7 +65,7 @@ impl Worker {
             if agenda.is_busy() {
                 return Some(now);
             }
-            let due = agenda.next_due().filter(|due| *due <= self.node.synced_until())?;
+            let due = agenda.next_due().filter(|due| *due <= self.services.synced_until())?;
             Some(due.max(self.allowance(reaction, journal, now)?.from))
         };
         self.declared.reactions.iter().filter_map(|reaction| of(reaction)).min()

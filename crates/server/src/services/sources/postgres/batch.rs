@@ -13,7 +13,7 @@ use super::progress::{Cursor, SourceState, Stored, TableState};
 use super::table::{Cell, FollowedTable, source_of};
 use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
 use crate::log::{LogError, LogReader, Record, is_reserved};
-use crate::node::Node;
+use crate::services::Services;
 use crate::services::reactions::{ImportStage, ImportStep};
 use crate::writer::{ClusterJob, SourceBatch, SourceEvent, SourceReceipt, table_of};
 
@@ -25,7 +25,7 @@ const ENVELOPE_BYTES: usize = 250;
 
 /// The log as the source sees it: with the events that are not written yet.
 pub(super) struct OpenBatch {
-    pub(super) node: Arc<Node>,
+    pub(super) services: Arc<Services>,
     pub(super) definitions: Arc<[SourceTable]>,
     pub(super) reader: Box<dyn LogReader>,
     /// None while the tables are brought to a snapshot, which has its own catalogue.
@@ -51,15 +51,20 @@ pub(super) struct OpenBatch {
 }
 
 impl OpenBatch {
-    pub(super) async fn open(node: Arc<Node>, max_row_bytes: usize) -> Result<Self, SourceError> {
-        node.writer.in_cluster(ClusterJob::CatchUp).await?;
+    pub(super) async fn open(
+        services: Arc<Services>,
+        max_row_bytes: usize,
+    ) -> Result<Self, SourceError> {
+        services.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         // The cursor comes first. If another node writes in between, its next number is taken.
-        let stored_cursor: Stored<Cursor> = Stored::read(&node.writer, SOURCE_CURSORS).await?;
-        let stored_state: Stored<SourceState> = Stored::read(&node.writer, SOURCE_STATES).await?;
-        let definitions = Arc::clone(&node.source.tables.borrow());
+        let stored_cursor: Stored<Cursor> =
+            Stored::read(&services.node.writer, SOURCE_CURSORS).await?;
+        let stored_state: Stored<SourceState> =
+            Stored::read(&services.node.writer, SOURCE_STATES).await?;
+        let definitions = Arc::clone(&services.source.tables.borrow());
         let batch = Self {
-            reader: node.writer.reader().await?,
-            node,
+            reader: services.node.writer.reader().await?,
+            services,
             definitions,
             max_row_bytes,
             cursor: stored_cursor.value,
@@ -226,12 +231,13 @@ impl OpenBatch {
             self.report_notices();
         }
         if let Some(step) = self.history.take() {
-            self.node.announce_import(&step).await?;
+            self.services.announce_import(&step).await?;
         }
         // A hold keeps other writes waiting, so none begins without events.
-        let has_unseen = 0 < count || self.node.writer.hold.borrow().is_on();
+        let has_unseen = 0 < count || self.services.node.writer.hold.borrow().is_on();
         let is_held = has_unseen && (0 < cursor.changes || self.has_stale());
-        let receipt = self.node.writer.write_batch(SourceBatch { events, memos, is_held }).await?;
+        let receipt =
+            self.services.node.writer.write_batch(SourceBatch { events, memos, is_held }).await?;
         let SourceReceipt::Written { differing } = receipt else {
             return Err(SourceError::Overtaken);
         };
@@ -253,7 +259,7 @@ impl OpenBatch {
 
     /// Returns true if the views get all that has committed before the cursor.
     pub(super) fn is_shown(&self) -> bool {
-        self.committed == 0 && !self.node.writer.hold.borrow().is_on() && !self.has_stale()
+        self.committed == 0 && !self.services.node.writer.hold.borrow().is_on() && !self.has_stale()
     }
 
     fn report_notices(&self) {
@@ -263,7 +269,7 @@ impl OpenBatch {
                 self.state.tables.get(&definition.name).into_iter().flat_map(|it| &it.notices);
             all.extend(notices.map(|notice| format!("{}: {notice}", definition.place())));
         }
-        self.node.source.report(|status| status.notices = all);
+        self.services.source.report(|status| status.notices = all);
     }
 }
 

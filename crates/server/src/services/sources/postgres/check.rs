@@ -9,8 +9,8 @@ use super::progress::{SourceState, Stored};
 use super::replication::Replication;
 use crate::cluster::store::block_on;
 use crate::log::metadata::SOURCE_STATES;
-use crate::node::Node;
 use crate::platform::logging;
+use crate::services::Services;
 use crate::services::sources::Source;
 
 /// The result of checking a source.
@@ -88,15 +88,15 @@ impl SourceCheck {
 /// Refuses new definitions with a table that would stop the source. A database that does not answer
 /// refuses nothing.
 pub(crate) async fn check_draft(
-    node: &Node,
+    services: &Services,
     mut tables: Vec<SourceTable>,
 ) -> Result<(), DefinitionsError> {
-    tables.retain(|table| !node.source.tables.borrow().contains(table));
-    let Some(source) = node.source.settings.as_ref().filter(|_| !tables.is_empty()) else {
+    tables.retain(|table| !services.source.tables.borrow().contains(table));
+    let Some(source) = services.source.settings.as_ref().filter(|_| !tables.is_empty()) else {
         return Ok(());
     };
     let checked = async {
-        let state: SourceState = Stored::read(&node.writer, SOURCE_STATES).await?.value;
+        let state: SourceState = Stored::read(&services.node.writer, SOURCE_STATES).await?.value;
         for table in &tables {
             state.tables.get(&table.name).map(|known| known.check_key(table)).transpose()?;
         }

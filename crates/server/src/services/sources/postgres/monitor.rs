@@ -9,8 +9,8 @@ use tokio::time::{sleep, timeout};
 use super::database::Database;
 use super::error::SourceError;
 use super::slot::ReplicationSlot;
-use crate::node::Node;
 use crate::platform::logging;
+use crate::services::Services;
 use crate::services::sources::{Source, WalEnd, WalSamples};
 
 /// The usual pause between two samples, and the shortest one when requests ask for them.
@@ -30,13 +30,13 @@ struct Standstill {
     since: u64,
 }
 
-pub(super) async fn run(node: &Node, source: &Source) -> Infallible {
+pub(super) async fn run(services: &Services, source: &Source) -> Infallible {
     let mut standstill = None;
     loop {
         // The session tells the operator of the same trouble.
-        let Err(error) = watch(node, source, &mut standstill).await;
+        let Err(error) = watch(services, source, &mut standstill).await;
         tracing::debug!("the WAL of the source is not known: {error}");
-        node.source.wal.send_modify(|wal| {
+        services.source.wal.send_modify(|wal| {
             wal.retained_bytes = None;
             wal.unanswered.get_or_insert_with(Instant::now);
         });
@@ -45,18 +45,18 @@ pub(super) async fn run(node: &Node, source: &Source) -> Infallible {
 }
 
 async fn watch(
-    node: &Node,
+    services: &Services,
     source: &Source,
     standstill: &mut Option<Standstill>,
 ) -> Result<Infallible, SourceError> {
     let database = Database::connect(source).await?;
     loop {
         let asked = Instant::now();
-        node.source.wal.send_modify(|wal| _ = wal.unanswered.get_or_insert(asked));
+        services.source.wal.send_modify(|wal| _ = wal.unanswered.get_or_insert(asked));
         let lsn = database.wal_end().await?;
         let slot = database.slot().await?;
-        let status = node.source_status().unwrap_or_default();
-        node.source.wal.send_modify(|wal| wal.add(WalEnd { asked, lsn }, slot, status.lsn));
+        let status = services.source_status().unwrap_or_default();
+        services.source.wal.send_modify(|wal| wal.add(WalEnd { asked, lsn }, slot, status.lsn));
         if lsn % WAL_PAGE_BYTES == 0
             && status.lsn < lsn
             && slot.is_some_and(|it| it.reader.is_some())
@@ -76,7 +76,7 @@ async fn watch(
             logging::error!("the slot is dropped, since the WAL has grown beyond --source-max-wal");
         }
         sleep(SHORTEST_PAUSE).await;
-        let _ = timeout(PAUSE, node.source.sample_wanted.notified()).await;
+        let _ = timeout(PAUSE, services.source.sample_wanted.notified()).await;
     }
 }
 

@@ -41,7 +41,7 @@ impl Session {
         let snapshot = self.database.another().await?;
         let watcher = self.database.another().await?;
         let pid = snapshot.ask("SELECT pg_backend_pid()::text", &[]).await?;
-        let slot = self.database.export_snapshot(&self.batch.node.source).await?;
+        let slot = self.database.export_snapshot(&self.batch.services.source).await?;
         let name = escape_literal(&slot.snapshot);
         snapshot
             .run(&format!(
@@ -84,7 +84,10 @@ impl Session {
         batch.commit(Cursor { changes: 0, ..batch.cursor });
         batch.write().await?;
         if has_first_copy {
-            batch.node.announce_import(&ImportStep::of_copy(ImportStage::End, is_restored)).await?;
+            batch
+                .services
+                .announce_import(&ImportStep::of_copy(ImportStage::End, is_restored))
+                .await?;
         }
         Ok(())
     }
@@ -118,7 +121,7 @@ async fn copy(
         let SimpleQueryMessage::Row(row) = message else { continue };
         count += 1;
         if count % PAGE == 0 {
-            batch.node.source.report(|status| status.copied_rows += PAGE as u64);
+            batch.services.source.report(|status| status.copied_rows += PAGE as u64);
         }
         let cell = |index| row.try_get(index).map(|text| text.map_or(Cell::Null, Cell::Text));
         let cells: Vec<_> = (0..table.columns.len()).map(cell).collect::<Result<_, _>>()?;
@@ -197,7 +200,7 @@ async fn keys_in_view(
     table: &FollowedTable,
     batch: &OpenBatch,
 ) -> Result<(Position, BTreeSet<Key>), SourceError> {
-    let views = &batch.node.views;
+    let views = &batch.services.node.views;
     while views.catch_up().await {
         let name = table.name().to_owned();
         let found = views.run_on_latest(move |engine| {

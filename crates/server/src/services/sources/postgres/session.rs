@@ -28,7 +28,7 @@ pub(super) struct Session {
 /// Reads the source until something changes or fails.
 pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError> {
     forget_unnamed(&mut batch).await?;
-    let source = batch.node.source.settings.clone().ok_or(SourceError::NoDatabase)?;
+    let source = batch.services.source.settings.clone().ok_or(SourceError::NoDatabase)?;
     let database = Arc::new(Database::connect(&source).await?);
     let mut session = Session { database, tables: Vec::new(), batch };
     session.prepare(&source).await?;
@@ -49,7 +49,7 @@ async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
     for (name, state) in &mut batch.state.tables {
         state.shape.take_if(|_| batch.definitions.iter().all(|it| it.name != *name));
     }
-    if batch.definitions.is_empty() && batch.node.writer.hold.borrow().is_on() {
+    if batch.definitions.is_empty() && batch.services.node.writer.hold.borrow().is_on() {
         logging::warn!("a transaction of the source stays incomplete, since no table is named");
         batch.cursor.changes = 0;
         batch.write().await?;
@@ -59,7 +59,7 @@ async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
 
 impl Session {
     pub(super) fn enter(&self, phase: SourcePhase) {
-        self.batch.node.source.report(|status| {
+        self.batch.services.source.report(|status| {
             status.phase = phase;
             status.problem = None;
             status.copied_rows = 0;
@@ -180,7 +180,7 @@ impl Session {
         if !self.database.server.has_wal_limit {
             logging::warn!("{}", self.database.wal_warning());
         }
-        let lsn = self.database.create_slot(&self.batch.node.source).await?;
+        let lsn = self.database.create_slot(&self.batch.services.source).await?;
         self.batch.cursor = Cursor { lsn, ..Cursor::default() };
         self.batch.state.publications = publications;
         self.batch.write().await

@@ -134,7 +134,7 @@ impl SlotReader<'_> {
 
     /// Waits for the next message, and settles before that and for each sample of the WAL.
     async fn wait(&mut self, receiver: &mut MessageReceiver) -> Result<WalMessage, SourceError> {
-        let mut samples = self.session.batch.node.source.wal.subscribe();
+        let mut samples = self.session.batch.services.source.wal.subscribe();
         let mut next = pin!(timeout(ANSWER_TIMEOUT, receiver.next()));
         loop {
             self.settle().await?;
@@ -163,7 +163,7 @@ impl SlotReader<'_> {
         if self.transaction.is_none() {
             batch.write_state().await?;
             let unstored = batch.cursor.lsn.saturating_sub(batch.stored_lsn());
-            let retained = batch.node.source.wal.borrow().retained_bytes;
+            let retained = batch.services.source.wal.borrow().retained_bytes;
             let pause = if Some(IDLE_BYTES) < retained { RETAINING_PAUSE } else { IDLE_PAUSE };
             if IDLE_BYTES < unstored || 0 < unstored && pause < batch.stored_at.elapsed() {
                 batch.write().await?;
@@ -180,7 +180,7 @@ impl SlotReader<'_> {
     /// this is done when a sample of the WAL is reached, and not for each commit.
     async fn report(&mut self) -> Result<(), SourceError> {
         let lsn = self.session.batch.cursor.lsn;
-        let watch = &self.session.batch.node.source;
+        let watch = &self.session.batch.services.source;
         let has_caught_up = self.goal.take_if(|goal| *goal <= lsn).is_some();
         let has_sample =
             watch.wal.borrow().ends.iter().any(|end| self.reported < end.lsn && end.lsn <= lsn);
@@ -188,7 +188,7 @@ impl SlotReader<'_> {
             self.session.batch.check_catalog().await?;
             self.catalog_asked = Instant::now();
             self.reported = lsn;
-            self.session.batch.node.source.report(|status| status.lsn = lsn);
+            self.session.batch.services.source.report(|status| status.lsn = lsn);
         }
         if has_caught_up {
             logging::info!("the source is followed");

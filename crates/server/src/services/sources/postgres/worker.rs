@@ -13,9 +13,9 @@ use super::error::SourceError;
 use super::{monitor, session};
 use crate::cluster::store::block_on;
 use crate::log::LogError;
-use crate::node::Node;
 use crate::platform::logging;
 use crate::rules::development;
+use crate::services::Services;
 use crate::writer::WriteError;
 
 /// How often a node looks whether it is the one that reads.
@@ -29,32 +29,36 @@ const LONGEST_PAUSE: Duration = Duration::from_mins(1);
 const MAX_ROW_BYTES: usize = 15 << 20;
 
 /// Reads the source of a node, until the future is dropped.
-pub(crate) async fn run(node: Arc<Node>) {
-    let _seat = node.source.seat.lock().await;
-    let monitoring = async { Some(monitor::run(&node, node.source.settings.as_ref()?).await) };
-    let worker = SourceWorker { node: Arc::clone(&node), max_row_bytes: MAX_ROW_BYTES };
+pub(crate) async fn run(services: Arc<Services>) {
+    let _seat = services.source.seat.lock().await;
+    let monitoring =
+        async { Some(monitor::run(&services, services.source.settings.as_ref()?).await) };
+    let worker = SourceWorker { services: Arc::clone(&services), max_row_bytes: MAX_ROW_BYTES };
     tokio::join!(monitoring, worker.run());
 }
 
 struct SourceWorker {
-    node: Arc<Node>,
+    services: Arc<Services>,
     max_row_bytes: usize,
 }
 
 impl SourceWorker {
     async fn run(mut self) {
-        let node = Arc::clone(&self.node);
-        let mut tables = node.source.tables.subscribe();
+        let services = Arc::clone(&self.services);
+        let mut tables = services.source.tables.subscribe();
         loop {
             tables.mark_unchanged();
-            if !node.source.is_wanted() && !node.writer.hold.borrow().is_on() {
-                node.source.own.send_replace(None);
+            if !services.source.is_wanted() && !services.node.writer.hold.borrow().is_on() {
+                services.source.own.send_replace(None);
                 // The sender is a field of the node.
                 let _ = tables.changed().await;
                 continue;
             }
             self.until_reader_is(true).await;
-            node.source.own.send_modify(|own| _ = own.get_or_insert_with(SourceStatus::default));
+            services
+                .source
+                .own
+                .send_modify(|own| _ = own.get_or_insert_with(SourceStatus::default));
             let start = Instant::now();
             let error = tokio::select! {
                 error = self.session() => error,
@@ -69,15 +73,15 @@ impl SourceWorker {
     /// Waits until this node is the first by name of those that take writes, or until it is not.
     async fn until_reader_is(&self, wanted: bool) {
         loop {
-            let nodes = self.node.report().nodes;
+            let nodes = self.services.node.report().nodes;
             let writers = nodes.iter().filter(|it| {
                 matches!(it.role, MemberRole::Leader | MemberRole::Active) && !it.is_down
             });
             let first = writers.map(|it| &it.node).min();
             let is_reader =
-                self.node.cluster.is_none() || first == nodes.first().map(|own| &own.node);
+                self.services.node.cluster.is_none() || first == nodes.first().map(|own| &own.node);
             if !is_reader {
-                self.node.source.own.send_if_modified(|own| own.take().is_some());
+                self.services.source.own.send_if_modified(|own| own.take().is_some());
             }
             if is_reader == wanted {
                 return;
@@ -89,7 +93,7 @@ impl SourceWorker {
     /// Runs a session on a thread of its own, since it reads the log. It ends with this future.
     async fn session(&self) -> SourceError {
         let (_alive, dropped) = oneshot::channel::<()>();
-        let batch = OpenBatch::open(Arc::clone(&self.node), self.max_row_bytes);
+        let batch = OpenBatch::open(Arc::clone(&self.services), self.max_row_bytes);
         let thread = tokio::task::spawn_blocking(move || {
             let session = Box::pin(async { session::run(batch.await?).await });
             block_on(async {
@@ -116,17 +120,17 @@ impl SourceWorker {
         let problem = (!matches!(error, SourceError::Changed)).then(|| error.to_string());
         // A copy that fails for good must not keep the database busy.
         let is_copy =
-            self.node.source.own_status().is_some_and(|it| it.phase == SourcePhase::Copying);
+            self.services.source.own_status().is_some_and(|it| it.phase == SourcePhase::Copying);
         let pause = if is_copy && !error.may_pass() { 10 * took } else { RETRY_PAUSE };
         let mut is_new = false;
-        self.node.source.report(|status| {
+        self.services.source.report(|status| {
             status.phase =
                 if error.may_pass() { SourcePhase::Connecting } else { SourcePhase::Stopped };
             is_new = std::mem::replace(&mut status.problem, problem) != status.problem;
         });
         match error {
             SourceError::Changed => return Duration::ZERO,
-            _ if !is_new || !self.node.source.is_wanted() => {}
+            _ if !is_new || !self.services.source.is_wanted() => {}
             // `npx everview dev` sends its module a moment after the start.
             SourceError::NoTables if development::is_on() => {}
             SourceError::NoTables => self.propose().await,
@@ -137,7 +141,7 @@ impl SourceWorker {
     }
 
     async fn propose(&self) {
-        let Some(source) = &self.node.source.settings else { return };
+        let Some(source) = &self.services.source.settings else { return };
         match async { Database::connect(source).await?.proposal().await }.await {
             Ok(lines) => {
                 logging::warn!(

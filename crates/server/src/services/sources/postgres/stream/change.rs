@@ -83,7 +83,7 @@ impl SentChange<'_> {
         let filled =
             new.iter().zip(&table.columns).map(|(cell, it)| cell.or_else(|| kept(&it.name)));
         let Some(filled) = filled.collect::<Option<Vec<_>>>() else {
-            if !batch.node.writer.is_erased(stream).await? {
+            if !batch.services.node.writer.is_erased(stream).await? {
                 batch.state_of(table).shape = None;
             }
             return Ok(events);

@@ -1,0 +1,55 @@
+//! The calls from a node to the services that are built on it.
+
+use std::sync::{Arc, Weak};
+
+use async_trait::async_trait;
+use everview_protocol::definitions::DefinitionsError;
+use everview_protocol::definitions::sources::SourceTable;
+
+use super::{Node, ReplaceError};
+use crate::views::Stopped;
+use crate::writer::WriteError;
+
+/// The steps that reactions and the source add to a change of definitions and to an erasure.
+///
+/// A channel would not do, since the node has to wait for these steps, and some of them refuse.
+#[async_trait]
+pub(crate) trait NodeHooks: Send + Sync {
+    /// Refuses tables that would stop the source.
+    async fn check_source_tables(&self, tables: Vec<SourceTable>) -> Result<(), DefinitionsError>;
+
+    /// Refuses definitions with a reaction that this node could not carry out.
+    async fn check_definitions(&self, text: &str) -> Result<(), ReplaceError>;
+
+    /// Runs before the views of other definitions are built.
+    async fn before_build(&self);
+
+    /// Runs before new definitions are stored or shared.
+    async fn before_publish(&self, text: &str) -> Result<(), WriteError>;
+
+    /// Receives the definitions that are in use from now on, also the old ones after a failed change.
+    async fn definitions_published(&self, text: &str);
+
+    /// Runs before an erasure is committed.
+    async fn before_erasure(&self) -> Result<(), WriteError>;
+
+    /// Returns true if the log has the latest changes of the source's tables, or `None` without any.
+    fn is_source_current(&self) -> Option<bool>;
+}
+
+impl Node {
+    /// Sets the hooks. The reference is weak, since the services own the node.
+    pub(crate) fn set_hooks(&self, hooks: Weak<dyn NodeHooks>) {
+        self.hooks.get_or_init(|| hooks);
+    }
+
+    /// Returns the hooks, unless the services have been dropped.
+    pub(super) fn hooks(&self) -> Result<Arc<dyn NodeHooks>, Stopped> {
+        self.hooks.get().and_then(Weak::upgrade).ok_or(Stopped)
+    }
+
+    /// Returns [`NodeHooks::is_source_current`].
+    pub(crate) fn is_source_current(&self) -> Option<bool> {
+        self.hooks().ok()?.is_source_current()
+    }
+}
