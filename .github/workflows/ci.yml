@@ -67,7 +67,7 @@ jobs:
       - run: cargo build --locked --package everview-server
       - if: runner.os == 'Windows'
         run: EVERVIEW=target/debug/everview.exe node --test tests/windows/node.test.mjs
-      - run: cargo test --locked --package everview-core --package everview-server
+      - run: cargo test --locked --package everview-core --package everview-node --package everview-server
 
   # With the advisories of today, which need a network.
   licences-and-advisories:

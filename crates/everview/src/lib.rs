@@ -1,16 +1,20 @@
 #![doc = include_str!("../README.md")]
 #![no_std]
 
+// Only a crate that is named gets linked, and this one has the dashboard's files.
+#[cfg(all(feature = "server", not(target_family = "wasm")))]
+use everview_server as _;
+
 #[cfg(feature = "follow")]
 pub use everview_client::follow;
 #[cfg(feature = "leptos")]
 pub use everview_client::leptos;
-#[cfg(any(not(feature = "server"), target_family = "wasm"))]
+#[cfg(any(not(feature = "node"), target_family = "wasm"))]
 pub use everview_client::{Error, Everview, NamedView, Result};
 pub use everview_core::*;
 pub use everview_derive::{Message, Rejection, ViewRow};
-#[cfg(all(feature = "server", not(target_family = "wasm")))]
-pub use everview_server::{
+#[cfg(all(feature = "node", not(target_family = "wasm")))]
+pub use everview_node::{
     Error, Everview, Mode, NamedView, NodeService, ReactionCall, ReactionError, Result, Running,
     ServeError, Server, SharedLog, Source, log,
 };
@@ -36,8 +40,8 @@ pub mod prelude {
     };
     pub use everview_core::{Date, Decimal, Domain, NewEvent, Position, Read, Timestamp, Value};
     pub use everview_derive::{Message, Rejection, ViewRow};
-    #[cfg(all(feature = "server", not(target_family = "wasm")))]
-    pub use everview_server::Server;
+    #[cfg(all(feature = "node", not(target_family = "wasm")))]
+    pub use everview_node::Server;
     pub use serde::{Deserialize, Serialize};
 
     pub use crate::{Error, Everview, Result};

@@ -2,11 +2,11 @@
 
 use std::process::ExitCode;
 
-use everview_server::command_line::{self, Allocator};
+use everview_server::cli::{self, Allocator};
 
 #[global_allocator]
 static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> ExitCode {
-    command_line::main()
+    cli::main()
 }

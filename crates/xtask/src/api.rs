@@ -25,7 +25,7 @@ use crate::{node, npm, project, shell, test};
 const CRATES: [&str; 6] = ["core", "cluster", "protocol", "derive", "server", "everview"];
 
 /// Pairs of a crate that programs use and a crate to which some of its items have moved.
-const MOVED_TO: &[(&str, &str)] = &[("protocol", "sync")];
+const MOVED_TO: &[(&str, &str)] = &[("protocol", "sync"), ("server", "node")];
 
 /// The name of the npm package's list.
 const NPM: &str = "npm";

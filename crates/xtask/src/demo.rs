@@ -13,7 +13,7 @@ use crate::build::Build;
 use crate::{dashboard, project, shell};
 
 /// The option of cargo for the shortest build.
-const PROFILES: &str = "--config crates/demo/profiles.toml";
+const PROFILES: &str = "--config crates/xtask/demo-profiles.toml";
 
 /// The words that a node logs once its views have the past orders.
 const OPENS: &str = "the example shop opens";
@@ -55,7 +55,7 @@ fn start_quick(address: SocketAddr, data: &Path) -> Result<DemoNode> {
     eprintln!("   The first time, this takes some minutes.\n");
     thread::scope(|scope| {
         let node = scope.spawn(|| {
-            let build = format!("build --quiet --package everview-demo --features demo {PROFILES}");
+            let build = format!("build --quiet --package everview-node --features demo {PROFILES}");
             shell::run(&mut shell::cargo(&build))?;
             let mut node = Command::new(project::target("debug/everview-demo"));
             DemoNode::start(node.current_dir(&page).arg(address.to_string()).arg(data))

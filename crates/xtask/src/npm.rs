@@ -127,7 +127,7 @@ pub(crate) fn assemble(build: Build) -> Result<PathBuf> {
     }
     for file in LICENCES
         .into_iter()
-        .chain(["crates/wasm/npm/README.md", "crates/server/src/rules/host.bundle"])
+        .chain(["crates/wasm/npm/README.md", "crates/node/src/rules/host.bundle"])
     {
         copy_into(&project::path(file), &package)?;
     }

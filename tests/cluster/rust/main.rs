@@ -14,7 +14,7 @@ use axum::{Json, Router};
 use everview::follow::{self, Follower};
 use everview::prelude::*;
 use everview::{Mode, Selection, SharedLog};
-use everview_server::command_line;
+use everview_server::cli;
 use serde_json::json;
 use tokio::net::TcpListener;
 
@@ -120,7 +120,7 @@ fn main() -> Result<ExitCode> {
     match &arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["follow", token, first, others @ ..] => follow(token, first, others)?,
         ["mount", folder, log] => mount(folder, log)?,
-        _ => return Ok(command_line::main_with(|server| server.domain(domain()))),
+        _ => return Ok(cli::main_with(|server| server.domain(domain()))),
     }
     Ok(ExitCode::SUCCESS)
 }

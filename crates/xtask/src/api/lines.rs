@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quote::ToTokens;
 use syn::punctuated::Punctuated;
 use syn::{
-    Attribute, Fields, FnArg, GenericParam, Generics, ImplItem, Item, ItemImpl, ItemTrait,
+    Attribute, Fields, FnArg, GenericParam, Generics, ImplItem, Item, ItemImpl, ItemTrait, Meta,
     ReceiverKind, ReturnType, Signature, Token, TraitItem, Type, TypeParamBound,
 };
 
@@ -139,7 +139,14 @@ impl Offer {
 
     /// Adds the traits that a type derives.
     fn derived(&mut self, path: &str, attributes: &[Attribute]) {
-        for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("derive")) {
+        let conditional = attributes.iter().filter(|it| it.path().is_ident("cfg_attr"));
+        let conditional = conditional
+            .flat_map(|it| it.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated));
+        for meta in attributes.iter().map(|it| it.meta.clone()).chain(conditional.flatten()) {
+            let Some(attribute) = meta.require_list().ok().filter(|it| it.path.is_ident("derive"))
+            else {
+                continue;
+            };
             let list = Punctuated::<syn::Path, Token![,]>::parse_terminated;
             for derived in attribute.parse_args_with(list).into_iter().flatten() {
                 let name = text(&derived);

@@ -13,12 +13,12 @@ const JUDGED: &str = "crates/xtask/folding.digest";
 const SOURCES: [&str; 8] = [
     "crates/core/src",
     "crates/sync/src/wire/merge.rs",
-    "crates/server/src/server/engine.rs",
-    "crates/server/src/slices/closing.rs",
-    "crates/server/src/views/cache.rs",
-    "crates/server/src/views/log_engine.rs",
-    "crates/server/src/views/event_index.rs",
-    "crates/server/src/views/snapshot.rs",
+    "crates/node/src/server/engine.rs",
+    "crates/node/src/slices/closing.rs",
+    "crates/node/src/views/cache.rs",
+    "crates/node/src/views/log_engine.rs",
+    "crates/node/src/views/event_index.rs",
+    "crates/node/src/views/snapshot.rs",
 ];
 
 /// The parts of the core that fold no table view, by a part of their paths.

@@ -45,10 +45,10 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
 
 /// Checks that the server has the current bundle of its host for rules. Cargo cannot make it.
 fn check_host() -> Result<()> {
-    const BUNDLE: &str = "crates/server/src/rules/host.bundle";
+    const BUNDLE: &str = "crates/node/src/rules/host.bundle";
     let current = project::target("host.bundle");
     let out = format!("--outfile={}", current.display());
-    shell::run(node::esbuild()?.args(["crates/server/src/rules/host/main.ts", &out]))?;
+    shell::run(node::esbuild()?.args(["crates/node/src/rules/host/main.ts", &out]))?;
     let is_current = fs::read_to_string(&current)? == project::read(BUNDLE)?;
     ensure!(is_current, "{BUNDLE} is older than its sources: copy {} there", current.display());
     Ok(())

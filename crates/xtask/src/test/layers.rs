@@ -1,57 +1,58 @@
-//! Checks that the files of `sql`, and the modules of the server, import each other in one direction.
+//! Checks that the top modules of core and of the node, and the files of `sql`, import each other in one direction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 const ROOT: &str = "crates/core/src/";
 
-/// For each layer, the other modules that it must not import.
-const FORBIDDEN: [(&str, &[&str]); 4] = [
-    ("sql/tree", &["sql/syntax", "sql/evaluation"]),
-    ("sql/syntax", &["sql/evaluation"]),
-    ("sql/evaluation", &["sql/syntax"]),
-    ("sql", &["query", "projection", "reading", "engine"]),
+/// For each layer of `sql`, the others that it must not import.
+const FORBIDDEN: [(&str, &[&str]); 3] = [
+    ("sql/ast", &["sql/parser", "sql/eval"]),
+    ("sql/parser", &["sql/eval"]),
+    ("sql/eval", &["sql/parser"]),
 ];
 
-const SERVER: &str = "crates/server/src/";
+const NODE: &str = "crates/node/src/";
 
-/// The modules of the server, from the highest floor down. None imports one of a higher floor.
-const FLOORS: [&[&str]; 8] = [
-    &["lib", "main", "command_line", "demo"],
-    &["server", "everview"],
-    &["http"],
-    &["node", "reads", "reactions", "sources", "status", "region", "example"],
-    &["writer"],
-    &["views", "slices", "rules", "access", "cluster"],
-    &["log", "feed", "transaction", "output"],
-    &["client", "clock", "logging", "metrics", "traces", "tls", "machine", "watched"],
-];
+/// The top modules of a crate. Each imports only those before it.
+const CORE_ORDER: &str = "unwind rng suggest limits encoding collections value position spill budget sql \
+    definition log input upcast stale table projection dataflow query engine command domain typed testkit orders \
+    compat lib";
+const NODE_ORDER: &str = "platform log feed rules cluster slices auth views reads writer node services http server compat lib bin";
 
 /// Returns the imports against the direction of the layers, and the files in circles of imports.
 pub(super) fn problems(files: &[(&str, String)]) -> Vec<String> {
-    [in_sql(files), in_server(files)].concat()
+    [in_sql(files), against_order(files, ROOT, CORE_ORDER), against_order(files, NODE, NODE_ORDER)]
+        .concat()
 }
 
-fn in_server(files: &[(&str, String)]) -> Vec<String> {
-    let floor_of = |module: &str| FLOORS.iter().position(|floor| floor.contains(&module));
+fn against_order(files: &[(&str, String)], root: &str, order: &str) -> Vec<String> {
+    let rank_of = |module: &str| order.split(' ').position(|known| known == module);
+    let lib = files.iter().find(|(file, _)| file.strip_prefix(root) == Some("lib.rs"));
+    let exports = lib.map(|(_, text)| paths(text)).unwrap_or_default();
+    // `crate::Engine` is an import of the module from which `lib.rs` has that name.
+    let origins: BTreeMap<&str, &str> = exports
+        .iter()
+        .filter_map(|path| Some((path.rsplit("::").next()?, path.split("::").next()?)))
+        .collect();
     let mut problems = BTreeSet::new();
     for (file, text) in files {
-        let module = file.strip_prefix(SERVER).and_then(|file| file.strip_suffix(".rs"));
+        let module = file.strip_prefix(root).and_then(|file| file.strip_suffix(".rs"));
         let Some(module) = module.filter(|module| !is_test(module)) else { continue };
         let from = module.split('/').next().unwrap_or_default();
-        let Some(floor) = floor_of(from) else {
+        let Some(rank) = rank_of(from) else {
             problems
-                .insert(format!("{SERVER}{from} has no floor: add it to `FLOORS` in {}", file!()));
+                .insert(format!("{root}{from} has no place: add it to the order in {}", file!()));
             continue;
         };
+        let upwards = "super::".repeat(module.split('/').count());
         for path in paths(without_tests(text)) {
-            let root = if module == from { "super::" } else { "crate::" };
-            let Some(path) = path.strip_prefix("crate::").or(path.strip_prefix(root)) else {
+            let Some(path) = path.strip_prefix("crate::").or(path.strip_prefix(&upwards)) else {
                 continue;
             };
-            let to = path.split("::").next().unwrap_or_default();
-            // Any other name is exported by `lib`.
-            if floor_of(to).unwrap_or(0) < floor {
-                problems.insert(format!("{file} must not import {to}, which is on a higher floor"));
+            let name = path.split("::").next().unwrap_or_default();
+            let to = origins.get(name).copied().unwrap_or(name);
+            if rank_of(to).is_none_or(|other| rank < other) {
+                problems.insert(format!("{file} must not import {to}, which comes after {from}"));
             }
         }
     }
@@ -149,14 +150,14 @@ fn reaches_itself(module: &str, imports: &BTreeMap<&str, BTreeSet<&str>>) -> boo
 
 #[cfg(test)]
 mod tests {
-    use super::{ROOT, SERVER, problems};
+    use super::{NODE, ROOT, problems};
 
-    fn found(syntax: &str, tree: &str) -> Vec<String> {
+    fn found(parser: &str, ast: &str) -> Vec<String> {
         let files = [
-            ("sql", "pub(crate) use syntax::a::parse;"),
-            ("sql/syntax/a", "use crate::sql::tree::{\n    c::{C, D},\n};\nuse super::b::B;"),
-            ("sql/syntax/b", syntax),
-            ("sql/tree/c", tree),
+            ("sql", "pub(crate) use parser::a::parse;"),
+            ("sql/parser/a", "use crate::sql::ast::{\n    c::{C, D},\n};\nuse super::b::B;"),
+            ("sql/parser/b", parser),
+            ("sql/ast/c", ast),
             ("query", "use crate::sql::parse;"),
         ];
         let names = files.map(|(module, _)| format!("{ROOT}{module}.rs"));
@@ -168,17 +169,22 @@ mod tests {
     fn a_circle_is_named_also_if_it_goes_through_a_parent() {
         assert!(found("// super::a::A", "pub(in crate::sql) struct C;").is_empty());
         let circle = |files| [format!("{ROOT} has a circle of imports: {files}")];
-        assert_eq!(found("fn f() { super::a::parse() }", ""), circle("sql/syntax/a, sql/syntax/b"));
-        assert_eq!(found("", "use crate::sql::parse;"), circle("sql, sql/syntax/a, sql/tree/c"));
+        assert_eq!(found("fn f() { super::a::parse() }", ""), circle("sql/parser/a, sql/parser/b"));
+        assert_eq!(found("", "use crate::sql::parse;"), circle("sql, sql/ast/c, sql/parser/a"));
     }
 
     #[test]
-    fn a_module_of_the_server_that_imports_a_higher_floor_or_has_none_is_named() {
+    fn a_module_that_imports_a_later_one_or_has_no_place_is_named() {
         let count = |file: &str, text: &str| {
-            problems(&[(&format!("{SERVER}{file}.rs"), text.into())]).len()
+            let lib = "pub use platform::Clock;\npub use server::{Running, ServeError};";
+            problems(&[
+                (&format!("{NODE}{file}.rs"), text.into()),
+                (&format!("{NODE}lib.rs"), lib.into()),
+            ])
+            .len()
         };
 
-        assert_eq!(count("log/file", "use crate::{feed::Feed, clock};\nuse super::LogError;"), 0);
+        assert_eq!(count("log/file", "use crate::{Clock, platform::os};\nuse super::LogError;"), 0);
         assert_eq!(count("log/tests", "use crate::http::Problem;"), 0);
         assert_eq!(count("log/file", "use crate::{http::Problem, node::{Node, Threads}};"), 2);
         assert_eq!(count("log", "fn f() { super::writer::g() }"), 1);
@@ -189,10 +195,10 @@ mod tests {
     #[test]
     fn an_import_against_the_layers_is_named() {
         assert_eq!(
-            found("use crate::{Value, query::Query};", "use crate::sql::syntax::b::B;"),
+            found("use crate::{value::Value, query::Query};", "use crate::sql::parser::b::B;"),
             [
-                format!("{ROOT}sql/syntax/b.rs must not import query"),
-                format!("{ROOT}sql/tree/c.rs must not import sql/syntax/b")
+                format!("{ROOT}sql/ast/c.rs must not import sql/parser/b"),
+                format!("{ROOT}sql/parser/b.rs must not import query, which comes after sql")
             ]
         );
     }

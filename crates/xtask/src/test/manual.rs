@@ -25,7 +25,7 @@ const CODE_PAGES: [CodePage; 2] = [
     CodePage {
         page: "docs/errors.md",
         sources: &[(
-            "crates/server/src/http",
+            "crates/node/src/http",
             &["StatusCode::", "new(status,", "bad_request(", "unavailable("],
         )],
     },
@@ -197,7 +197,7 @@ mod tests {
     fn a_new_code_and_one_that_is_gone_are_named() {
         let source = "new(StatusCode::GONE,\n \"known\", x); bad_request(\"new-one\", \"a text\")";
         let page = "| `known` | 410 |\n| `old-one` | 400 |";
-        let files = texts(&[("crates/server/src/http/a.rs", source), ("docs/errors.md", page)]);
+        let files = texts(&[("crates/node/src/http/a.rs", source), ("docs/errors.md", page)]);
 
         assert_eq!(
             CODE_PAGES[0].problems(&files),

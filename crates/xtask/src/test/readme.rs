@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn the_page_without_a_dashboard_names_the_command_of_the_readme() {
         let readme = project::read("README.md").unwrap();
-        let page = project::read("crates/server/src/http/routes/dashboard.rs").unwrap();
+        let page = project::read("crates/node/src/http/routes/dashboard.rs").unwrap();
 
         assert!(page.contains(install_arguments(&readme).unwrap()));
     }

@@ -19,11 +19,12 @@ pub(super) fn fmt(_: &mut Gate) -> Result<()> {
 }
 
 /// Lints with all features, except the one of xtask that includes whole databases as contenders. The
-/// other crates turn on all features of each other.
+/// other crates turn on all features of each other. Then it lints the node without its backends.
 pub(super) fn clippy(_: &mut Gate) -> Result<()> {
     shell::run(&mut shell::cargo(
-        "clippy --features xtask/native,xtask/simulate,everview-demo/demo --all-targets -- -D warnings",
-    ))
+        "clippy --features xtask/native,xtask/simulate --all-targets -- -D warnings",
+    ))?;
+    shell::run(&mut shell::cargo("clippy --package everview-node --features demo -- -D warnings"))
 }
 
 pub(super) fn clippy_wasm(_: &mut Gate) -> Result<()> {

@@ -23,7 +23,11 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("everview-component", INSIDE),
     ("everview-wasm", INSIDE),
     ("everview-simulator", INSIDE),
-    ("everview-server", INSIDE),
+    ("everview-node", INSIDE),
+    (
+        "everview-server",
+        &["everview-core", "everview-cluster", "everview-protocol", "everview-node"],
+    ),
     ("everview-dashboard", INSIDE),
 ];
 

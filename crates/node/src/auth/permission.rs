@@ -1,0 +1,166 @@
+//! The permissions that the addresses of a node need.
+
+use axum::extract::Query;
+use axum::http::{Method, Uri};
+use serde::Deserialize;
+
+/// The rights of a person or program. From the viewer on, each role also has the permissions of those
+/// before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Role {
+    /// Reads its slice, and sends commands to streams of it or to new ones.
+    User,
+    /// Reads events and views.
+    Viewer,
+    /// Also sends events and commands.
+    Writer,
+    /// Also defines views, and reads metrics.
+    Operator,
+    /// Also erases subjects.
+    Admin,
+}
+
+/// The kind of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Permission {
+    Read,
+    Write,
+    Operate,
+    Erase,
+}
+
+#[cfg(feature = "redis")]
+impl Permission {
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Operate => "operate",
+            Self::Erase => "erase",
+        }
+    }
+}
+
+impl Role {
+    pub(super) fn named(name: &str) -> Option<Self> {
+        let roles = [Self::User, Self::Viewer, Self::Writer, Self::Operator, Self::Admin];
+        roles.into_iter().find(|role| role.name() == name)
+    }
+
+    pub(super) const fn may(self, permission: Permission) -> bool {
+        match permission {
+            Permission::Read => true,
+            Permission::Write => !matches!(self, Self::Viewer),
+            Permission::Operate => matches!(self, Self::Operator | Self::Admin),
+            Permission::Erase => matches!(self, Self::Admin),
+        }
+    }
+
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::User => "user",
+            Self::Viewer => "viewer",
+            Self::Writer => "writer",
+            Self::Operator => "operator",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// The data that a request is about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Target {
+    Everything,
+    /// The caller's slice, or what a follower of it has to know of the node.
+    Slice,
+    Stream(String),
+    /// A command for this stream.
+    Command(String),
+    View(String),
+    /// Everything, or for a key without a slice the rows of its views.
+    Views,
+}
+
+/// The permission that a request needs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Need {
+    /// Anybody may ask.
+    Nothing,
+    Permission(Permission, Target),
+}
+
+/// The part of a query that names a stream.
+#[derive(Deserialize)]
+struct StreamQuery {
+    stream: String,
+}
+
+impl Need {
+    /// Returns the need of a request. `route` is the pattern of its address. Returns none for an
+    /// address that is not listed here, which nobody may use.
+    pub(crate) fn of(method: &Method, route: &str, address: &Uri) -> Option<Self> {
+        use Permission::{Erase, Operate, Read, Write};
+
+        let method = if method == Method::HEAD { &Method::GET } else { method };
+        let name = || {
+            let part = address.path().split('/').nth(2).unwrap_or_default();
+            percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
+        };
+        let (permission, target) = match (method.as_str(), route) {
+            ("GET", "/healthz" | "/readyz") | ("POST" | "DELETE", "/login") => {
+                return Some(Self::Nothing);
+            }
+            ("GET", "/streams/{stream}/events") => (Read, Target::Stream(name())),
+            ("POST", "/streams/{stream}/events") => (Write, Target::Stream(name())),
+            ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),
+            ("GET", "/inquiry") => (Read, Target::Views),
+            (
+                "GET",
+                "/slice" | "/slice/snapshot" | "/views" | "/definitions" | "/commands" | "/cluster"
+                | "/status",
+            )
+            // Each command of a batch is checked again.
+            | ("POST", "/slice" | "/slice/check" | "/commands") => (Read, Target::Slice),
+            (
+                "GET",
+                "/events"
+                | "/conflicts"
+                | "/snapshot"
+                | "/openapi.json"
+                | "/status/followers"
+                | "/status/history"
+                | "/boards"
+                | "/definitions/versions"
+                | "/definitions/versions/{version}",
+            )
+            | ("POST", "/boards/answer" | "/boards/tiles" | "/definitions/dry-run") => {
+                (Read, Target::Everything)
+            }
+            ("POST", "/events" | "/imports") => (Write, Target::Everything),
+            ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
+                Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),
+                Err(_) => (Write, Target::Everything),
+            },
+            ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
+            ("POST", "/erasures" | "/erasures/dry-run") => (Erase, Target::Everything),
+            ("PUT", "/definitions" | "/app")
+            | ("GET", "/metrics" | "/reactions" | "/reactions/secret" | "/application/commands")
+            | (
+                "POST",
+                "/app/dry-run"
+                | "/application/view-as"
+                | "/boards"
+                | "/cluster/leader"
+                | "/cluster/remove"
+                | "/reactions/pause"
+                | "/reactions/resume"
+                | "/reactions/retry"
+                | "/reactions/discard",
+            ) => (Operate, Target::Everything),
+            _ => return None,
+        };
+        Some(Self::Permission(permission, target))
+    }
+}

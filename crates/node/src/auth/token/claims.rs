@@ -1,0 +1,236 @@
+//! The claims of a token whose signature is right. Each error names its claim.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::settings::{Mapped, TokenSettings};
+use crate::auth::permission::Role;
+use crate::auth::policy::{Grant, now};
+
+/// The seconds by which the issuer's clock may be ahead, unless the file sets a leeway.
+const AHEAD_SECONDS: u32 = 60;
+
+/// The most characters of a claim that an error repeats.
+const SHOWN: usize = 200;
+
+/// From here on, a float no longer tells whole numbers apart: 2^53.
+const INEXACT: f64 = 9_007_199_254_740_992.0;
+
+/// The claims whose one text is a list, with spaces between its values.
+const SCOPES: [&str; 3] = ["scope", "scopes", "scp"];
+
+/// The claims that users choose themselves. `NAME_verified` says whether the issuer has checked one.
+const ADDRESSES: [&str; 2] = ["email", "phone_number"];
+
+/// The member of the claim `events` that makes a token the message of a logout.
+const LOGOUT: &str = "http://schemas.openid.net/event/backchannel-logout";
+
+/// Claims with the settings by which they are read.
+pub(super) struct Claims<'a> {
+    all: &'a Value,
+    settings: &'a TokenSettings,
+}
+
+impl<'a> Claims<'a> {
+    pub(super) const fn new(all: &'a Value, settings: &'a TokenSettings) -> Self {
+        Self { all, settings }
+    }
+
+    /// Checks the issuer, the audience, the purpose, the required values and the times. Returns the
+    /// end of the token, since 1970.
+    pub(super) fn check(&self) -> Result<Duration, String> {
+        let TokenSettings { issuer, audience, leeway, claims: paths, .. } = self.settings;
+        self.expect("iss", std::slice::from_ref(issuer))?;
+        if let Some(audience) = audience {
+            self.expect(paths.audience.as_deref().unwrap_or("aud"), audience)?;
+        }
+        if self.all["events"].get(LOGOUT).is_some() {
+            return Err(self.unexpected("events", "no logout"));
+        }
+        if !self.all["cnf"].is_null() && !self.settings.accept_bound {
+            let hint =
+                ": the node checks no proof of a key. If a proxy does, set `tokens.accept_bound`";
+            return Err(self.unexpected("cnf", "nothing") + hint);
+        }
+        for (path, wanted) in &self.settings.require {
+            if !wanted.iter().any(|value| self.has(path, value)) {
+                return Err(self.unexpected(path, &format!("`{}`", wanted.join("` or `"))));
+            }
+        }
+        let now = now();
+        let seconds = |count: u32| Duration::from_secs(count.into());
+        let latest = now + seconds(leeway.unwrap_or(AHEAD_SECONDS));
+        if self.all.get("nbf").is_some() && self.time("nbf")? > latest {
+            let expected = format!("a time up to {}", latest.as_secs());
+            return Err(self.unexpected("nbf", &expected) + ": check the clocks");
+        }
+        let end = self.time("exp")?.saturating_add(seconds(leeway.unwrap_or(0)));
+        if end <= now {
+            let expected = format!("a time after {}", now.as_secs());
+            return Err(self.unexpected("exp", &expected) + ": it has expired");
+        }
+        Ok(end)
+    }
+
+    /// Returns the name of the user.
+    pub(super) fn user(&self) -> Result<String, String> {
+        let path = self.settings.claims.user.as_deref().unwrap_or("sub");
+        if let Some(flag) = self.unverified(path) {
+            let hint = format!(": `{path}` names the user, so they have to verify it first");
+            return Err(self.unexpected(&flag, "`true`") + &hint);
+        }
+        // Rules know the node's own senders by these names, and users often choose theirs.
+        let is_free = |name: &String| !["", "$anonymous", "$reaction"].contains(&name.as_str());
+        let name = find(self.all, path).and_then(text).filter(is_free);
+        name.ok_or_else(|| self.unexpected(path, "the name of a user"))
+    }
+
+    /// Returns the claim which says that the address at a path is not verified, unless the file has
+    /// its own rule for that claim.
+    fn unverified(&self, path: &str) -> Option<String> {
+        let address = ADDRESSES.into_iter().find(|name| path.ends_with(name))?;
+        let mut flags = [path, address].into_iter().map(|name| format!("{name}_verified"));
+        let flag = flags.find(|flag| !self.items(flag).is_empty())?;
+        (!self.has(&flag, "true") && !self.settings.require.contains_key(&flag)).then_some(flag)
+    }
+
+    /// Returns the claims for deciders as a JSON object, if the file names any.
+    pub(super) fn for_deciders(&self) -> Option<Arc<str>> {
+        let paths = &self.settings.claims.deciders;
+        let found = paths.iter().filter_map(|path| Some((path, find(self.all, path)?.clone())));
+        (!paths.is_empty()).then(|| found.collect::<Value>().to_string().into())
+    }
+
+    /// Returns the rights of the user.
+    pub(super) fn grant(&self) -> Result<Grant, String> {
+        let paths = &self.settings.claims;
+        // Issuers leave out a list that is empty, so a path that the file names always limits.
+        let limit = |path: Option<&str>, usual| match path {
+            None if self.all.get(usual).is_none() => Ok(None),
+            _ => self.texts(path.unwrap_or(usual)).map(Some),
+        };
+        let groups = paths.groups.as_deref().map(|path| self.texts(path)).transpose()?;
+        Ok(Grant {
+            role: self.role()?,
+            streams: limit(paths.streams.as_deref(), "streams")?,
+            views: limit(paths.views.as_deref(), "views")?,
+            groups: groups.into_iter().flatten().filter(|group| !group.is_empty()).collect(),
+        })
+    }
+
+    /// Returns the highest role that the token names, or else the default.
+    fn role(&self) -> Result<Role, String> {
+        let TokenSettings { claims: paths, roles, default_role, .. } = self.settings;
+        let path = paths.role.as_deref().unwrap_or("role");
+        let mut highest = None;
+        let names = match find(self.all, path) {
+            Some(Value::Object(all))
+                if all.values().all(|it| it.is_boolean() || it.is_object()) =>
+            {
+                all.iter().filter(|(_, it)| is_granted(it)).map(|(name, _)| name.clone()).collect()
+            }
+            // The map may name several scopes together.
+            Some(Value::String(whole))
+                if roles.as_ref().is_some_and(|it| it.contains_key(whole)) =>
+            {
+                vec![whole.clone()]
+            }
+            _ => self.texts(path)?,
+        };
+        for name in names {
+            let mapped = match roles {
+                Some(roles) => roles.get(&name).copied(),
+                None => Role::named(&name).map(Mapped::Role),
+            };
+            match mapped {
+                Some(Mapped::Role(role)) => highest = highest.max(Some(role)),
+                Some(Mapped::Refused) => {
+                    return Err(format!("the role `{name}` in the claim `{path}` is refused"));
+                }
+                None => {}
+            }
+        }
+        highest.or(*default_role).ok_or_else(|| {
+            let expected = match roles {
+                Some(_) => "a role that `tokens.roles` maps",
+                None => "`user`, `viewer`, `writer`, `operator` or `admin`",
+            };
+            self.unexpected(path, expected)
+        })
+    }
+
+    /// Returns an error unless a claim has one of some texts.
+    fn expect(&self, path: &str, wanted: &[String]) -> Result<(), String> {
+        let is_wanted = |found: &Value| wanted.iter().any(|wanted| found == wanted);
+        if self.items(path).iter().any(is_wanted) {
+            return Ok(());
+        }
+        Err(self.unexpected(path, &format!("\"{}\"", wanted.join("\" or \""))))
+    }
+
+    /// Returns true if a claim is a value or lists it. Some issuers write booleans as texts.
+    fn has(&self, path: &str, wanted: &str) -> bool {
+        let written = |it: &Value| text(it).or_else(|| Some(it.as_bool()?.to_string()));
+        let all = || self.items(path).iter().filter_map(written).collect();
+        self.scopes(path).unwrap_or_else(all).iter().any(|found| found == wanted)
+    }
+
+    /// Returns the words of a claim with scopes. In other claims, a space is part of a name.
+    fn scopes(&self, path: &str) -> Option<Vec<String>> {
+        path.rsplit(['.', '/', ':']).next().filter(|name| SCOPES.contains(name))?;
+        let words = find(self.all, path)?.as_str()?.split(' ');
+        Some(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
+    }
+
+    fn time(&self, name: &str) -> Result<Duration, String> {
+        let seconds = self.all[name].as_f64().map(|seconds| seconds.max(0.0));
+        let time = seconds.map(|it| Duration::try_from_secs_f64(it).unwrap_or(Duration::MAX));
+        time.ok_or_else(|| self.unexpected(name, "the seconds since 1970"))
+    }
+
+    fn texts(&self, path: &str) -> Result<Vec<String>, String> {
+        let texts = self.scopes(path).or_else(|| self.items(path).iter().map(text).collect());
+        texts.ok_or_else(|| self.unexpected(path, "a text or a list of texts"))
+    }
+
+    /// Returns a claim as a list. Some languages write an empty one as `null`.
+    fn items(&self, path: &str) -> &[Value] {
+        match find(self.all, path) {
+            None | Some(Value::Null) => &[],
+            Some(Value::Array(items)) => items,
+            Some(one) => std::slice::from_ref(one),
+        }
+    }
+
+    fn unexpected(&self, path: &str, expected: &str) -> String {
+        let found = find(self.all, path).map_or_else(|| "no such claim".into(), Value::to_string);
+        let more = if found.chars().nth(SHOWN).is_some() { "…" } else { "" };
+        format!("expected {expected} in the claim `{path}`, found {found:.SHOWN$}{more}")
+    }
+}
+
+/// Returns true if the value beside the name of a role is `true`, or says where the user has it.
+fn is_granted(value: &Value) -> bool {
+    *value == true || value.as_object().is_some_and(|places| !places.is_empty())
+}
+
+/// Returns the value at a path. A dot may also be part of a name, and longer names win.
+fn find<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
+    value.get(path).or_else(|| {
+        let mut dots = path.rmatch_indices('.');
+        dots.find_map(|(at, _)| find(value.get(&path[..at])?, &path[at + 1..]))
+    })
+}
+
+/// Returns a text, or a number as its text unless it may have been rounded to another one.
+fn text(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) if !number.is_f64() || number.as_f64()?.abs() < INEXACT => {
+            Some(number.to_string())
+        }
+        _ => None,
+    }
+}

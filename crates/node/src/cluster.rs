@@ -1,0 +1,284 @@
+//! Several nodes over one log, which NATS `JetStream` or `PostgreSQL` replicates.
+//!
+//! The shared log is a row of entries, and the [`store`] takes an entry only at the place that its
+//! writer expected. That is the only rule that safety rests on: a node that has missed something,
+//! be it an event or its own deposition, is refused, reads on, and decides again. Clocks and
+//! heartbeats decide only who tries.
+//!
+//! Each node copies the entries into a log of its own ([`Replica`]), from which it serves.
+
+mod entry;
+mod erasures;
+mod members;
+mod replica;
+mod status_gossip;
+pub(crate) mod store;
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::thread::{self, Thread};
+use std::time::Instant;
+
+use tokio::sync::watch;
+
+use crate::log::{COPY, LogError, SqliteLog};
+use crate::platform::logging;
+use crate::platform::logging::printable;
+use crate::platform::tls::{Certificate, CertificateError, Trust};
+pub(crate) use entry::Change;
+pub(crate) use erasures::ErasureTicket;
+pub(crate) use members::{Heard, Members, Roster};
+pub(crate) use replica::Copied;
+pub use replica::Replica;
+pub(crate) use status_gossip::Bulletin;
+
+/// Which nodes take writes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
+#[non_exhaustive]
+pub enum Mode {
+    /// Every node takes writes
+    #[default]
+    ActiveActive,
+    /// One node leads; the others send writers to it, and take over when it is lost
+    ActivePassive,
+    /// This node takes no writes and never leads: for heavy queries
+    ReadOnly,
+}
+
+/// The settings of a node in a cluster, for [`Server::shared_log`](crate::Server::shared_log).
+///
+/// ```no_run
+/// use everview_node::{Mode, Server, SharedLog};
+///
+/// let log = SharedLog::new("nats://localhost:4222").name("A").mode(Mode::ActivePassive);
+/// Server::new("data").shared_log(log).start()?.wait_for_signal();
+/// # Ok::<(), everview_node::ServeError>(())
+/// ```
+#[derive(Clone, Default)]
+#[cfg_attr(feature = "clap", derive(clap::Args))]
+#[cfg_attr(feature = "clap", command(next_help_heading = "Cluster"))]
+pub struct SharedLog {
+    #[cfg_attr(
+        feature = "clap",
+        arg(
+            long,
+            value_name = "URL",
+            env = "EVERVIEW_LOG",
+            hide_env_values = true,
+            required = false
+        )
+    )]
+    #[cfg_attr(
+        feature = "clap",
+        arg(
+            help = "Share the log with other nodes: nats://HOST,HOST/NAME or postgres://HOST/NAME"
+        )
+    )]
+    log: String,
+
+    /// Which nodes take writes
+    #[cfg_attr(feature = "clap", arg(long, value_enum, default_value_t, requires = "log"))]
+    mode: Mode,
+
+    /// The name of this node; without it, its address
+    #[cfg_attr(feature = "clap", arg(long, requires = "log"))]
+    name: Option<String>,
+
+    /// The address at which clients reach this node, if it is not that of --listen
+    #[cfg_attr(feature = "clap", arg(long, value_name = "URL", requires = "log"))]
+    advertise: Option<String>,
+
+    /// Connect to the log with TLS 1.3, and trust the certificates in this PEM file
+    #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "log"))]
+    log_trust: Option<PathBuf>,
+
+    /// Show the log this client certificate; a certificate and its private key, in PEM
+    #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "log"))]
+    log_certificate: Option<Vec<PathBuf>>,
+
+    /// Log in to NATS with this .creds file, or this seed of an nkey
+    #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "log"))]
+    log_credentials: Option<PathBuf>,
+
+    /// Show other nodes this client certificate instead of that of --tls
+    #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "log"))]
+    node_certificate: Option<Vec<PathBuf>>,
+
+    /// Trust the certificates in this PEM file when a write is passed on to another node
+    #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "log"))]
+    node_trust: Option<PathBuf>,
+
+    /// Pass over this entry of the log if it cannot be read; may be repeated
+    #[cfg_attr(
+        feature = "clap",
+        arg(long = "skip-entry", value_name = "NUMBER", requires = "log")
+    )]
+    skipped: Vec<u64>,
+
+    /// The address at which the program that started the nodes takes faults
+    #[cfg_attr(feature = "clap", arg(long, hide = true, requires = "log"))]
+    faults: Option<String>,
+}
+
+impl fmt::Debug for SharedLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // The address of the log may contain a password.
+        f.debug_struct("SharedLog").field("mode", &self.mode).finish_non_exhaustive()
+    }
+}
+
+impl SharedLog {
+    /// Creates the settings for the log at `nats://…` or `postgres://…`.
+    pub fn new(url: impl Into<String>) -> Self {
+        Self { log: url.into(), ..Self::default() }
+    }
+
+    /// Sets which nodes take writes.
+    pub fn mode(self, mode: Mode) -> Self {
+        Self { mode, ..self }
+    }
+
+    /// Sets the name of this node. Without one, it is called by its address.
+    pub fn name(self, name: impl Into<String>) -> Self {
+        Self { name: Some(name.into()), ..self }
+    }
+
+    /// Sets the address at which clients reach this node, such as `https://a.shop.example`.
+    pub fn advertise(self, url: impl Into<String>) -> Self {
+        Self { advertise: Some(url.into()), ..self }
+    }
+
+    /// Connects with TLS 1.3, and trusts the certificates in a PEM file. If the store lets nobody
+    /// in without a certificate, the node shows its own.
+    pub fn trust(self, file: impl Into<PathBuf>) -> Self {
+        Self { log_trust: Some(file.into()), ..self }
+    }
+
+    /// Shows the store a client certificate. Both files are PEM.
+    pub fn certificate(self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        Self { log_certificate: Some(vec![certificate.into(), key.into()]), ..self }
+    }
+
+    /// Logs in to NATS with a `.creds` file, or with a file that has the seed of an nkey.
+    pub fn credentials(self, file: impl Into<PathBuf>) -> Self {
+        Self { log_credentials: Some(file.into()), ..self }
+    }
+
+    /// Shows other nodes this client certificate instead of the node's own. Both files are PEM.
+    pub fn node_certificate(
+        self,
+        certificate: impl Into<PathBuf>,
+        key: impl Into<PathBuf>,
+    ) -> Self {
+        Self { node_certificate: Some(vec![certificate.into(), key.into()]), ..self }
+    }
+
+    /// Trusts the certificates in a PEM file when a write is passed on to another node, instead of
+    /// this node's own and the public authorities.
+    pub fn node_trust(self, file: impl Into<PathBuf>) -> Self {
+        Self { node_trust: Some(file.into()), ..self }
+    }
+
+    /// Passes over the entry with this number if it cannot be read. This is for bytes of another
+    /// program that begin like an entry, and every node needs it.
+    pub fn skip_entry(mut self, number: u64) -> Self {
+        self.skipped.push(number);
+        self
+    }
+
+    pub(crate) const fn is_advertised(&self) -> bool {
+        self.advertise.is_some()
+    }
+
+    /// Returns an error if the files for TLS to the store cannot be used.
+    pub(crate) fn check_certificates(&self) -> Result<(), CertificateError> {
+        self.log_trust.as_deref().map(Trust::read).transpose()?;
+        Certificate::of(self.log_certificate.as_deref()).map(drop)
+    }
+
+    /// Returns the file with the certificates of the other nodes, and those of the one to show them.
+    pub(crate) fn files_for_nodes(&self) -> (Option<PathBuf>, Option<Vec<PathBuf>>) {
+        (self.node_trust.clone(), self.node_certificate.clone())
+    }
+}
+
+/// The part of a node's knowledge about its cluster that all of its threads share.
+#[derive(Debug)]
+pub struct Cluster {
+    members: Mutex<Members>,
+    /// The latest definitions in the shared log.
+    pub definitions: watch::Sender<Option<String>>,
+    /// The thread that writes, which parks while it has nothing to do.
+    pub(crate) writer: OnceLock<Thread>,
+    /// True once a part of the node has ended. The writer then ends too, and with it the heartbeats and the lease.
+    pub(crate) has_left: AtomicBool,
+}
+
+impl Cluster {
+    pub(crate) fn members(&self) -> MutexGuard<'_, Members> {
+        self.members.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until every other node has had the time for a heartbeat.
+    fn listen(&self) {
+        let end = self.members().listening + members::timing(|of| of.heartbeat_ms * 6 / 5);
+        thread::sleep(end.saturating_duration_since(Instant::now()));
+    }
+
+    /// Listens for a heartbeat of every other node, and returns an error if one has this node's name.
+    pub(crate) fn meet_others(&self) -> Result<(), LogError> {
+        self.listen();
+        let (mut members, now) = (self.members(), Instant::now());
+        members.check_name(now)?;
+        if let Some(other) = members.in_other_mode(now) {
+            logging::warn!(
+                "{} has another --mode, so a leader is not the only one to write",
+                printable(&other.node)
+            );
+        }
+        Ok(())
+    }
+
+    /// Wakes the thread that writes.
+    pub(crate) fn wake(&self) {
+        self.writer.get().into_iter().for_each(Thread::unpark);
+    }
+}
+
+/// Returns an error if a data folder has events that a cluster would lack.
+pub(crate) fn check_has_no_own_log(folder: &Path) -> Result<(), LogError> {
+    if !SqliteLog::is_in(folder) {
+        return Ok(());
+    }
+    Err(LogError::Unsuitable(format!(
+        "{0} has a log of its own, whose events the cluster lacks: move {0}/log away, or choose \
+         another folder with --data",
+        folder.display()
+    )))
+}
+
+/// Returns the number of backups in a data folder with events that the store has lost.
+pub(crate) fn count_lost_files(folder: &Path) -> usize {
+    let is_lost =
+        |name: &str| name.strip_suffix(".sqlite").is_some_and(|it| it.starts_with("lost-"));
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.filter(|entry| entry.file_name().to_str().is_some_and(is_lost)).count()
+}
+
+/// Returns an error if a log in this data folder would take the place of a cluster's, as when
+/// `--log` was forgotten.
+pub fn check_not_in_cluster(folder: &Path) -> Result<(), LogError> {
+    if !SqliteLog::is_in(&folder.join(COPY)) {
+        return Ok(());
+    }
+    let name = folder.display().to_string();
+    if !SqliteLog::is_in(folder) {
+        return Err(LogError::InCluster { folder: name });
+    }
+    // The first release made such a log, and it may have events.
+    logging::warn!("{name} also has the copy of a shared log. No cluster gets these events");
+    Ok(())
+}

@@ -1,0 +1,89 @@
+//! Appends what an import brings to the shared log. Nodes may write beside it.
+
+use std::time::{Duration, Instant};
+
+use everview_cluster::Term;
+use everview_core::{Epoch, Position};
+
+use super::{Patience, Replica};
+use crate::cluster::entry::Change;
+use crate::log::{EventLog as _, LogError, MovedAnswer, MovedEvent, MovedRows};
+use crate::platform::traces::Spans;
+
+/// How long it may take to find out whether an entry has arrived.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+impl Replica {
+    /// Returns true if no node is heard.
+    pub fn is_alone(&self) -> bool {
+        self.cluster.listen();
+        self.cluster.members().alive(Instant::now()).next().is_none()
+    }
+
+    /// Appends the change that `prepare` returns, if any. It is made again if another entry came first.
+    fn import<T>(
+        &mut self,
+        mut prepare: impl FnMut(&mut Self) -> Result<(Option<Change>, T), LogError>,
+    ) -> Result<T, LogError> {
+        loop {
+            if !Patience::ToStart.run(|| self.take_turn())? {
+                continue;
+            }
+            let (change, made) = prepare(self)?;
+            let Some(change) = change else { return Ok(made) };
+            if self.append(change, Spans::default(), Instant::now() + PATIENCE)? {
+                return Ok(made);
+            }
+        }
+    }
+
+    /// Appends the events that the log lacks. They move whole if they have to come `after` a position.
+    pub fn import_events(
+        &mut self,
+        events: &[MovedEvent],
+        after: Option<Position>,
+    ) -> Result<MovedRows, LogError> {
+        self.import(|Self { copy, store, mark, .. }| {
+            let mut next = mark.slots;
+            let mut made = copy.prepare_events(events, after, &mut |keys, kept| {
+                let Some(slot) = kept.filter(|slot| next <= *slot) else {
+                    return store.allot(keys, &mut next);
+                };
+                next = slot.saturating_add(1);
+                store.provide_secret(keys, slot).map(|()| slot)
+            })?;
+            let rows = std::mem::take(&mut made.rows);
+            Ok(((0 < rows.count()).then_some(Change::Group(rows)), made))
+        })
+    }
+
+    /// Appends answers. If a node gives one of them meanwhile, that one stays.
+    pub fn import_answers(&mut self, answers: &[MovedAnswer]) -> Result<(), LogError> {
+        self.import(|replica| Ok((Some(Change::Group(replica.copy.prepare_answers(answers)?)), ())))
+    }
+
+    pub fn import_erasure(&mut self, slot: u32) -> Result<(), LogError> {
+        self.import(|_| Ok((Some(Change::Erasure(slot)), ())))
+    }
+
+    pub fn import_definitions(&mut self, text: &str) -> Result<(), LogError> {
+        self.import(|_| Ok((Some(Change::Definitions(text.into())), ())))
+    }
+
+    /// Goes on in the term of another log. It has to be the last one of the copy, or begin at its end.
+    pub fn import_term(&mut self, term: Term) -> Result<(), LogError> {
+        self.needs_term = false;
+        self.import(|replica| {
+            let is_next = term.first == replica.copy.head().next();
+            let (lineage, epoch) = (term.lineage.get(), term.epoch.get());
+            let leader = replica.mark.leader.clone();
+            Ok((is_next.then_some(Change::Term { lineage, epoch, leader }), ()))
+        })
+    }
+
+    /// Begins a term with a higher epoch than this one, and than all of the log.
+    pub fn begin_after(&mut self, epoch: Epoch) -> Result<(), LogError> {
+        (self.highest, self.needs_term) = (self.highest.max(epoch), true);
+        self.import(|_| Ok((None, ())))
+    }
+}

@@ -1,0 +1,546 @@
+//! The log of a node: the accepted events in order, in storage that survives a restart.
+//!
+//! A node uses any storage that implements [`EventLog`] and [`LogReader`]. One writer appends
+//! events in groups, and any number of readers run beside it.
+
+mod folder_permissions;
+mod memory;
+#[doc(hidden)]
+pub mod metadata;
+mod readers;
+mod sqlite;
+#[doc(hidden)]
+pub mod transaction;
+
+use std::fmt;
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use everview_cluster::{History, Lineage, Term};
+use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
+use everview_protocol::wire::AUDIT_STREAM;
+
+pub(crate) use folder_permissions::close_to_others;
+pub(crate) use memory::MemoryLog;
+pub(crate) use readers::{BlockingReader, Readers};
+#[doc(hidden)]
+pub use sqlite::Arrival;
+#[doc(hidden)]
+pub use sqlite::DefinitionsMismatch;
+#[doc(hidden)]
+pub use sqlite::Locations;
+#[doc(hidden)]
+pub use sqlite::Moment;
+#[doc(hidden)]
+pub use sqlite::MovedAnswer;
+#[doc(hidden)]
+pub use sqlite::MovedEvent;
+#[doc(hidden)]
+pub use sqlite::MovedRows;
+#[doc(hidden)]
+pub use sqlite::Salvage;
+#[doc(hidden)]
+pub use sqlite::SourceLog;
+#[doc(hidden)]
+pub use sqlite::Tombstones;
+#[doc(hidden)]
+pub use sqlite::definitions::CHOSEN;
+#[doc(hidden)]
+pub use sqlite::definitions::REPLACED;
+#[doc(hidden)]
+pub use sqlite::definitions::StoredDefinitions;
+pub(crate) use sqlite::definitions::{LAST_READ, PROPOSED};
+#[doc(hidden)]
+pub use sqlite::restore;
+pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
+pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
+
+/// The folder in a data folder that has the copy of the shared log.
+#[doc(hidden)]
+pub const COPY: &str = "copy";
+
+/// The file in that folder with the secrets of the subjects.
+#[doc(hidden)]
+pub const SECRETS: &str = "subjects";
+
+/// The words for an event whose checksum matches, so that its secret is the likely damage.
+const UNDECRYPTABLE: &str = "cannot be decrypted";
+
+fn remedy_of(damage: &str) -> &'static str {
+    if damage.contains(UNDECRYPTABLE) {
+        "put back a good copy of the secrets and the keys, and restore the log only if that does not help"
+    } else {
+        "restore the rest from a backup"
+    }
+}
+
+/// The most JSON that is read at once, in bytes. Only a single event may have more.
+const PAGE_BYTES: usize = 8 << 20;
+
+/// The source of the events that a node makes itself.
+pub(crate) const OWN_SOURCE: &str = "$everview";
+
+/// The beginning of the name that an erased stream gets. A number follows.
+pub(crate) const ERASED_STREAM: &str = "$erased-";
+
+/// Returns the name of an erased stream whose secret was in this slot.
+pub(crate) fn erased_name(slot: u32) -> String {
+    format!("{ERASED_STREAM}{slot}")
+}
+
+/// Returns the JSON that stands for an event of an erased subject. Its id and source go too, since
+/// they often contain the subject.
+pub(crate) fn erased_json(
+    position: u64,
+    slot: u32,
+    event_type: &str,
+    time: Option<Timestamp>,
+) -> String {
+    let event = NewEvent {
+        id: format!("erased/{position}"),
+        source: OWN_SOURCE.into(),
+        event_type: event_type.into(),
+        subject: erased_name(slot),
+        time,
+        data: "null".into(),
+    };
+    event.to_json()
+}
+
+/// An erased stream.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Erasure {
+    /// The number of its events.
+    pub events: u64,
+    /// The name that its events have from now on.
+    pub stream: String,
+}
+
+/// The two histories that followers are told.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Histories {
+    /// An erasure changes all its lineages, so followers read the log again.
+    pub(crate) of_log: History,
+    /// An erasure leaves it alone, since an erased stream only leaves a slice.
+    pub(crate) of_slices: History,
+}
+
+impl Histories {
+    pub(crate) fn of(log: &dyn EventLog) -> Self {
+        Self { of_log: log.history().clone(), of_slices: log.stored_history().clone() }
+    }
+}
+
+/// An event to append.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Draft {
+    /// The event.
+    pub event: NewEvent,
+    /// The event as it was received: a `CloudEvent` as one line of JSON. It may have attributes
+    /// that `event` has not.
+    pub json: String,
+    /// Its number in its stream, from 1.
+    pub version: u64,
+}
+
+/// An event in a log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record {
+    /// Its position.
+    pub position: Position,
+    /// The epoch in which it was accepted.
+    pub epoch: Epoch,
+    /// Its number in its stream, from 1.
+    pub version: u64,
+    /// The event as it was received: a `CloudEvent` as one line of JSON.
+    pub json: String,
+}
+
+impl Record {
+    /// Parses the event.
+    ///
+    /// # Errors
+    ///
+    /// When the JSON is not a `CloudEvent`. A log accepts no such events.
+    pub fn event(&self) -> Result<NewEvent, RefuseReason> {
+        NewEvent::from_json(&self.json)
+    }
+
+    /// Parses the event of a log. One that cannot be parsed is damage.
+    pub(crate) fn stored_event(&self) -> Result<NewEvent, LogError> {
+        self.event().map_err(|error| LogError::Damaged {
+            position: self.position,
+            detail: error.to_string(),
+        })
+    }
+}
+
+/// The stored answer to a command. A repeated command gets it again, also if it caused no event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Remembered {
+    /// The idempotency key of the command.
+    pub key: String,
+    /// The answer in the writer's own format.
+    pub answer: String,
+}
+
+/// Why a log did not do something. The log is unchanged, except after [`LogError::Unavailable`].
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum LogError {
+    /// The disk is full. Nothing was appended.
+    #[error("the disk is full: nothing was written. Writing resumes when there is free space")]
+    Full,
+    /// Another process writes to this log.
+    #[error(
+        "{folder} is used by another Everview node: stop it, or choose another folder with --data"
+    )]
+    InUse {
+        /// The folder of the log.
+        folder: String,
+    },
+    /// The folder has a copy of a shared log, and a log of its own would know nothing of that.
+    #[error(
+        "{folder} belongs to a node of a cluster: serve it with --log, or choose another folder \
+         with --data"
+    )]
+    InCluster {
+        /// The data folder.
+        folder: String,
+    },
+    /// A later version of Everview wrote the log.
+    #[error(
+        "{file} is a log of format {found}, and this version reads formats up to {newest}: \
+         update Everview"
+    )]
+    Format {
+        /// The file.
+        file: String,
+        /// Its format.
+        found: u32,
+        /// The newest format that this version reads.
+        newest: u32,
+    },
+    /// The file is not a log.
+    #[error("{file} is not an Everview log")]
+    Foreign {
+        /// The file.
+        file: String,
+    },
+    /// An event was changed or lost after it was written. The events before it can be read.
+    #[error(
+        "event {position} of the log is damaged: {detail}. Events before it can be read; {}",
+        remedy_of(detail)
+    )]
+    Damaged {
+        /// The first event that is damaged.
+        position: Position,
+        /// The damage.
+        detail: String,
+    },
+    /// The log accepts no events, because one of its events is damaged.
+    #[error(
+        "the log is read-only, since event {position} is damaged: restore the file that `everview verify` blames from a backup"
+    )]
+    ReadOnly {
+        /// The first event that is damaged.
+        position: Position,
+    },
+    /// The log is damaged, but not in a single event.
+    #[error("the log is damaged: {detail}. Restore it from a backup")]
+    Corrupt {
+        /// The damage.
+        detail: String,
+    },
+    /// A file of a data folder has less than the node had stored in it.
+    #[error("{file} {problem}. {remedy}")]
+    #[non_exhaustive]
+    Incomplete {
+        /// The file.
+        file: String,
+        /// What it lacks.
+        problem: String,
+        /// How to get that back, or to go on without it.
+        remedy: String,
+    },
+    /// The log already has an event with this source and id.
+    #[error("the log already has the event `{id}` of `{source_name}`")]
+    Duplicate {
+        /// Its source.
+        source_name: String,
+        /// Its id.
+        id: String,
+    },
+    /// The version of an event is not the next one of its stream.
+    #[error("expected version {expected} of the stream `{stream}`, found {found}")]
+    Version {
+        /// The stream.
+        stream: String,
+        /// The next version of the stream.
+        expected: u64,
+        /// The version of the event.
+        found: u64,
+    },
+    /// The file or folder exists and is not overwritten.
+    #[error("{file} already exists: move it, or choose another name")]
+    Exists {
+        /// The file or folder.
+        file: String,
+    },
+    /// The keys of an encrypted log are missing, or are not its own.
+    #[error("{file}: {problem}")]
+    Keys {
+        /// The file of the log or of the keys.
+        file: String,
+        /// The problem.
+        problem: String,
+    },
+    /// The stream is erased. It takes no more events, so that no retry brings its data back.
+    #[error("the stream is erased, and takes no more events: give a new one another name")]
+    Erased,
+    /// The log is a copy, and an erasure would destroy a secret of its original.
+    #[error(
+        "this log cannot erase, since it is a copy and {secrets} belongs to the log in {folder}. \
+         If it has replaced that log, rename that log's folder `log`, and keep the secrets. To try an erasure out, copy the file of \
+         secrets and name the copy with --log-subjects"
+    )]
+    #[non_exhaustive]
+    NotOwner {
+        /// The file of secrets.
+        secrets: String,
+        /// The data folder of the original.
+        folder: String,
+    },
+    /// The log has no key to destroy.
+    #[error("only an encrypted log can erase: back it up, and restore it with --log-keys")]
+    NotEncrypted,
+    /// The shared log cannot be reached. A write may or may not be in it.
+    #[error("the shared log is unavailable: {0}")]
+    Unavailable(String),
+    /// The shared log cannot be used with these settings.
+    #[error("the shared log cannot be used: {0}")]
+    Unsuitable(String),
+    /// The store of the shared log answers, but is full or forbids the write.
+    #[error("the shared log is full or refuses writes: {0}")]
+    Refused(String),
+    /// The shared log does not take so much at once.
+    #[error(
+        "expected at most {most} bytes for the shared log, found {found}: send fewer events at \
+         once, or raise max_payload of NATS and max_msg_size of its stream"
+    )]
+    TooLarge {
+        /// The limit.
+        most: usize,
+        /// The size as it would be stored.
+        found: usize,
+    },
+    /// The storage failed.
+    #[error("{0}")]
+    Other(Box<dyn std::error::Error + Send + Sync>),
+}
+
+/// A log that one writer appends to.
+pub trait EventLog: Send + fmt::Debug {
+    /// Returns the terms of the log.
+    fn history(&self) -> &History;
+
+    /// Returns the terms with the lineages that they had before any erasure.
+    fn stored_history(&self) -> &History {
+        self.history()
+    }
+
+    /// Returns the position of the last event.
+    fn head(&self) -> Position;
+
+    /// Begins a term with a new epoch and a new lineage. From then on, no event of an earlier term
+    /// is appended. A term without events is dropped when the next one begins.
+    ///
+    /// # Errors
+    ///
+    /// When the term cannot be written.
+    fn lead(&mut self) -> Result<Term, LogError>;
+
+    /// Appends events after the head in the current term, and stores answers. Either all of it is
+    /// written or nothing. When this returns, it is on disk.
+    ///
+    /// # Errors
+    ///
+    /// When nothing was written.
+    fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError>;
+
+    /// Checks whether events can be appended, by writing something and removing it again.
+    ///
+    /// # Errors
+    ///
+    /// Why no event can be appended.
+    fn can_append(&mut self) -> Result<(), LogError>;
+
+    /// Returns the number of events in a stream.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be read, or the stream is erased.
+    fn version(&mut self, stream: &str) -> Result<u64, LogError>;
+
+    /// Returns the number that an erasure would put into the name of a stream, as in `$erased-17`, or
+    /// none if there is no such stream. With a wrong number, reads wait during the erasure.
+    ///
+    /// # Errors
+    ///
+    /// When the log is not encrypted, or the stream is erased already.
+    fn erased_number(&mut self, stream: &str) -> Result<Option<u32>, LogError> {
+        Ok((0 < self.version(stream)?).then_some(u32::MAX))
+    }
+
+    /// Destroys the key of a stream, and gives the log another history. The events keep only their
+    /// positions, types and times. Returns none if there is no such stream.
+    ///
+    /// # Errors
+    ///
+    /// When the log is not encrypted, the stream is erased already, or its key cannot be destroyed.
+    fn erase(&mut self, _stream: &str) -> Result<Option<Erasure>, LogError> {
+        Err(LogError::NotEncrypted)
+    }
+
+    /// Erases several streams as [`EventLog::erase`] does, and returns a result for each: none if
+    /// there is no such stream. [`SqliteLog`] erases all or nothing, also across a crash.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`EventLog::erase`].
+    fn erase_all(&mut self, streams: &[String]) -> Result<Vec<Option<Erasure>>, LogError> {
+        streams.iter().map(|stream| self.erase(stream)).collect()
+    }
+
+    /// Returns the position of the event with this source and id.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be read.
+    fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError>;
+
+    /// Returns the stored answer to an idempotency key.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be read.
+    fn answer(&mut self, key: &str) -> Result<Option<String>, LogError>;
+
+    /// Returns a reader for another thread.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be opened again.
+    fn reader(&self) -> Result<Box<dyn LogReader>, LogError>;
+}
+
+/// Reads a log while its writer appends to it.
+pub trait LogReader: Send + fmt::Debug {
+    /// Returns the events after a position in order, and nothing at the head. There are at most
+    /// `most` events with 8 MiB of JSON together, but at least one.
+    ///
+    /// # Errors
+    ///
+    /// When an event is damaged or the log cannot be read.
+    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError>;
+
+    /// Returns the events of a stream after a position, with the same limits.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn stream(
+        &mut self,
+        stream: &str,
+        after: Position,
+        most: usize,
+    ) -> Result<Vec<Record>, LogError>;
+
+    /// Returns the events of a stream after a version, however many they are.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
+        let mut records = whole_stream(self, stream)?;
+        records.retain(|record| version < record.version);
+        Ok(records)
+    }
+
+    /// Returns the last event of a stream.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn last_of_stream(&mut self, stream: &str) -> Result<Option<Record>, LogError> {
+        Ok(whole_stream(self, stream)?.pop())
+    }
+
+    /// Returns the positions of a stream's events after the first position, up to the second.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn positions(
+        &mut self,
+        stream: &str,
+        (mut after, until): (Position, Position),
+    ) -> Result<Vec<Position>, LogError> {
+        let mut positions = Vec::new();
+        while after < until {
+            let records = self.stream(stream, after, 1_000)?;
+            after = records.last().map_or(until, |record| record.position);
+            positions.extend(records.iter().map(|it| it.position).filter(|it| *it <= until));
+        }
+        Ok(positions)
+    }
+
+    /// Checks the whole log. Damage makes the log read-only.
+    ///
+    /// # Errors
+    ///
+    /// The first damage, or why the log cannot be read.
+    fn verify(&mut self) -> Result<(), LogError>;
+
+    /// Copies the current state of the log to a new file, while events are appended.
+    ///
+    /// # Errors
+    ///
+    /// When the file exists or cannot be written, or when the log is damaged.
+    fn back_up(&mut self, file: &Path) -> Result<(), LogError>;
+}
+
+fn whole_stream(log: &mut (impl LogReader + ?Sized), name: &str) -> Result<Vec<Record>, LogError> {
+    let mut records: Vec<Record> = Vec::new();
+    loop {
+        let after = records.last().map_or(Position::START, |record| record.position);
+        let page = log.stream(name, after, 1_000)?;
+        if page.is_empty() {
+            return Ok(records);
+        }
+        records.extend(page);
+    }
+}
+
+/// Returns an epoch above that of any log, which grows by one with each start: the seconds since 1970.
+#[doc(hidden)]
+pub fn epoch_of_clock() -> Epoch {
+    Epoch::new(SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs()))
+}
+
+/// Creates a term with a new lineage and the next epoch, which begins after `head`.
+#[doc(hidden)]
+pub fn new_term(latest: Epoch, head: Position) -> Result<Term, LogError> {
+    let mut lineage = [0; 16];
+    getrandom::fill(&mut lineage).map_err(|error| LogError::Other(error.into()))?;
+    Ok(Term {
+        lineage: Lineage::new(u128::from_le_bytes(lineage)),
+        epoch: Epoch::new(latest.get().saturating_add(1)),
+        first: head.next(),
+    })
+}
+
+/// Returns true for the streams and the source that only a node itself writes.
+pub(crate) fn is_reserved(name: &str) -> bool {
+    [AUDIT_STREAM, OWN_SOURCE].contains(&name) || name.starts_with(ERASED_STREAM)
+}

@@ -1,0 +1,129 @@
+//! Memos: texts that nodes keep in the log for themselves, each under a name.
+//!
+//! They are stored as the answers to commands are, so they are encrypted, shared and backed up with
+//! the log, and never change. Unlike events they have no position, and reach no view or follower.
+
+use everview_protocol::definitions::{NO_APP, app_of};
+use everview_protocol::release::Release;
+
+use super::LogError;
+
+/// Returns the text of the memo with a name.
+pub(crate) type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
+
+/// Memos that are numbered from 1, without gaps. The log takes each name once, so of two nodes that
+/// add the next number only one succeeds.
+#[derive(Debug, Clone, Copy)]
+pub struct NumberedMemos(&'static str);
+
+/// The versions of the definitions. A proposal that the first one has replaced is number 0.
+pub(crate) const VERSIONS: NumberedMemos = NumberedMemos("definitions");
+
+/// The saves of the dashboard's boards.
+pub(crate) const BOARDS: NumberedMemos = NumberedMemos("boards");
+
+/// The records of the measured uptime.
+pub(crate) const UPTIME: NumberedMemos = NumberedMemos("uptime");
+
+/// The lists of a cluster's members.
+pub(crate) const MEMBERS: NumberedMemos = NumberedMemos("members");
+
+/// The journal of reactions.
+pub const JOURNAL: NumberedMemos = NumberedMemos("reactions");
+
+/// The steps of imports into a log with reactions.
+pub const IMPORTS: NumberedMemos = NumberedMemos("imports");
+
+/// The beginnings and the ends of transactions that are written in parts.
+pub(crate) const PARTS: NumberedMemos = NumberedMemos("parts");
+
+/// The cursors of the source.
+#[cfg(feature = "postgres")]
+pub(crate) const SOURCE_CURSORS: NumberedMemos = NumberedMemos("sources");
+
+/// The states of the source's tables.
+#[cfg(feature = "postgres")]
+pub(crate) const SOURCE_STATES: NumberedMemos = NumberedMemos("sources/state");
+
+/// The memo with the random bytes from which the salt of reactions and the secret of webhooks are derived.
+pub const SEED: &str = "reactions/seed";
+
+impl NumberedMemos {
+    pub fn name(self, number: u64) -> String {
+        format!("{}/{number}", self.0)
+    }
+
+    /// Returns the number and the text of the last one. It doubles the number until one is missing,
+    /// and then bisects.
+    pub fn last(self, memo: &mut MemoReader<'_>) -> Result<Option<(u64, String)>, LogError> {
+        let mut known = 0;
+        let mut missing: Option<u64> = None;
+        let mut last = None;
+        while missing != Some(known + 1) {
+            let number = missing.map_or(2 * known + 1, |missing| missing.midpoint(known));
+            match memo(&self.name(number))? {
+                Some(text) => {
+                    known = number;
+                    last = Some((number, text));
+                }
+                None => missing = Some(number),
+            }
+        }
+        Ok(last)
+    }
+}
+
+/// Returns the key under which a memo is stored. No header can hold it.
+pub fn memo_key(name: &str) -> String {
+    format!("\nmemo\n{name}")
+}
+
+/// Returns the name of the memo with the definitions that have a hash.
+pub(crate) fn text_memo(hash: &str) -> String {
+    format!("definitions/text/{hash}")
+}
+
+/// Returns the name of the memo that a stored module has.
+pub(crate) fn head_memo(hash: &str) -> String {
+    format!("app/{hash}")
+}
+
+/// Returns the hash of the module that definitions name.
+pub(crate) fn module_of(definitions: &str) -> Option<String> {
+    app_of(definitions).filter(|app| app != NO_APP)
+}
+
+/// Reads one of the [`VERSIONS`].
+pub(crate) fn read_release(memo: &str) -> Result<Release, LogError> {
+    let corrupt = |error| LogError::Corrupt {
+        detail: format!("a version of the definitions cannot be read: {error}"),
+    };
+    serde_json::from_str(memo).map_err(corrupt)
+}
+
+/// Returns the last version of the definitions that is recorded.
+pub(crate) fn last_release(memo: &mut MemoReader<'_>) -> Result<Option<Release>, LogError> {
+    VERSIONS.last(memo)?.map(|(_, text)| read_release(&text)).transpose()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_of_numbered_memos_is_found_with_few_reads() {
+        for count in (0..70_u64).chain([1_000_000]) {
+            let mut reads = 0;
+            let mut memo = |name: &str| {
+                reads += 1;
+                let number: u64 = name.strip_prefix("boards/").unwrap().parse().unwrap();
+                Ok((number <= count).then(|| name.to_owned()))
+            };
+
+            let last = BOARDS.last(&mut memo).unwrap();
+
+            assert_eq!(last, (0 < count).then(|| (count, format!("boards/{count}"))));
+            assert!(reads <= 2 * (count + 1).ilog2() + 2, "{reads} reads for {count}");
+        }
+    }
+}

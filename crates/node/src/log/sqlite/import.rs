@@ -1,0 +1,292 @@
+//! Events and answers that come from a file or from another log, and the rows that they become.
+//!
+//! A log knows idempotency keys, memos and erased streams only by their fingerprints. So these move
+//! as they are, and are hidden further if the new log has other keys.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use everview_cluster::History;
+use everview_core::json::Json;
+use everview_core::{NewEvent, Position};
+use rusqlite::Connection;
+
+use super::fingerprint::Fingerprint;
+use super::index::Column;
+use super::receipts::{self, StoredAnswer};
+use super::rows::EventRow;
+use super::{GroupRows, LogKeys, SqliteLog, StreamEnd, Tombstones, event};
+use crate::log::LogError;
+use crate::log::metadata::memo_key;
+
+/// An event on its way into a log.
+#[derive(Debug)]
+pub struct MovedEvent {
+    /// The fingerprints of its stream, and of its source and id.
+    pub(super) names: [Fingerprint; 2],
+    /// The number of keys that have hidden them.
+    pub(super) hidings: usize,
+    pub event: NewEvent,
+    pub json: String,
+    /// None if it is from a file.
+    pub from: Option<MovedFrom>,
+}
+
+/// The place of an event in the log that it comes from.
+#[derive(Debug, Clone, Copy)]
+pub struct MovedFrom {
+    pub position: Position,
+    pub(super) slot: Option<u32>,
+    pub(crate) is_erased: bool,
+}
+
+/// An answer or a memo on its way into a log.
+#[derive(Debug)]
+pub struct MovedAnswer {
+    pub(super) name: Fingerprint,
+    pub(super) hidings: usize,
+    /// The last event of the log when it was given.
+    pub position: Position,
+    pub text: String,
+}
+
+impl MovedAnswer {
+    /// Creates a memo for a log that ends at a position.
+    pub fn memo(name: &str, text: String, position: Position) -> Self {
+        Self { name: receipts::name_of(&memo_key(name), None), hidings: 0, position, text }
+    }
+}
+
+/// The outcome for an event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Arrival {
+    /// It has this position and version, and `is_new` unless the log had it before.
+    Stored { position: Position, version: u64, is_new: bool },
+    /// It is left out, since its stream is erased.
+    Erased,
+    /// It is refused for this reason.
+    Refused(String),
+}
+
+/// The rows for some events.
+#[derive(Debug, Default)]
+pub struct MovedRows {
+    pub rows: GroupRows,
+    pub arrivals: Vec<Arrival>,
+    /// The streams to erase once the rows are written.
+    pub erasures: Tombstones,
+}
+
+/// Returns the slot for a new subject. It gets the one that the subject should keep, if any.
+type ChooseSlot<'a> = &'a mut dyn FnMut(&LogKeys, Option<u32>) -> Result<u32, LogError>;
+
+impl MovedEvent {
+    /// Creates an event that comes from no log.
+    pub fn new(event: NewEvent, json: String) -> Self {
+        let names =
+            [event::stream_of(&event.subject), event::identity_of(&event.source, &event.id)];
+        Self { names, hidings: 0, event, json, from: None }
+    }
+
+    pub(crate) fn is_erased(&self) -> bool {
+        self.from.is_some_and(|from| from.is_erased)
+    }
+
+    /// Returns true if the JSON of a stored event has the same content.
+    fn is_same(&self, json: &str) -> bool {
+        let bytes = |json| Some(Json::parse(json).ok()?.get("data_base64")?.text());
+        json == self.json
+            || NewEvent::from_json(json).is_ok_and(|known| known == self.event)
+                && bytes(json) == bytes(&self.json)
+    }
+}
+
+impl SqliteLog {
+    #[doc(hidden)]
+    pub fn keys(&self) -> Option<Arc<LogKeys>> {
+        self.shared.keys.clone()
+    }
+
+    /// Returns the terms as they are stored. Erasures do not change them.
+    pub(crate) const fn stored_history(&self) -> &History {
+        &self.stored
+    }
+
+    /// Returns true if this process has begun a term.
+    #[doc(hidden)]
+    pub const fn has_term(&self) -> bool {
+        self.term.is_some()
+    }
+
+    pub(super) fn name_of(&self, name: Fingerprint, hidings: usize) -> Fingerprint {
+        self.shared.keys.as_ref().map_or(name, |keys| keys.hide_further(name, hidings))
+    }
+
+    /// Returns how many of the events of another log this one has at the same positions, and the
+    /// streams of those that are erased there.
+    #[doc(hidden)]
+    pub fn compare(&mut self, events: &[MovedEvent]) -> Result<(usize, Tombstones), LogError> {
+        self.with_connection(|log, connection| {
+            let keys = log.shared.keys.as_deref();
+            let mut erasures = Tombstones::default();
+            let mut page = Vec::new().into_iter();
+            for (count, moved) in events.iter().enumerate() {
+                if let Some(from) = moved.from.filter(|_| page.len() == 0) {
+                    let (after, most) = (from.position.previous(), events.len() - count);
+                    page = log.shared.read(connection, after, most)?.into_iter();
+                }
+                let Some(known) = page.next() else { return Ok((count, erasures)) };
+                let is_erased = known.is_erased(keys)?;
+                let names = moved.names.map(|name| log.name_of(name, moved.hidings));
+                if names != [known.stream, known.identity]
+                    || !(is_erased || moved.is_erased() || known.record.json == moved.json)
+                {
+                    return Ok((count, erasures));
+                }
+                if moved.is_erased() {
+                    erasures.0.insert(known.stream, known.slot());
+                }
+            }
+            Ok((events.len(), erasures))
+        })
+    }
+
+    /// Returns the rows for the events that the log lacks, without writing them. Events that have to
+    /// come `after` a position move whole: erased ones too, and in their own slots if they can.
+    #[doc(hidden)]
+    pub fn prepare_events(
+        &mut self,
+        events: &[MovedEvent],
+        after: Option<Position>,
+        choose: ChooseSlot<'_>,
+    ) -> Result<MovedRows, LogError> {
+        if let Some(after) = after.filter(|after| *after != self.end.position) {
+            let problem = format!(
+                "a node has written after event {after}. Stop the nodes and import into an empty \
+                 store, or run this again to append the rest at new positions"
+            );
+            return Err(LogError::Other(problem.into()));
+        }
+        let is_whole = after.is_some();
+        self.with_connection(|log, connection| {
+            let (file, keys) = (connection.transaction()?, log.shared.keys.as_deref());
+            log.lookups.borrow_mut().prepare(&log.file, events.len())?;
+            let (mut made, mut position) = (MovedRows::default(), log.end.position);
+            let (mut streams, mut identities) = (HashMap::new(), HashSet::new());
+            for moved in events {
+                let names = moved.names.map(|name| log.name_of(name, moved.hidings));
+                let StreamEnd { version, slot } = match streams.get(&names[0]) {
+                    Some(&end) => end,
+                    None => log.last(&file, Column::Stream, names[0])?.unwrap_or_default().1,
+                };
+                let is_erased = |slot: Option<u32>| {
+                    keys.zip(slot).map_or(Ok(false), |(keys, slot)| keys.subjects.is_erased(slot))
+                };
+                let was_erased =
+                    moved.is_erased() || log.erasing.without_events.contains(&names[0]);
+                if !is_whole && (was_erased || is_erased(slot)?) {
+                    made.arrivals.push(Arrival::Erased);
+                    continue;
+                }
+                if let Some(arrival) = log.find_moved(&file, moved, names[1])? {
+                    made.arrivals.push(arrival);
+                    continue;
+                }
+                if !identities.insert(names[1]) {
+                    made.arrivals.push(Arrival::Refused("it is there twice".into()));
+                    continue;
+                }
+                let kept = moved.from.and_then(|from| from.slot).filter(|_| is_whole);
+                let slot =
+                    keys.map(|keys| slot.map_or_else(|| choose(keys, kept), Ok)).transpose()?;
+                if was_erased {
+                    made.erasures.0.insert(names[0], slot);
+                }
+                let version = version + 1;
+                position = position.next();
+                let seal = |(keys, slot): (&LogKeys, u32)| {
+                    let sealed = keys.seal_moved((position.get(), slot), &moved.event, &moved.json);
+                    sealed.map(|sealed| (slot, sealed))
+                };
+                let sealed = keys.zip(slot).map(seal).transpose()?;
+                let json = if sealed.is_some() { String::new() } else { moved.json.clone() };
+                streams.insert(names[0], StreamEnd { version, slot });
+                made.rows.events.push(EventRow { names, version, json, sealed });
+                made.arrivals.push(Arrival::Stored { position, version, is_new: true });
+            }
+            Ok(made)
+        })
+    }
+
+    /// Returns the outcome for an event whose source and id the log has.
+    fn find_moved(
+        &self,
+        file: &Connection,
+        moved: &MovedEvent,
+        identity: Fingerprint,
+    ) -> Result<Option<Arrival>, LogError> {
+        let Some((position, end)) = self.last(file, Column::Identity, identity)? else {
+            return Ok(None);
+        };
+        let known = self.shared.read(file, position.previous(), 1)?.pop();
+        Ok(Some(if known.is_some_and(|known| moved.is_same(&known.record.json)) {
+            Arrival::Stored { position, version: end.version, is_new: false }
+        } else {
+            Arrival::Refused(format!(
+                "event {position} of the log has the same source and id, but other content"
+            ))
+        }))
+    }
+
+    /// Writes the rows of [`SqliteLog::prepare_events`].
+    #[doc(hidden)]
+    pub fn write_events(&mut self, rows: GroupRows) -> Result<(), LogError> {
+        self.write(|_, _| Ok(rows))
+    }
+
+    /// Returns the answers that the log lacks, and the number of those for which it has another text.
+    #[doc(hidden)]
+    pub fn lacking(
+        &mut self,
+        answers: Vec<MovedAnswer>,
+    ) -> Result<(Vec<MovedAnswer>, u64), LogError> {
+        self.with_connection(|log, connection| {
+            let (file, mut lacking, mut others) = (connection.transaction()?, Vec::new(), 0);
+            for moved in answers {
+                let name = log.name_of(moved.name, moved.hidings);
+                match receipts::find_hidden(&file, name, log.shared.keys.as_deref())? {
+                    Some(known) => others += u64::from(known != moved.text),
+                    None => lacking.push(moved),
+                }
+            }
+            Ok((lacking, others))
+        })
+    }
+
+    fn answer_at(&self, moved: &MovedAnswer, position: Position) -> Result<StoredAnswer, LogError> {
+        let name = self.name_of(moved.name, moved.hidings);
+        StoredAnswer::hidden(name, position, &moved.text, self.shared.keys.as_deref())
+    }
+
+    /// Returns a group for the shared log with answers. It gives them all the position of the head.
+    pub(crate) fn prepare_answers(&self, answers: &[MovedAnswer]) -> Result<GroupRows, LogError> {
+        let mut rows = GroupRows::default();
+        for moved in answers {
+            rows.answers.push(self.answer_at(moved, self.end.position)?.row());
+        }
+        Ok(rows)
+    }
+
+    /// Writes answers, each with its own position.
+    #[doc(hidden)]
+    pub fn write_answers(&mut self, answers: &[MovedAnswer]) -> Result<(), LogError> {
+        self.check_whole()?;
+        self.with_connection(|log, connection| {
+            let transaction = connection.transaction()?;
+            for moved in answers {
+                log.answer_at(moved, moved.position.min(log.end.position))?.insert(&transaction)?;
+            }
+            Ok(transaction.commit()?)
+        })
+    }
+}

@@ -1,0 +1,242 @@
+//! The definitions, module and boards that a log had at a moment.
+//!
+//! They are found in its memos. A restore without the keys cannot read those, so it leaves the
+//! position in a table, and the first start does the rest.
+
+mod time;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use everview_core::{Position, Timestamp};
+use everview_protocol::definitions::ANY_STREAM;
+use everview_protocol::release::Release;
+use rusqlite::Connection;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::definitions::StoredDefinitions;
+use super::encryption::LogKeys;
+use super::fingerprint::Fingerprint;
+use super::receipts::{self, StoredAnswer};
+use crate::log::LogError;
+use crate::log::metadata::{
+    BOARDS, NumberedMemos, VERSIONS, head_memo, memo_key, module_of, text_memo,
+};
+use crate::platform::logging;
+
+/// The moment at which an event was accepted, or a time between that and the next event.
+#[derive(Debug, Clone, Copy)]
+pub struct Moment {
+    pub position: Position,
+    time: Option<Timestamp>,
+}
+
+impl Moment {
+    pub const fn of_event(position: Position) -> Self {
+        Self { position, time: None }
+    }
+
+    /// Returns the moment to which a log has yet to take its definitions.
+    pub(super) fn pending(log: &Connection) -> Result<Option<Self>, LogError> {
+        if !log.table_exists(None, "moment")? {
+            return Ok(None);
+        }
+        let position: i64 = log.query_row("SELECT position FROM moment", [], |row| row.get(0))?;
+        Ok(Some(Self::of_event(Position::new(position.cast_unsigned()))))
+    }
+
+    /// Leaves it in a new log, for [`complete_restore`].
+    pub(super) fn defer(self, log: &Connection) -> rusqlite::Result<()> {
+        log.execute("CREATE TABLE moment (position INTEGER NOT NULL)", [])?;
+        log.execute("INSERT INTO moment VALUES (?1)", [self.position.get().cast_signed()]).map(drop)
+    }
+
+    fn is_after(self, save: &Save) -> bool {
+        let is_in_time = save.time.zip(self.time).is_some_and(|(saved, time)| saved <= time);
+        save.position < self.position || save.position == self.position && is_in_time
+    }
+}
+
+/// A version of the definitions or of the boards.
+struct Save {
+    memo: String,
+    /// The last event before it.
+    position: Position,
+    time: Option<Timestamp>,
+}
+
+/// The memos of a log, with its keys if it is encrypted.
+#[derive(Clone, Copy)]
+pub(super) struct Memos<'a> {
+    pub(super) log: &'a Connection,
+    pub(super) keys: Option<&'a LogKeys>,
+}
+
+impl Memos<'_> {
+    fn key(self, name: &str) -> Fingerprint {
+        receipts::name_of(&memo_key(name), self.keys)
+    }
+
+    fn row(self, name: &str) -> Result<Option<StoredAnswer>, LogError> {
+        receipts::find_row(self.log, self.key(name))
+    }
+
+    pub(super) fn text(self, name: &str) -> Result<Option<String>, LogError> {
+        receipts::find_hidden(self.log, self.key(name), self.keys)
+    }
+
+    fn parse<T: DeserializeOwned>(self, name: &str) -> Result<Option<T>, LogError> {
+        let parsed = self.text(name)?.map(|text| serde_json::from_str(&text)).transpose();
+        parsed.map_err(|error| LogError::Corrupt {
+            detail: format!("the memo `{name}` cannot be read: {error}"),
+        })
+    }
+
+    /// Returns the versions of the definitions or of the boards, from the first on.
+    fn saves(self, numbered: NumberedMemos) -> Result<Vec<Save>, LogError> {
+        let mut saves = Vec::new();
+        loop {
+            let memo = numbered.name(saves.len() as u64 + 1);
+            let Some(row) = self.row(&memo)? else { return Ok(saves) };
+            let content: Value = self.parse(&memo)?.unwrap_or_default();
+            // An import into a store gives all rows the position of its last event.
+            let position = content["position"].as_u64().map_or(row.position, Position::new);
+            let time = content["time"].as_str().and_then(|time| time.parse().ok());
+            let time = time.or_else(|| content["time_ms"].as_i64().map(Timestamp::from_millis));
+            saves.push(Save { memo, position, time });
+        }
+    }
+
+    /// Returns the names of the memos of a version's text, and of its module.
+    fn needed_by(self, text: &str) -> Result<Vec<String>, LogError> {
+        let mut names = vec![text_memo(&blake3::hash(text.as_bytes()).to_hex())];
+        if let Some(head) = module_of(text).map(|hash| head_memo(&hash)) {
+            for part in (0..u32::MAX).map(|part| format!("{head}/{part}")) {
+                if self.row(&part)?.is_none() {
+                    break;
+                }
+                names.push(part);
+            }
+            names.push(head);
+        }
+        Ok(names)
+    }
+}
+
+/// How a log at a moment differs from its rows up to that position.
+#[derive(Debug, Default)]
+pub(super) struct Rewind {
+    /// None if the log does not tell them.
+    pub(super) definitions: Option<StoredDefinitions>,
+    /// The memos that were written after the moment, though maybe before the next event.
+    pub(super) later: BTreeSet<Fingerprint>,
+    /// The memos that belong to the moment, though they were written after the next event.
+    pub(super) needed: Vec<StoredAnswer>,
+}
+
+impl Rewind {
+    /// Looks up a moment, or else the end of the log. `latest` are the definitions stored with it.
+    pub(super) fn to(
+        moment: Option<Moment>,
+        memos: Memos<'_>,
+        latest: Option<StoredDefinitions>,
+    ) -> Result<Self, LogError> {
+        if moment.is_none() && latest.is_some() {
+            return Ok(Self { definitions: latest, ..Self::default() });
+        }
+        let moment = moment.unwrap_or(Moment::of_event(Position::new(u64::MAX)));
+        let versions = memos.saves(VERSIONS)?;
+        let boards = memos.saves(BOARDS)?;
+        let count = |saves: &[Save]| {
+            saves.iter().rposition(|save| moment.is_after(save)).map_or(0, |last| last + 1)
+        };
+        // Unless the first version replaced a proposal, the log began with it.
+        let first = usize::from(!versions.is_empty() && memos.row(&VERSIONS.name(0))?.is_none());
+        let version = count(&versions).max(first);
+        let later = versions[version..].iter().chain(&boards[count(&boards)..]);
+        let later = later.map(|save| memos.key(&save.memo)).collect();
+        let definitions = definitions_of(version as u64, memos, latest)?;
+
+        let mut names = BTreeSet::new();
+        for save in &versions[..version] {
+            let release: Release = memos.parse(&save.memo)?.unwrap_or_default();
+            let text = memos.text(&text_memo(&release.hash))?.unwrap_or_default();
+            names.extend(memos.needed_by(&text)?);
+            names.insert(save.memo.clone());
+        }
+        if let Some(definitions) = &definitions {
+            names.extend(memos.needed_by(&definitions.text(memos.keys)?)?);
+        }
+        let mut needed = Vec::new();
+        for name in names {
+            if let Some(row) = memos.row(&name)?.filter(|row| moment.position < row.position) {
+                let text = row.text(memos.keys)?;
+                needed.push(StoredAnswer::hidden(row.key, moment.position, &text, memos.keys)?);
+            }
+        }
+        Ok(Self { definitions, later, needed })
+    }
+}
+
+/// Returns the definitions of a version. Version 0 is the proposal of the node.
+fn definitions_of(
+    version: u64,
+    memos: Memos<'_>,
+    latest: Option<StoredDefinitions>,
+) -> Result<Option<StoredDefinitions>, LogError> {
+    let latest_text = latest.as_ref().map(|latest| latest.text(memos.keys).unwrap_or_default());
+    if let Some(release) = memos.parse::<Release>(&VERSIONS.name(version))? {
+        let is_latest = match &latest_text {
+            Some(text) => blake3::hash(text.as_bytes()).to_string() == release.hash,
+            // A program that has not stored them gives them again at each start.
+            None => release.via == "start",
+        };
+        if is_latest {
+            return Ok(latest);
+        }
+        if let Some(text) = memos.text(&text_memo(&release.hash))? {
+            return StoredDefinitions::new(&text, 0 < version, memos.keys).map(Some);
+        }
+        logging::warn!(
+            "the log lacks the text of version {version} of the definitions: send it again"
+        );
+    }
+    Ok(proposal_unless_runnable(&latest_text.unwrap_or_default(), memos)?.or(latest))
+}
+
+/// Returns proposed definitions to replace a text, if that names a module which the log lacks.
+fn proposal_unless_runnable(
+    text: &str,
+    memos: Memos<'_>,
+) -> Result<Option<StoredDefinitions>, LogError> {
+    match module_of(text) {
+        Some(hash) if memos.row(&head_memo(&hash))?.is_none() => {
+            logging::warn!("the log has no module at that moment, so the node proposes its views");
+            StoredDefinitions::new(ANY_STREAM, false, memos.keys).map(Some)
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Replaces the definitions in a folder if they name a module that a restored log lacks.
+pub(super) fn drop_foreign_module(memos: Memos<'_>, folder: &Path) -> Result<(), LogError> {
+    let text = StoredDefinitions::in_folder(folder)?.and_then(|own| own.text(memos.keys).ok());
+    let proposal = proposal_unless_runnable(&text.unwrap_or_default(), memos)?;
+    proposal.map_or(Ok(()), |proposal| proposal.replace_in(folder))
+}
+
+/// Gives a log that was restored without its keys the definitions and boards of its moment.
+pub(super) fn complete_restore(memos: Memos<'_>, folder: &Path) -> Result<(), LogError> {
+    let Some(moment) = Moment::pending(memos.log)? else { return Ok(()) };
+    let rewind = Rewind::to(Some(moment), memos, StoredDefinitions::in_folder(folder)?)?;
+    if let Some(definitions) = rewind.definitions {
+        definitions.replace_in(folder)?;
+    }
+    let transaction = memos.log.unchecked_transaction()?;
+    for key in rewind.later {
+        transaction.execute("DELETE FROM answers WHERE key = ?1", [key])?;
+    }
+    transaction.execute("DROP TABLE moment", [])?;
+    Ok(transaction.commit()?)
+}

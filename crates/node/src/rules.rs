@@ -1,0 +1,382 @@
+//! The rules of an application's module, as the writer has them.
+//!
+//! The writer never waits long for them. A module is loaded on another thread, a long stream is
+//! folded in parts, and commands of a type that was slow come one at a time. Meanwhile such commands
+//! wait outside the writer, in [`RulesStatus::wait`].
+
+mod ambiguity;
+mod compatibility;
+#[cfg_attr(not(feature = "quickjs"), expect(dead_code, reason = "only that feature uses it"))]
+mod console;
+mod decider;
+mod description;
+pub mod development;
+mod host_messages;
+mod module;
+#[cfg(feature = "quickjs")]
+mod quickjs;
+mod sandbox;
+mod state_cache;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use everview_cluster::Lineage;
+use everview_core::Position;
+use everview_core::command::{CommandBus, Context, DispatchError};
+use serde_json::Value;
+use tokio::sync::{Mutex, OwnedMutexGuard, watch};
+
+use crate::log::LogError;
+pub(crate) use ambiguity::VersionAmbiguity;
+pub(crate) use compatibility::CommandChange;
+use decider::{AppDecider, Loaded, key_of};
+pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
+pub(crate) use description::AppDescription;
+pub(crate) use module::AppModule;
+use sandbox::Sandbox;
+pub(crate) use sandbox::{Abandoned, RulesError};
+pub(crate) use state_cache::Folded;
+use state_cache::KeptStates;
+
+/// The time in rules after which a group is written, and a leader renews its lease.
+pub(crate) const GROUP_TIME: Duration = Duration::from_millis(50);
+
+/// How long a call is waited for on a busy machine: in a cluster, whose lease lasts 1.5 s, and alone.
+const SHARED_PATIENCE: Duration = Duration::from_millis(650);
+const OWN_PATIENCE: Duration = Duration::from_secs(5);
+
+/// How long the commands of a type come one at a time after a slow one.
+const SLOW_TIME: Duration = Duration::from_secs(2);
+
+/// The pause before a module that could not be loaded is tried again.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// The right to send the writer a command of a slow type.
+pub(crate) type SlowTurn = OwnedMutexGuard<()>;
+
+/// The part of the rules that other threads see.
+#[derive(Debug, Default)]
+pub(crate) struct RulesStatus {
+    /// The JSON Schema of each command that the module decides.
+    pub(crate) schemas: BTreeMap<String, Value>,
+    /// The file and line of each command's decide function. Only [`development`] has them.
+    pub(crate) places: BTreeMap<String, String>,
+    /// The kinds of events whose version the module's upcasters cannot tell.
+    pub(crate) ambiguities: Vec<VersionAmbiguity>,
+    /// Why the node cannot run the module of its definitions.
+    pub(crate) trouble: Option<String>,
+    pub(crate) abandoned: Abandoned,
+    /// True until the module is in the bus, or has failed.
+    pub(crate) is_awaited: bool,
+    /// The number of threads that load a module.
+    loading: usize,
+    /// For each type that was slow, when it last was, and the queue of its commands.
+    slow: BTreeMap<String, (Instant, Arc<Mutex<()>>)>,
+}
+
+impl RulesStatus {
+    /// Waits until the writer may be able to decide a command of a type.
+    pub(crate) async fn wait(status: &watch::Receiver<Self>, name: &str) -> Option<SlowTurn> {
+        let queue = status.borrow().slow.get(name).map(|(_, queue)| Arc::clone(queue));
+        let turn = match queue {
+            Some(queue) => Some(queue.lock_owned().await),
+            None => None,
+        };
+        Self::loaded(status).await;
+        turn
+    }
+
+    /// Waits until no module is being loaded.
+    pub(crate) async fn loaded(status: &watch::Receiver<Self>) {
+        // It fails only if the node is stopping.
+        let _ = status.clone().wait_for(|status| status.loading == 0).await;
+    }
+}
+
+type Load = Result<(Sandbox, AppDescription), RulesError>;
+
+enum Stage {
+    /// The definitions name no module.
+    Without,
+    /// The module is to be loaded, not before this time.
+    Due(Instant),
+    Loading(Arc<AppModule>, Receiver<Load>),
+    Ready(Rc<RefCell<Loaded>>),
+}
+
+/// The answer of [`Rules::admit`].
+pub(crate) enum Admission {
+    /// The command is not for the module.
+    Other,
+    /// The module can decide it now.
+    Now,
+    /// It has to wait outside the writer.
+    Later,
+    Refused(String),
+}
+
+/// The module that the definitions name, and its deciders in the writer's bus.
+pub(crate) struct Rules {
+    hash: Option<String>,
+    /// The module of `--app`. The log gets it only once the writer runs.
+    given: Option<Arc<AppModule>>,
+    stage: Stage,
+    status: watch::Sender<RulesStatus>,
+    is_shared: bool,
+    has_regions: bool,
+    /// The lineage of the log that states were folded from, and its head when the group began.
+    lineage: Option<Lineage>,
+    head: Position,
+    /// States with later events may have those of a group that was not written.
+    written: Position,
+}
+
+impl Rules {
+    pub(crate) const fn new(
+        status: watch::Sender<RulesStatus>,
+        given: Option<Arc<AppModule>>,
+        is_shared: bool,
+        has_regions: bool,
+    ) -> Self {
+        Self {
+            hash: None,
+            given,
+            stage: Stage::Without,
+            status,
+            is_shared,
+            has_regions,
+            lineage: None,
+            head: Position::START,
+            written: Position::START,
+        }
+    }
+
+    /// Ends the current module, unless it has this hash. [`Rules::advance`] loads the next one.
+    pub(crate) fn switch(&mut self, hash: Option<String>, bus: &mut CommandBus) {
+        if self.hash == hash && !matches!(self.stage, Stage::Due(_)) {
+            return;
+        }
+        self.unload(bus);
+        self.status.send_modify(|status| {
+            (status.trouble, status.slow, status.is_awaited) = (None, BTreeMap::new(), false);
+        });
+        self.stage = if hash.is_some() { Stage::Due(Instant::now()) } else { Stage::Without };
+        self.hash = hash;
+    }
+
+    fn unload(&mut self, bus: &mut CommandBus) {
+        self.status.send_modify(|status| {
+            for name in std::mem::take(&mut status.schemas).keys() {
+                bus.unregister(name);
+            }
+            status.ambiguities.clear();
+        });
+        self.stage = Stage::Due(Instant::now());
+    }
+
+    /// Takes the next step towards a loaded module. `memo` reads a memo of the log.
+    pub(crate) fn advance(
+        &mut self,
+        bus: &mut CommandBus,
+        memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
+    ) {
+        if self.loaded().is_some_and(|loaded| loaded.borrow().sandbox.is_broken()) {
+            self.unload(bus);
+        }
+        let step = match &self.stage {
+            Stage::Due(time) if *time <= Instant::now() => self.begin_load(memo),
+            Stage::Loading(module, load) => match load.try_recv() {
+                Ok(load) => load.and_then(|load| self.install(module, load, bus)),
+                Err(TryRecvError::Empty) => return,
+                Err(TryRecvError::Disconnected) => Ok(Stage::Due(Instant::now())),
+            },
+            _ => return,
+        };
+        self.stage = step.unwrap_or_else(|error| {
+            let trouble = Some(format!("the node cannot run its module: {error}"));
+            self.status.send_modify(|status| status.trouble = trouble);
+            Stage::Due(Instant::now() + RETRY_PAUSE)
+        });
+        let is_awaited = matches!(self.stage, Stage::Loading(..));
+        self.status.send_modify(|status| status.is_awaited = is_awaited);
+    }
+
+    fn begin_load(
+        &self,
+        memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
+    ) -> Result<Stage, RulesError> {
+        let hash = self.hash.as_deref().unwrap_or_default();
+        let module = AppModule::of_memos(hash, memo).map_err(|error| error.to_string());
+        let lacking = || format!("the log lacks {hash}: send it to PUT /app, or start with --app");
+        let given = self.given.clone().filter(|given| given.hash == hash);
+        let module = module.and_then(|stored| stored.map(Arc::new).or(given).ok_or_else(lacking));
+        let module = module.map_err(RulesError::Unavailable)?;
+        let ((loaded, load), own, status) = (channel(), Arc::clone(&module), self.status.clone());
+        self.status.send_modify(|status| status.loading += 1);
+        let spawned = thread::Builder::new().name("loader".into()).spawn(move || {
+            let abandoned = status.borrow().abandoned.clone();
+            // The definitions may name another module by now.
+            let _ = loaded.send(AppDescription::load(&own, abandoned));
+            status.send_modify(|status| status.loading -= 1);
+        });
+        spawned.map(|_| Stage::Loading(module, load)).map_err(|error| {
+            self.status.send_modify(|status| status.loading -= 1);
+            RulesError::Unavailable(error.to_string())
+        })
+    }
+
+    fn install(
+        &self,
+        module: &AppModule,
+        (sandbox, description): (Sandbox, AppDescription),
+        bus: &mut CommandBus,
+    ) -> Result<Stage, RulesError> {
+        description.check_beside(module, |name| bus.command_types().any(|known| known == name))?;
+        let schemas =
+            description.commands().map(|it| (it.name.clone(), it.schema.clone())).collect();
+        self.status.send_modify(|status| (status.schemas, status.trouble) = (schemas, None));
+        self.status.send_modify(|status| status.ambiguities.clone_from(&description.ambiguities));
+        if development::is_on() {
+            let commands = description.commands();
+            let places = commands.map(|it| (it.name.clone(), module.locate("", Some(it.place))));
+            let places = places.collect();
+            self.status.send_modify(|status| status.places = places);
+        }
+        let sources: Vec<_> = description.deciders.iter().map(|it| it.source.clone()).collect();
+        let critical = description.critical.clone();
+        let loaded = Rc::new(RefCell::new(Loaded {
+            sandbox,
+            description,
+            kept: KeptStates::default(),
+            keeps_states: !self.has_regions,
+            patience: if self.is_shared { SHARED_PATIENCE } else { OWN_PATIENCE },
+            head: self.head,
+            spent: Duration::ZERO,
+            was_slow: false,
+            unavailable: None,
+        }));
+        for (index, source) in sources.into_iter().enumerate() {
+            bus.register(AppDecider {
+                loaded: Rc::clone(&loaded),
+                index,
+                source,
+                critical: critical.clone(),
+            })
+            .unwrap_or_else(|error| unreachable!("the types were checked: {error}"));
+        }
+        Ok(Stage::Ready(loaded))
+    }
+
+    const fn loaded(&self) -> Option<&Rc<RefCell<Loaded>>> {
+        if let Stage::Ready(loaded) = &self.stage { Some(loaded) } else { None }
+    }
+
+    /// Drops all kept states, also those of deciders in Rust.
+    pub(crate) fn forget(&self, bus: &CommandBus) {
+        bus.forget_after(Position::START);
+        if let Some(loaded) = self.loaded() {
+            let Loaded { sandbox, kept, .. } = &mut *loaded.borrow_mut();
+            sandbox.forget(kept.drop_all());
+        }
+    }
+
+    /// Begins a group after `head`. States go if they have events of a group that was not written, or
+    /// if the log has another lineage, as after an erasure.
+    pub(crate) fn begin_group(&mut self, lineage: Lineage, head: Position, bus: &CommandBus) {
+        if self.lineage.replace(lineage) != Some(lineage) {
+            self.forget(bus);
+        }
+        self.forget_unwritten(bus);
+        self.head = head;
+        self.written = head;
+        if let Some(loaded) = self.loaded() {
+            let loaded = &mut *loaded.borrow_mut();
+            (loaded.head, loaded.spent) = (head, Duration::ZERO);
+        }
+    }
+
+    /// Drops the states that have events of the open group.
+    pub(crate) fn forget_unwritten(&self, bus: &CommandBus) {
+        bus.forget_after(self.written);
+        if let Some(loaded) = self.loaded() {
+            let Loaded { sandbox, kept, .. } = &mut *loaded.borrow_mut();
+            sandbox.forget(kept.drop_unwritten());
+        }
+    }
+
+    /// Notes that the group is in the log, with so many events.
+    pub(crate) fn note_written(&mut self, events: usize) {
+        self.written = Position::new(self.head.get() + events as u64);
+        if let Some(loaded) = self.loaded() {
+            loaded.borrow_mut().kept.unwritten.clear();
+        }
+    }
+
+    /// Returns true if the rules have had their time in this group.
+    pub(crate) fn is_group_over(&self) -> bool {
+        self.loaded().is_some_and(|loaded| GROUP_TIME <= loaded.borrow().spent)
+    }
+
+    /// Counts the group's time as used up.
+    pub(crate) fn end_group(&self) {
+        if let Some(loaded) = self.loaded() {
+            loaded.borrow_mut().spent = GROUP_TIME;
+        }
+    }
+
+    /// Returns true if the module cannot be run, and is tried again now and then.
+    pub(crate) fn has_trouble(&self) -> bool {
+        self.status.borrow().trouble.is_some()
+    }
+
+    /// Returns what becomes of a command of a type.
+    pub(crate) fn admit(&self, name: &str, has_turn: bool, bus: &CommandBus) -> Admission {
+        if matches!(self.stage, Stage::Without) {
+            return Admission::Other;
+        }
+        let status = self.status.borrow();
+        let is_slow = || status.slow.get(name).is_some_and(|(at, _)| at.elapsed() < SLOW_TIME);
+        match (&self.stage, &status.trouble) {
+            // Other nodes may decide it by the module, even if this one has a decider in Rust.
+            (_, Some(trouble)) => Admission::Refused(trouble.clone()),
+            (Stage::Ready(_), _) if !status.schemas.contains_key(name) => Admission::Other,
+            (Stage::Ready(_), _) if has_turn || !is_slow() => Admission::Now,
+            (Stage::Ready(_), _) => Admission::Later,
+            _ if bus.command_types().any(|known| known == name) => Admission::Other,
+            _ => Admission::Later,
+        }
+    }
+
+    /// Returns how far the decider of a type has folded a stream, if it keeps states.
+    pub(crate) fn folded(&self, name: &str, stream: &str) -> Option<Folded> {
+        let loaded = self.loaded()?.borrow();
+        let decider = loaded.decider_of(name).filter(|_| loaded.keeps_states)?;
+        Some(loaded.kept.get(&key_of(decider, stream)))
+    }
+
+    /// Folds some of a context's events, which follow those of [`Rules::folded`].
+    pub(crate) fn fold(&self, name: &str, context: &Context<'_>) -> Result<(), DispatchError> {
+        let Some(mut loaded) = self.loaded().map(|it| it.borrow_mut()) else { return Ok(()) };
+        let Some(decider) = loaded.decider_of(name) else { return Ok(()) };
+        loaded.fold((decider, name), context, context.events).map(drop)
+    }
+
+    /// Ends a command that was admitted. Returns the reason if it has failed through no fault of
+    /// the rules.
+    pub(crate) fn end_command(&self, name: &str) -> Option<String> {
+        let mut loaded = self.loaded()?.borrow_mut();
+        if std::mem::take(&mut loaded.was_slow) {
+            self.status.send_modify(|status| {
+                let now = Instant::now();
+                status.slow.entry(name.into()).or_insert_with(|| (now, Arc::default())).0 = now;
+            });
+        }
+        loaded.unavailable.take()
+    }
+}

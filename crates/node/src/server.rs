@@ -1,0 +1,591 @@
+//! Starting and stopping a node from a Rust program.
+
+mod app_file;
+mod check;
+mod engine;
+mod error;
+pub(crate) mod everview;
+mod keys;
+mod running;
+mod runtime;
+mod views_file;
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use everview_core::command::CommandBus;
+use everview_core::orders::{self, Orders};
+use everview_core::typed::{TableView, ViewRow};
+use everview_core::{Domain, Engine};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::auth::Access;
+use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
+use crate::http::{Allowed, Forwarder};
+use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
+use crate::node::{DefinitionsText, NodeSetup};
+use crate::platform::tls::{Acceptor, Certificate, CertificateError};
+use crate::platform::{logging, missing_feature, os};
+use crate::services::example::ExamplePast;
+use crate::services::reactions::{
+    ReactionCall, ReactionError, ReactionFunctions, ReactionSettings,
+};
+use crate::services::region::{self, Exchange, Region};
+use crate::services::sources::Source;
+use crate::services::{ServiceSettings, example};
+use crate::writer::NodeLog;
+use app_file::AppFile;
+pub use check::Checked;
+pub(crate) use engine::new_engine;
+use engine::{RegisterViews, add_views, checking_reactions};
+pub use error::ServeError;
+use everview::Everview;
+pub use running::Running;
+use running::{Entrance, ServiceScope};
+pub(crate) use runtime::{in_blocking_pool, outside_runtime};
+use views_file::ViewsFile;
+
+/// The settings of a node that has not started yet.
+///
+/// ```no_run
+/// use everview_core::orders::Orders;
+/// use everview_node::Server;
+///
+/// let server = Server::new("data").commands(|bus| bus.register(Orders).unwrap());
+/// let running = server.start()?;
+/// println!("{}", running.address());
+/// running.stop();
+/// # Ok::<(), everview_node::ServeError>(())
+/// ```
+pub struct Server {
+    folder: PathBuf,
+    /// None for a node without a port.
+    listen: Option<SocketAddr>,
+    definitions: Option<PathBuf>,
+    app: Option<PathBuf>,
+    first_definitions: Option<String>,
+    register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
+    register_views: RegisterViews,
+    tables: Domain,
+    allowed: Allowed,
+    example: Option<f64>,
+    example_past: ExamplePast,
+    view_budget: Option<u64>,
+    memory: Option<u64>,
+    max_ahead: Option<Duration>,
+    certificate: Option<[PathBuf; 2]>,
+    client_certificates: Option<PathBuf>,
+    access: Option<PathBuf>,
+    is_unguarded: bool,
+    log_keys: Option<PathBuf>,
+    log_subjects: Option<PathBuf>,
+    shared_log: Option<SharedLog>,
+    source: Option<Source>,
+    region: Option<Region>,
+    reactions: ReactionSettings,
+    functions: ReactionFunctions,
+}
+
+impl fmt::Debug for Server {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { folder, listen, .. } = self;
+        f.debug_struct("Server")
+            .field("folder", folder)
+            .field("listen", listen)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Server {
+    /// Creates the settings of a node whose log is in `folder`. The folder is created if it does
+    /// not exist. The node listens on `127.0.0.1:4300`.
+    pub fn new(folder: impl Into<PathBuf>) -> Self {
+        Self {
+            folder: folder.into(),
+            listen: Some(SocketAddr::from(([127, 0, 0, 1], 4300))),
+            definitions: None,
+            app: None,
+            first_definitions: None,
+            register_commands: Box::new(|_| {}),
+            register_views: Box::new(|_| Ok(())),
+            allowed: Allowed::default(),
+            example: None,
+            example_past: ExamplePast::None,
+            view_budget: None,
+            memory: None,
+            max_ahead: None,
+            certificate: None,
+            client_certificates: None,
+            access: None,
+            is_unguarded: false,
+            log_keys: None,
+            log_subjects: None,
+            shared_log: None,
+            source: None,
+            region: None,
+            reactions: ReactionSettings::default(),
+            functions: ReactionFunctions::default(),
+            tables: Domain::new(),
+        }
+    }
+
+    /// Sets the address to listen on. Port 0 chooses a free port.
+    pub fn listen(mut self, address: SocketAddr) -> Self {
+        self.listen = Some(address);
+        self
+    }
+
+    /// Opens no port. Requests reach the node only through [`Running::service`].
+    pub const fn without_port(mut self) -> Self {
+        self.listen = None;
+        self
+    }
+
+    /// Sets the definitions for a log that has none yet. Without this the node proposes them from
+    /// its events.
+    pub fn first_definitions(mut self, text: impl Into<String>) -> Self {
+        self.first_definitions = Some(text.into());
+        self
+    }
+
+    /// Reads the definitions of the views from a file, and stores them for the next start. Without
+    /// a file, or if it has not changed since the node last read it, the last definitions are used.
+    pub fn definitions(mut self, file: impl Into<PathBuf>) -> Self {
+        self.definitions = Some(file.into());
+        self
+    }
+
+    /// Takes views, slices, schemas, deciders and reactions from the module of an application, and
+    /// takes each change of its file. As with [`Server::definitions`], which it cannot be combined
+    /// with, a file that has not changed since the node last read it replaces nothing.
+    pub fn app(mut self, file: impl Into<PathBuf>) -> Self {
+        self.app = Some(file.into());
+        self
+    }
+
+    /// Allows requests from pages of another origin, such as `https://shop.example`.
+    pub fn allow_origin(mut self, origin: impl Into<String>) -> Self {
+        self.allowed.origins.push(origin.into());
+        self
+    }
+
+    /// Accepts requests for another host name too, and from the pages that a proxy has under it.
+    pub fn allow_host(mut self, host: impl Into<String>) -> Self {
+        self.allowed.hosts.push(host.into());
+        self
+    }
+
+    /// Allows reactions to post to a host, such as `hooks.shop.example` or `localhost:9000`.
+    pub fn allow_webhook(mut self, host: impl Into<String>) -> Self {
+        self.reactions.hosts.push(host.into());
+        self
+    }
+
+    /// Signs posts with a secret of Standard Webhooks, instead of the one that is kept in the log.
+    /// With several, a post has a signature for each.
+    pub fn webhook_secret(mut self, secret: impl Into<String>) -> Self {
+        self.reactions.secrets.push(secret.into());
+        self
+    }
+
+    /// Reads the secrets that reactions name from a TOML file, when the node starts.
+    pub fn reaction_secrets(mut self, file: impl Into<PathBuf>) -> Self {
+        self.reactions.secrets_file = Some(file.into());
+        self
+    }
+
+    /// Sets the async function that reactions with `post = "rust:NAME"` call for each row, at least once.
+    /// It gets the row as a `T`, and its result is the `body` of `on_response`. An error, a panic and
+    /// the [timeout](Self::webhook_timeout) each cost one attempt.
+    pub fn reaction_function<T: DeserializeOwned, R: Serialize, F>(
+        mut self,
+        name: impl Into<String>,
+        function: impl Fn(T, ReactionCall) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<R, ReactionError>> + Send + 'static,
+    {
+        self.functions.insert(name.into(), function);
+        self
+    }
+
+    /// Sets how long a post or the function of a reaction may take. Without this, it is 15 seconds.
+    pub fn webhook_timeout(mut self, timeout: Duration) -> Self {
+        self.reactions.timeout = timeout.min(Duration::from_hours(24));
+        self
+    }
+
+    /// Sets the number of failures after which work waits for an operator. Without this, it is 20.
+    pub const fn reaction_attempts(mut self, attempts: u32) -> Self {
+        self.reactions.attempts = attempts;
+        self
+    }
+
+    /// Encrypts all connections with TLS 1.3. Both files are PEM, and are read again when the
+    /// certificate changes.
+    pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        self.certificate = Some([certificate.into(), key.into()]);
+        self
+    }
+
+    /// Encrypts like [`Server::tls`], and accepts only clients whose own certificate is in the PEM
+    /// file `clients`, or is signed by one in it. That file too is read again when it changes.
+    pub fn mutual_tls(
+        mut self,
+        certificate: impl Into<PathBuf>,
+        key: impl Into<PathBuf>,
+        clients: impl Into<PathBuf>,
+    ) -> Self {
+        self.client_certificates = Some(clients.into());
+        self.tls(certificate, key)
+    }
+
+    /// Accepts only the requests that an access file allows.
+    pub fn access(mut self, file: impl Into<PathBuf>) -> Self {
+        self.access = Some(file.into());
+        self
+    }
+
+    /// Encrypts the log with the keys in a file, which [`LogKeys::add`] writes.
+    pub fn log_keys(mut self, file: impl Into<PathBuf>) -> Self {
+        self.log_keys = Some(file.into());
+        self
+    }
+
+    /// Keeps the secrets of subjects in this file, instead of beside the keys, whose folder may then be
+    /// read-only. A cluster keeps them in its store.
+    pub fn log_subjects(mut self, file: impl Into<PathBuf>) -> Self {
+        self.log_subjects = Some(file.into());
+        self
+    }
+
+    /// Makes the node one of several over a shared log. Its folder then has only a copy.
+    pub fn shared_log(mut self, log: SharedLog) -> Self {
+        self.shared_log = Some(log);
+        self
+    }
+
+    /// Reads the tables that the definitions name from a database. Every node of a cluster needs it.
+    pub fn source(mut self, source: Source) -> Self {
+        self.source = Some(source);
+        self
+    }
+
+    /// Exchanges events with another region. Every node of this region needs the same number.
+    pub fn region(mut self, region: Region) -> Self {
+        self.reactions.regions = Some((region.number, region.reactions_in));
+        self.region = Some(region);
+        self
+    }
+
+    /// Listens beyond this machine also without TLS or an access file, as behind a proxy that has
+    /// both.
+    pub const fn unguarded(mut self) -> Self {
+        self.is_unguarded = true;
+        self
+    }
+
+    /// Fills the log with orders of a made-up shop, at `rate` commands a second, from 0.01 to
+    /// 10,000. The program has to register their decider, [`everview_core::orders::Orders`].
+    pub const fn example(mut self, rate: f64) -> Self {
+        self.example = Some(rate);
+        self
+    }
+
+    /// Runs the example with the decider and the views of the shop.
+    #[doc(hidden)]
+    pub fn example_shop(self, rate: f64) -> Self {
+        let register = |bus: &mut CommandBus| {
+            bus.register(Orders).unwrap_or_else(|error| unreachable!("the bus is new: {error}"));
+        };
+        self.commands(register).first_definitions(orders::VIEWS).example(rate)
+    }
+
+    /// Begins the [example](Self::example) so many days ago. The shop is then quieter by night.
+    pub const fn example_days(self, days: u16) -> Self {
+        self.example_past(ExamplePast::Days(days))
+    }
+
+    #[doc(hidden)]
+    pub const fn example_past(mut self, past: ExamplePast) -> Self {
+        self.example_past = past;
+        self
+    }
+
+    /// Sets the bytes that one view may take, as [`Engine::set_view_budget`] does.
+    pub const fn view_budget(mut self, bytes: u64) -> Self {
+        self.view_budget = Some(bytes);
+        self
+    }
+
+    /// Sets the bytes of memory that the node has; by default those of its container or machine. The
+    /// views may take up to half of it. Beyond that, the largest one fails.
+    pub const fn memory(mut self, bytes: u64) -> Self {
+        self.memory = Some(bytes);
+        self
+    }
+
+    /// Refuses events that are dated more than this after the clock of the node. One such event
+    /// would remove all rows of views that retain them for a time.
+    pub const fn max_ahead(mut self, ahead: Duration) -> Self {
+        self.max_ahead = Some(ahead);
+        self
+    }
+
+    /// Registers deciders. `register` runs on the thread that decides commands.
+    pub fn commands(mut self, register: impl FnOnce(&mut CommandBus) + Send + 'static) -> Self {
+        self.register_commands = Box::new(register);
+        self
+    }
+
+    /// Registers views that are written in Rust. `register` runs on the thread of the engine.
+    pub fn views(mut self, register: impl FnOnce(&mut Engine) + Send + 'static) -> Self {
+        self.register_views = Box::new(|engine| {
+            register(engine);
+            Ok(())
+        });
+        self
+    }
+
+    /// Sets the deciders and the views in Rust, in place of [`Server::commands`] and [`Server::views`].
+    pub fn domain(mut self, mut domain: Domain) -> Self {
+        let taken = domain
+            .take_bus()
+            .map(|new_bus| self.register_commands = Box::new(|bus| *bus = new_bus()));
+        // The engine is made first, so it reports the errors of both.
+        self.register_views = Box::new(|engine| {
+            taken?;
+            add_views(domain, engine)
+        });
+        self
+    }
+
+    /// Adds a view with typed rows and keys to those of [`Server::domain`] or [`Server::views`].
+    pub fn table<R: ViewRow + Default + Serialize>(self, view: TableView<R>) -> Self {
+        Self { tables: self.tables.table(view), ..self }
+    }
+
+    /// Starts the node and returns it once it answers requests. While a node of a cluster copies the
+    /// shared log, it answers `/healthz`, and all else with 503 and its progress.
+    ///
+    /// # Errors
+    ///
+    /// When the log, the definitions or the address cannot be used.
+    pub fn start(self) -> Result<Running, ServeError> {
+        outside_runtime(|| self.with_budget_applied().with_tables_applied().start_on_this_thread())
+    }
+
+    fn with_tables_applied(mut self) -> Self {
+        let tables = std::mem::take(&mut self.tables);
+        let register_others = self.register_views;
+        self.register_views = Box::new(|engine| {
+            register_others(engine)?;
+            add_views(tables, engine)
+        });
+        self
+    }
+
+    /// Starts the node like [`Server::start`], without blocking. It needs a Tokio runtime.
+    ///
+    /// # Errors
+    ///
+    /// When the log, the definitions or the address cannot be used.
+    pub async fn start_async(self) -> Result<Running, ServeError> {
+        in_blocking_pool(|| self.start()).await
+    }
+
+    fn start_on_this_thread(mut self) -> Result<Running, ServeError> {
+        let mut entrance = self.entrance()?;
+        let app = self.open_app()?;
+        let source = self.checked_source()?;
+        let keys = self.open_keys()?;
+        entrance.functions = Arc::new(self.functions);
+        self.reactions.functions = Arc::downgrade(&entrance.functions);
+        let reactions = self.reactions.checked()?;
+        let mut first = self.first_definitions;
+        let mut log = if let Some(shared) = self.shared_log {
+            let replica = Replica::open(
+                shared,
+                &self.folder,
+                keys.clone(),
+                (entrance.certificate.clone(), self.is_unguarded),
+                Some(entrance.listen_while_copying()?),
+            )?;
+            first = replica.cluster.definitions.borrow().clone().or(first);
+            NodeLog::Shared(Box::new(replica))
+        } else {
+            let given = self.definitions.as_deref();
+            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone(), given, first.is_some())?))
+        };
+        if self.region.is_none() {
+            region::note_if_left(&log);
+        }
+        let files = (self.definitions.clone(), app.as_ref());
+        let file = ViewsFile::unless_outdated(files, &self.folder, &mut log, keys.as_deref())?;
+        let given = file.as_ref().map(|file| file.path.clone());
+        let chosen = file.as_ref().map(|file| (&*file.path, &*file.text));
+        let (text, definitions) =
+            DefinitionsText::read(&self.folder, chosen, first, keys.as_deref())?;
+        if self.region.is_some() {
+            let refused = |error| ServeError::Definitions { file: "the definitions".into(), error };
+            crate::node::check_for_regions(&definitions).map_err(refused)?;
+        }
+        let are_proposed = text.are_proposed();
+        let make_engine = new_engine(self.register_views, definitions, are_proposed, given.clone());
+        let setup = NodeSetup {
+            register_commands: self.register_commands,
+            make_engine: checking_reactions(make_engine, given, &text, &reactions),
+            definitions: text,
+            module: file.as_ref().and_then(|file| file.module.clone()),
+            is_audited: entrance.access.is_some() || keys.is_some(),
+            keys,
+            region: self.region.as_ref().map(|region| region.number),
+            max_ahead: self.max_ahead,
+            memory: self.memory,
+        };
+        let own = self.certificate.as_ref().map(|files| &files[..]);
+        let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;
+        let settings = ServiceSettings { reactions, source };
+        let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
+        app.iter().try_for_each(|app| app.check(everview.node()))?;
+        let running = entrance.open(everview)?;
+        let node = Arc::clone(running.everview().node());
+        views_file::keep_definitions(&running.runtime, Arc::clone(&node), file, are_proposed);
+        if let Some(path) = self.definitions {
+            let reloads = running.reloads.subscribe();
+            running.spawn("views file", views_file::read_again(path, Arc::clone(&node), reloads));
+        }
+        if let Some(app) = app {
+            running.spawn("module file", app.watch(Arc::clone(&node), self.folder));
+        }
+        exchange.map(|it| it.start(&node)).transpose().map_err(ServeError::System)?;
+        if let Some(rate) = self.example {
+            running.spawn("example", example::run(Arc::clone(&node), rate, self.example_past));
+        }
+        Ok(running)
+    }
+
+    fn with_budget_applied(mut self) -> Self {
+        if let Some(bytes) = self.view_budget {
+            let register = self.register_views;
+            self.register_views = Box::new(move |engine| {
+                engine.set_view_budget(bytes);
+                register(engine)
+            });
+        }
+        self
+    }
+
+    /// Returns the keys of the log, and warns if they or the data are in a bad place.
+    fn open_keys(&self) -> Result<Option<Arc<LogKeys>>, ServeError> {
+        let (keys, warning) = keys::open(self)?.unzip();
+        for warning in warning.flatten().into_iter().chain(os::network_warning(&self.folder)) {
+            logging::warn!("{warning}");
+        }
+        Ok(keys)
+    }
+
+    fn checked_source(&self) -> Result<Option<Source>, ServeError> {
+        let Some(mut source) = self.source.clone() else { return Ok(None) };
+        if self.region.is_some() {
+            return Err(ServeError::Source("expected --source or --region, found both".into()));
+        }
+        if cfg!(not(feature = "postgres")) {
+            return Err(ServeError::Source(missing_feature("postgres")));
+        }
+        source.is_unguarded = self.is_unguarded;
+        #[cfg(feature = "postgres")]
+        crate::services::sources::postgres::check_settings(&source)
+            .map_err(|error| ServeError::Source(error.to_string()))?;
+        Ok(Some(source))
+    }
+
+    fn open_app(&self) -> Result<Option<AppFile>, ServeError> {
+        if self.app.is_some() && self.definitions.is_some() {
+            return Err(ServeError::App(
+                "expected a module or a definitions file, found both".into(),
+            ));
+        }
+        self.app.clone().map(AppFile::open).transpose()
+    }
+
+    pub(crate) fn entrance(&self) -> Result<Entrance, ServeError> {
+        let (address, access) = (self.listen, open_access(self.access.clone())?);
+        let certificate = open_certificate(self.certificate.clone())?;
+        let is_guarded = access.is_some() && certificate.is_some();
+        if let Some(address) = address
+            && !address.ip().is_loopback()
+            && !is_guarded
+            && !self.is_unguarded
+        {
+            return Err(ServeError::Exposed { address });
+        }
+        let clients = self.client_certificates.clone();
+        let tls = certificate.clone().map(|own| Acceptor::new(own, clients)).transpose()?;
+        self.shared_log.iter().try_for_each(SharedLog::check_certificates)?;
+        let forwarder = Forwarder::new(certificate.clone(), self.shared_log.as_ref())?;
+        let service_scope = if self.is_unguarded {
+            ServiceScope::Anywhere
+        } else if self.client_certificates.is_some() {
+            ServiceScope::Nowhere
+        } else if access.is_some() {
+            ServiceScope::Anywhere
+        } else {
+            ServiceScope::Loopback
+        };
+        Ok(Entrance {
+            address,
+            allowed: self.allowed.checked()?,
+            access,
+            certificate,
+            tls,
+            forwarder,
+            service_scope,
+            functions: Arc::default(),
+            socket: None,
+        })
+    }
+}
+
+/// Opens a node's own log. `given` is the definitions file that the node is started with.
+pub(crate) fn open_log(
+    folder: &Path,
+    keys: Option<Arc<LogKeys>>,
+    given: Option<&Path>,
+    has_first_definitions: bool,
+) -> Result<SqliteLog, ServeError> {
+    let failed = |error| ServeError::File { file: folder.display().to_string(), error };
+    crate::platform::os::create_folder_for_owner(folder).map_err(failed)?;
+    check_not_in_cluster(folder)?;
+    let log = SqliteLog::open_with(folder, keys)?;
+    // With `--data . --views views.toml`, every change of the stored file is meant.
+    let stored = folder.join(CHOSEN).canonicalize().ok();
+    if given.is_none_or(|given| given.canonicalize().ok() != stored) {
+        DefinitionsMismatch::repair(folder, log.keys().as_deref(), has_first_definitions)?;
+    }
+    if let Some(bytes) = log.cut() {
+        logging::warn!(
+            "removed {bytes} bytes of an unfinished write from the end of the log. \
+             No client had been told that it succeeded"
+        );
+    }
+    Ok(log)
+}
+
+fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<Access>>, ServeError> {
+    let open = |file: PathBuf| {
+        let failed = |error| ServeError::Access { file: file.display().to_string(), error };
+        Access::open(&file).map(Arc::new).map_err(failed)
+    };
+    file.map(open).transpose()
+}
+
+fn open_certificate(
+    files: Option<[PathBuf; 2]>,
+) -> Result<Option<Arc<Certificate>>, CertificateError> {
+    files.map(|[certificate, key]| Certificate::open(certificate, key)).transpose()
+}

@@ -1,0 +1,371 @@
+//! A node that listens, and its regular tasks.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::Router;
+use tokio::sync::{oneshot, watch};
+
+use super::ServeError;
+use super::everview::Everview;
+use super::runtime::{NodeRuntime, in_blocking_pool, outside_runtime};
+use crate::auth::Access;
+use crate::cluster::Copied;
+use crate::http::routes::starting;
+use crate::http::{self, Allowed, Forwarder, Guard, Listener, NodeService, ServiceOwner};
+use crate::node::{Action, EndedPart, Node};
+use crate::platform::file_watch::CHECK_PAUSE;
+use crate::platform::logging;
+use crate::platform::os::stop_signal;
+use crate::platform::tls::{Acceptor, Certificate};
+use crate::services::Services;
+use crate::services::reactions::{ReactionFunctions, Working};
+use crate::writer::ClusterJob;
+
+use everview_protocol::wire::Pulse;
+
+/// The most connections at once, and the number of files that the log and the rest need.
+const CONNECTIONS: usize = 15_000;
+const FILES: usize = 64;
+
+/// The time until a node that starts says how far it is, and between two such lines.
+const PROGRESS_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
+
+/// The addresses at which a program may serve the routes of its node.
+#[derive(Clone, Copy)]
+pub(super) enum ServiceScope {
+    Anywhere,
+    /// Nothing authenticates the clients.
+    Loopback,
+    /// Clients need certificates, which only the node's own listener checks.
+    Nowhere,
+}
+
+/// The address of a node, and the checks for all who come in there.
+pub(crate) struct Entrance {
+    pub(super) address: Option<SocketAddr>,
+    pub(super) allowed: Allowed,
+    pub(super) access: Option<Arc<Access>>,
+    pub(super) certificate: Option<Arc<Certificate>>,
+    pub(super) tls: Option<Arc<Acceptor>>,
+    pub(super) forwarder: Forwarder,
+    pub(super) service_scope: ServiceScope,
+    pub(super) functions: Arc<ReactionFunctions>,
+    /// None until it listens.
+    pub(super) socket: Option<Socket>,
+}
+
+/// A socket that a node listens on before it can answer. Without a port, only its runtime works.
+pub(super) struct Socket {
+    address: SocketAddr,
+    /// Takes the routes of the node.
+    ready: Box<dyn FnOnce(Router)>,
+    stop: oneshot::Sender<()>,
+    serving: tokio::task::JoinHandle<()>,
+    runtime: NodeRuntime,
+}
+
+impl Entrance {
+    /// Listens before the node has its log. Returns where to tell the progress of the copy.
+    pub(super) fn listen_while_copying(&mut self) -> Result<watch::Sender<Copied>, ServeError> {
+        let (progress, copied) = watch::channel(Copied::default());
+        self.socket = Some(self.listen(Some(copied))?);
+        Ok(progress)
+    }
+
+    /// Listens. Until the node is there, requests are told the progress of its copy, or else wait.
+    fn listen(&self, copied: Option<watch::Receiver<Copied>>) -> Result<Socket, ServeError> {
+        let tls = self.tls.clone();
+        let runtime = NodeRuntime::new().map_err(ServeError::System)?;
+        let bind = |address| {
+            let listener = runtime.block_on(Listener::bind(address, connections()));
+            listener.map_err(|error| ServeError::Listen { address, error })
+        };
+        let listener = self.address.map(bind).transpose()?;
+        let address = listener.as_ref().map_or(Ok(([0, 0, 0, 0], 0).into()), Listener::address);
+        let address = address.map_err(ServeError::System)?;
+        let ((stop, stopped), (begin, first)) = (oneshot::channel::<()>(), oneshot::channel());
+        let routes = Arc::new(OnceLock::new());
+        let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
+            runtime.spawn(print_progress(copied.clone()));
+            let (progress, routes) = ((copied, self.access.clone()), Arc::clone(&routes));
+            let starting = starting::routes(progress, self.allowed.clone(), Arc::clone(&routes));
+            drop(begin.send(starting));
+            Box::new(move |own| drop(routes.set(own)))
+        } else {
+            Box::new(move |own| drop(begin.send(own)))
+        };
+        let serving = runtime.spawn(async move {
+            let Some(listener) = listener else { return };
+            let Ok(first) = first.await else { return };
+            // `Running` may be dropped without `stop`, which also ends the server.
+            let stopped = async { _ = stopped.await };
+            listener.serve(move || routes.get().unwrap_or(&first).clone(), tls, stopped).await;
+        });
+        Ok(Socket { address, ready, stop, serving, runtime })
+    }
+
+    /// Listens, and answers requests from this node.
+    pub(crate) fn open(mut self, everview: Everview) -> Result<Running, ServeError> {
+        let socket = self.socket.take().map_or_else(|| self.listen(None), Ok)?;
+        let Self { allowed, access, tls, forwarder, service_scope, functions, .. } = self;
+        let Socket { address, ready, stop, serving, runtime } = socket;
+        let services = everview.services();
+        let node = &services.node;
+        let supervisor = &node.supervisor;
+        node.set_stopping(false);
+        if let Some(cluster) = &node.cluster {
+            let scheme = if tls.is_some() { "https" } else { "http" };
+            let mut members = cluster.members();
+            let own = &mut members.own;
+            if own.address.is_none() && address.ip().is_unspecified() {
+                return Err(ServeError::Unadvertised { address });
+            }
+            let url = own.address.get_or_insert_with(|| format!("{scheme}://{address}"));
+            // Paths are appended to it.
+            url.truncate(url.trim_end_matches('/').len());
+            if own.node.is_empty() {
+                own.node = url.rsplit("://").next().unwrap_or(url).into();
+            }
+            drop(members);
+            cluster.meet_others()?;
+            let membership = Arc::clone(node).watch_cluster(Arc::clone(cluster));
+            runtime.spawn(supervisor.watch("membership", membership));
+            let erasures = Arc::clone(node).prepare_erasures_of_others(Arc::clone(cluster));
+            runtime.spawn(supervisor.watch("erasures", erasures));
+        }
+        let (starting, digest) = (Arc::clone(node), access.as_deref().map(Access::digest));
+        let recording = runtime.spawn(async move { starting.record_start(digest).await });
+        // Reads must not wait for a store that is away.
+        if node.is_in_touch() {
+            drop(runtime.block_on(recording));
+        }
+        spawn_regular_tasks(&runtime, services);
+        let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
+        let (reloads, reloaded) = watch::channel(());
+        let reloading = read_again((access, tls), Arc::clone(node), reloaded);
+        runtime.spawn(supervisor.watch("access file", reloading));
+        let working = Working::start(&runtime, Arc::clone(services));
+        let routes = http::router(Arc::clone(services), allowed.clone(), guard, forwarder);
+        let mounted = ServiceOwner::new(routes.clone(), allowed, runtime.clone());
+        ready(routes);
+        // The listener is older than the node and its supervisor.
+        let supervisor = supervisor.clone();
+        let serving = runtime.spawn(async move {
+            if serving.await.is_err_and(|error| error.is_panic()) {
+                supervisor.report(EndedPart::Task("listener"));
+            }
+        });
+        Ok(Running {
+            address,
+            stop,
+            serving,
+            mounted,
+            service_scope,
+            working,
+            reloads,
+            runtime,
+            _functions: functions,
+            everview,
+        })
+    }
+}
+
+fn spawn_regular_tasks(runtime: &NodeRuntime, services: &Arc<Services>) {
+    let node = &services.node;
+    let supervisor = &node.supervisor;
+    runtime.spawn(supervisor.watch("vitals", Arc::clone(node).watch_vitals()));
+    let beating = Arc::clone(node);
+    runtime.spawn(supervisor.watch("heartbeat", async move {
+        loop {
+            beating.refresh_heartbeat().await;
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+    }));
+    runtime.spawn(supervisor.watch("status", Arc::clone(services).observe()));
+    #[cfg(feature = "postgres")]
+    runtime.spawn(
+        supervisor.watch("source", crate::services::sources::postgres::run(Arc::clone(services))),
+    );
+    let views = node.views.clone();
+    let rules = node.writer.rules.clone();
+    runtime.spawn(supervisor.watch("notices", async move { views.print_notices(rules).await }));
+    let sampling =
+        crate::reads::slice::sampling::sample_slices(node.views.clone(), node.readers.clone());
+    runtime.spawn(supervisor.watch("slice sampling", sampling));
+}
+
+/// Says now and then how far the shared log is copied, until it is.
+async fn print_progress(copied: watch::Receiver<Copied>) {
+    tokio::time::sleep(PROGRESS_PAUSES[0]).await;
+    while copied.has_changed().is_ok() {
+        let now = *copied.borrow();
+        if now.entries < now.total {
+            logging::unpaced!(INFO, "{now}");
+        }
+        tokio::time::sleep(PROGRESS_PAUSES[1]).await;
+    }
+}
+
+/// Reads the access file and the certificates again when they change, and records refusals.
+async fn read_again(
+    (access, tls): (Option<Arc<Access>>, Option<Arc<Acceptor>>),
+    node: Arc<Node>,
+    mut reloads: watch::Receiver<()>,
+) {
+    loop {
+        if let Some(access) = &access {
+            if access.has_lost_issuer_thread() {
+                node.supervisor.report(EndedPart::Thread("issuer"));
+            }
+            for change in access.refresh() {
+                node.audit.record(&Action::AccessChanged { change, access: access.digest() }).await;
+            }
+            #[cfg(feature = "redis")]
+            node.metrics.shared_rates.set((access.probe_redis().await == Some(Ok(()))).into());
+        }
+        if let Some(tls) = &tls {
+            tls.refresh();
+            node.metrics.certificate_end.set(tls.own.validity().map_or(0, |[_, last]| last));
+        }
+        node.audit.flush(false).await;
+        if let Ok(Err(_)) = tokio::time::timeout(CHECK_PAUSE, reloads.changed()).await {
+            return;
+        }
+    }
+}
+
+/// Returns how many connections the system's limit for open files allows.
+fn connections() -> usize {
+    // The usual limit is about a thousand open files, but a process may raise it.
+    let files = rlimit::increase_nofile_limit((CONNECTIONS + FILES) as u64);
+    let files = files.map_or(CONNECTIONS, |files| usize::try_from(files).unwrap_or(CONNECTIONS));
+    files.saturating_sub(FILES).clamp(1, CONNECTIONS)
+}
+
+/// A running node. Call [`Running::stop`] to end it.
+#[must_use = "the node stops listening when this is dropped"]
+pub struct Running {
+    address: SocketAddr,
+    stop: oneshot::Sender<()>,
+    serving: tokio::task::JoinHandle<()>,
+    mounted: ServiceOwner,
+    service_scope: ServiceScope,
+    working: Working,
+    pub(super) reloads: watch::Sender<()>,
+    pub(super) runtime: NodeRuntime,
+    _functions: Arc<ReactionFunctions>,
+    /// Dropped last, since it waits until no task of the runtime has the node.
+    everview: Everview,
+}
+
+impl fmt::Debug for Running {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Running").field("address", &self.address).finish_non_exhaustive()
+    }
+}
+
+impl Running {
+    /// Returns the address that the node listens on, or `0.0.0.0:0` if it has no port.
+    pub const fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Returns the routes of the node as a tower service. `address` is the one that the program listens
+    /// on. TLS and the limits of connections are the program's task there.
+    ///
+    /// # Errors
+    ///
+    /// When other machines can reach the address and the node has no access file, or when it asks
+    /// clients for certificates. [`Server::unguarded`](crate::Server::unguarded) allows both.
+    pub fn service(&self, address: SocketAddr) -> Result<NodeService, ServeError> {
+        match self.service_scope {
+            ServiceScope::Nowhere => Err(ServeError::ServiceWithMutualTls),
+            ServiceScope::Loopback if !address.ip().is_loopback() => {
+                Err(ServeError::ServiceExposed { address })
+            }
+            _ => Ok(self.mounted.service.clone()),
+        }
+    }
+
+    /// Starts a task that the node cannot work without.
+    pub(super) fn spawn(
+        &self,
+        name: &'static str,
+        task: impl Future<Output = ()> + Send + 'static,
+    ) {
+        self.runtime.spawn(self.everview.node().supervisor.watch(name, task));
+    }
+
+    /// Returns a handle by which the program sends commands and reads views itself.
+    pub fn everview(&self) -> Everview {
+        self.everview.clone()
+    }
+
+    /// Returns the head and the epoch of the node, as its heartbeats have them.
+    #[doc(hidden)]
+    pub fn pulse(&self) -> Pulse {
+        self.everview.node().pulse()
+    }
+
+    /// Reads the files of the node again, as the command does at SIGHUP: the definitions, the keys of
+    /// the log, the access file and the certificates. A file that cannot be used changes nothing. This
+    /// does not wait for the changes.
+    pub fn reload(&self) {
+        if let Some(Err(error)) = self.everview.node().keys.as_ref().map(|keys| keys.read_added()) {
+            logging::warn!("the keys of the log stay as they are: {error}");
+        }
+        self.reloads.send_replace(());
+    }
+
+    /// Blocks until the process receives Ctrl+C or SIGTERM. On Windows, Ctrl+Break, the end of its
+    /// console and a shutdown count too.
+    pub fn wait_for_signal(&self) {
+        outside_runtime(|| self.runtime.block_on(self.wait_for_signal_async()));
+    }
+
+    /// Waits like [`Running::wait_for_signal`], without blocking. It needs a Tokio runtime with I/O.
+    pub async fn wait_for_signal_async(&self) {
+        match stop_signal() {
+            Ok(stop) => stop.await,
+            Err(error) => logging::warn!("signals cannot be received: {error}"),
+        }
+    }
+
+    /// Accepts no more requests, answers the current ones, and ends the node.
+    pub fn stop(self) {
+        let node = self.everview.node();
+        let stopping = async {
+            self.working.stop().await;
+            self.everview.services().record_shutdown().await;
+            // If this fails, a standby takes over when the lease has expired.
+            if node.is_in_touch() {
+                let _ = node.writer.in_cluster(ClusterJob::HandOver).await;
+            }
+            node.set_stopping(true);
+            // The server may have ended already.
+            let _ = self.stop.send(());
+            let _ = tokio::join!(self.serving, self.mounted.stop());
+            finish_audit(node).await;
+        };
+        outside_runtime(|| self.runtime.block_on(stopping));
+    }
+
+    /// Ends the node like [`Running::stop`], without blocking. It needs a Tokio runtime.
+    pub async fn stop_async(self) {
+        in_blocking_pool(|| self.stop()).await;
+    }
+}
+
+/// Writes the rest of the audit. A store that is away is not waited for: whoever stops the node
+/// would kill it meanwhile.
+async fn finish_audit(node: &Node) {
+    let flushed = node.audit.flush(true);
+    if node.is_in_touch() {
+        flushed.await;
+    } else if tokio::time::timeout(Duration::from_secs(1), flushed).await.is_err() {
+        logging::warn!("the last events of the audit may be lost, since the shared log is away");
+    }
+}

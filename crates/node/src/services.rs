@@ -1,0 +1,95 @@
+//! The background work that is built on a node.
+
+pub mod example;
+pub mod reactions;
+pub mod region;
+pub mod sources;
+pub(crate) mod status;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use everview_protocol::definitions::DefinitionsError;
+use everview_protocol::definitions::sources::SourceTable;
+
+use crate::log::LogError;
+use crate::node::{Node, NodeHooks, NodeSetup, ReplaceError, Threads};
+use crate::writer::{NodeLog, WriteError};
+use reactions::{ReactionSettings, Reactions};
+use sources::{Source, SourceWatch};
+use status::Status;
+
+/// A node, and the state of the services that run on it.
+pub(crate) struct Services {
+    pub(crate) node: Arc<Node>,
+    pub(crate) reactions: Reactions,
+    source: SourceWatch,
+    status: Status,
+}
+
+/// The settings of the services.
+#[derive(Default)]
+pub(crate) struct ServiceSettings {
+    pub(crate) reactions: ReactionSettings,
+    pub(crate) source: Option<Source>,
+}
+
+impl Services {
+    /// Starts the threads of a node. The tasks of the services start when the node listens.
+    pub(crate) fn start<E: From<LogError> + Send + 'static>(
+        folder: Option<PathBuf>,
+        log: NodeLog,
+        setup: NodeSetup<E>,
+        settings: ServiceSettings,
+    ) -> Result<(Arc<Self>, Threads), E> {
+        let definitions = setup.definitions.text().to_owned();
+        let source = SourceWatch::new(settings.source, &definitions);
+        let (node, threads) = Node::start(folder, log, setup, source.owns_tables())?;
+        let reactions = Reactions::new(settings.reactions, &definitions, node.head_at_start);
+        let services = Arc::new(Self { node, reactions, source, status: Status::default() });
+        services.node.set_hooks(Arc::<Self>::downgrade(&services));
+        Ok((services, threads))
+    }
+}
+
+#[async_trait]
+impl NodeHooks for Services {
+    #[cfg(feature = "postgres")]
+    async fn check_source_tables(&self, tables: Vec<SourceTable>) -> Result<(), DefinitionsError> {
+        sources::postgres::check_draft(self, tables).await
+    }
+
+    #[cfg(not(feature = "postgres"))]
+    async fn check_source_tables(&self, _: Vec<SourceTable>) -> Result<(), DefinitionsError> {
+        Ok(())
+    }
+
+    async fn check_definitions(&self, text: &str) -> Result<(), ReplaceError> {
+        Ok(self.check_reactions(text).await??)
+    }
+
+    async fn before_build(&self) {
+        self.let_reactions_catch_up().await;
+    }
+
+    async fn before_publish(&self, text: &str) -> Result<(), WriteError> {
+        self.begin_reactions(text).await
+    }
+
+    async fn definitions_published(&self, text: &str) {
+        self.declare_reactions(text).await;
+        self.source.define(text);
+    }
+
+    async fn before_erasure(&self) -> Result<(), WriteError> {
+        self.note_work_before_erasure().await
+    }
+
+    fn is_source_current(&self) -> Option<bool> {
+        if !self.source.has_tables() {
+            return None;
+        }
+        self.source_status().map(|status| status.is_current())
+    }
+}

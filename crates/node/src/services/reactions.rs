@@ -1,0 +1,268 @@
+//! Reactions: each row that appears in a view is a piece of work, a command, a post or a call of a [`function`].
+//!
+//! The [`journal`] in the log has the work and its outcomes. The [`worker`] of one node follows the
+//! views ([`look`]), notes work ([`agenda`]), and only then does it ([`action`]).
+
+mod action;
+mod chain;
+mod columns;
+mod control;
+mod forecast;
+mod function;
+mod id;
+mod imports;
+mod joins;
+mod journal;
+mod ledger;
+mod listing;
+mod missing;
+mod ordering;
+mod receiver_backoff;
+mod scheduler;
+mod settings;
+mod skipped_rows;
+mod source;
+mod summary;
+mod transaction;
+mod view_poll;
+mod webhook;
+mod worker;
+
+use std::sync::atomic::AtomicI64;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use everview_core::{Definitions, Engine, Position};
+use everview_protocol::definitions::reactions::{self, Reaction};
+use everview_protocol::definitions::{self, DefinitionsError, to_toml};
+use tokio::sync::{Notify, watch};
+
+use crate::services::Services;
+use crate::views::Stopped;
+use crate::writer::WriteError;
+use columns::Columns;
+pub(crate) use control::WorkSelection;
+pub(crate) use function::ReactionFunctions;
+pub use function::{ReactionCall, ReactionError};
+pub use imports::{ImportReceipt, ImportRecord, ImportStage, ImportStep};
+use journal::Journal;
+use ledger::LedgerChange;
+pub(crate) use listing::ReactionList;
+use settings::Unfit;
+pub(crate) use settings::{InvalidSetting, ReactionSettings};
+pub(crate) use skipped_rows::Decision;
+use summary::ReactionProblem;
+pub(crate) use summary::Summary;
+pub(crate) use worker::Working;
+
+/// The reactions of a definitions file, and the views that they are meant for.
+#[derive(Debug, Default)]
+struct Declared {
+    text: String,
+    reactions: Vec<Arc<Reaction>>,
+    definitions: Definitions,
+    /// The text of `definitions` without comments and reactions, as a digest.
+    digest: [u8; 32],
+    /// The head of the log when the node got them. New reactions begin there.
+    since: Position,
+    /// The names of those that need `identity` for a join, and lack it.
+    without_identity: Vec<String>,
+    /// The commands that the rules of these definitions take, once the worker knows them.
+    commands: watch::Sender<Option<Vec<String>>>,
+}
+
+impl Declared {
+    fn new(text: &str, since: Position) -> Self {
+        let reactions = reactions::parse(text).ok().flatten().unwrap_or_default();
+        let definitions = definitions::parse(text).unwrap_or_default();
+        let without_identity = reactions
+            .iter()
+            .filter(|it| it.identity.is_empty() && joins::has_outer_join(&definitions, &it.view));
+        Self {
+            without_identity: without_identity.map(|it| it.name.clone()).collect(),
+            commands: watch::Sender::default(),
+            text: text.into(),
+            reactions: reactions.into_iter().map(Arc::new).collect(),
+            digest: blake3::hash(to_toml(&definitions).as_bytes()).into(),
+            definitions,
+            since,
+        }
+    }
+
+    fn get(&self, name: &str) -> Option<&Arc<Reaction>> {
+        self.reactions.iter().find(|reaction| reaction.name == name)
+    }
+
+    /// Gives a cursor to each reaction that has none.
+    fn begin(&self, journal: &mut Journal, position: Position) {
+        for reaction in &self.reactions {
+            if journal.ledger(&reaction.name).cursor.is_none() {
+                let (cursor, old) = (position.get(), reaction.old);
+                journal.change(&reaction.name, LedgerChange::Begin { cursor, old });
+                // Rows may have come while it was away.
+                journal.outdate_census(&reaction.name);
+            }
+        }
+    }
+
+    /// Takes the cursor from all other reactions. Their open work stays, in case they come back.
+    fn end_others(&self, journal: &mut Journal) {
+        for name in self.others(journal) {
+            journal.change(&name, LedgerChange::End);
+        }
+    }
+
+    fn others(&self, journal: &Journal) -> Vec<String> {
+        let begun = journal.ledgers.iter().filter(|(_, ledger)| ledger.cursor.is_some());
+        begun.filter(|(name, _)| self.get(name).is_none()).map(|(name, _)| name.clone()).collect()
+    }
+}
+
+/// The state of the reactions that a node's requests share with its worker.
+pub(crate) struct Reactions {
+    pub(crate) settings: ReactionSettings,
+    declared: watch::Sender<Arc<Declared>>,
+    journal: tokio::sync::Mutex<Journal>,
+    /// Notified when a request needs the worker to take a turn.
+    changed: Notify,
+    /// The position up to which the worker has followed the views, or has tried all it can.
+    looked: watch::Sender<u64>,
+    /// The time at which the last complete sync with the source began.
+    synced_until: AtomicI64,
+    summary: Mutex<Summary>,
+    /// Locked by the worker. A program may listen at several addresses, and each starts one.
+    seat: tokio::sync::Mutex<()>,
+}
+
+impl Reactions {
+    pub(crate) fn new(settings: ReactionSettings, definitions: &str, head: Position) -> Self {
+        Self {
+            settings,
+            declared: watch::Sender::new(Arc::new(Declared::new(definitions, head))),
+            journal: tokio::sync::Mutex::default(),
+            changed: Notify::new(),
+            looked: watch::Sender::new(u64::MAX),
+            synced_until: AtomicI64::new(i64::MIN),
+            summary: Mutex::default(),
+            seat: tokio::sync::Mutex::default(),
+        }
+    }
+
+    fn declared(&self) -> Arc<Declared> {
+        Arc::clone(&self.declared.borrow())
+    }
+
+    /// Returns why this node cannot do the work of a reaction, whatever its view is.
+    fn problem(&self, reaction: &Reaction, journal: &Journal) -> Option<ReactionProblem> {
+        if let Err(unfit) = self.settings.function(reaction) {
+            return Some(ReactionProblem::Function(unfit));
+        }
+        if let Err(unfit) = self.settings.check(reaction) {
+            return Some(ReactionProblem::Unfit(unfit));
+        }
+        if let Some(known) = &*self.declared().commands.borrow()
+            && let Some(name) =
+                action::commands_of(reaction).into_iter().find(|it| !known.contains(it))
+        {
+            return Some(ReactionProblem::UnknownCommand(name.clone()));
+        }
+        journal
+            .backoff(reaction)
+            .filter(|it| it.until.is_none())
+            .map(|it| ReactionProblem::Gone(it.reason.clone()))
+    }
+
+    /// Returns the numbers and problems of the reactions, as the worker has last seen them.
+    pub(crate) fn summary(&self) -> MutexGuard<'_, Summary> {
+        self.summary.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns an error for a reaction in definitions that a node with these settings and this engine's
+/// views in Rust could not carry out.
+pub(crate) fn check(
+    text: &str,
+    settings: &ReactionSettings,
+    engine: &Engine,
+) -> Result<(), DefinitionsError> {
+    let Some(reactions) = reactions::parse(text)? else { return Ok(()) };
+    let definitions = definitions::parse(text)?;
+    // Errors in the views are told when they are built.
+    let blank = engine.blank().and_then(|mut blank| blank.define(&definitions).map(|()| blank));
+    for reaction in &reactions {
+        let fits = blank.as_ref().map_or(Ok(()), |blank| Columns::of(reaction, blank).map(drop));
+        fits.and_then(|()| settings.check(reaction)).map_err(|Unfit { field, problem }| {
+            let place = format!("reactions.{}.{field}", reaction.name);
+            DefinitionsError::Meaning { place, problem }
+        })?;
+    }
+    Ok(())
+}
+
+impl Services {
+    /// Returns an error for a reaction in definitions that this node could not carry out.
+    pub(crate) async fn check_reactions(
+        &self,
+        text: &str,
+    ) -> Result<Result<(), DefinitionsError>, Stopped> {
+        let (text, settings) = (text.to_owned(), self.reactions.settings.clone());
+        self.node.views.run_on_latest(move |engine| check(&text, &settings, engine)).await
+    }
+
+    /// Waits until this node's worker has seen the events so far. Under other definitions, they might
+    /// make other rows appear, which would then be work.
+    pub(crate) async fn let_reactions_catch_up(&self) {
+        let head = self.node.feed.head().get();
+        if !self.reactions.declared().reactions.is_empty() {
+            self.reactions.changed.notify_one();
+            // A store may lose its last events meanwhile.
+            let has_seen = |looked: &u64| head.min(self.node.feed.head().get()) <= *looked;
+            // This cannot fail: the sender is a field of the node.
+            let _ = self.reactions.looked.subscribe().wait_for(has_seen).await;
+        }
+    }
+
+    /// Notes where the new reactions of definitions begin. This comes before the definitions are
+    /// stored, so that no later event is missed, whichever node works and whenever it does.
+    pub(crate) async fn begin_reactions(&self, text: &str) -> Result<(), WriteError> {
+        let declared = Declared::new(text, self.node.feed.head());
+        if declared.reactions.is_empty() {
+            return Ok(());
+        }
+        self.change_journal(|journal| declared.begin(journal, declared.since)).await
+    }
+
+    /// Works with the reactions of definitions that are stored or shared.
+    pub(crate) async fn declare_reactions(&self, text: &str) {
+        let declared = Arc::new(Declared::new(text, self.node.feed.head()));
+        let last = self.reactions.declared.send_replace(Arc::clone(&declared));
+        if last.reactions.iter().any(|reaction| declared.get(&reaction.name).is_none()) {
+            let end = |journal: &mut Journal| {
+                if self.are_latest(&declared) {
+                    declared.end_others(journal);
+                }
+            };
+            // The worker tries again.
+            let _ = self.change_journal(end).await;
+        }
+    }
+
+    /// Returns false if the cluster has other definitions.
+    fn are_latest(&self, declared: &Declared) -> bool {
+        let cluster = self.node.cluster.as_ref();
+        cluster.is_none_or(|it| it.definitions.borrow().as_ref() == Some(&declared.text))
+    }
+
+    /// Changes the latest journal. Any node may do so.
+    async fn change_journal<T>(&self, change: impl Fn(&mut Journal) -> T) -> Result<T, WriteError> {
+        let mut journal = self.reactions.journal.lock().await;
+        loop {
+            journal.read(self).await?;
+            let result = change(&mut journal);
+            journal.has_news |= journal.has_unsaved();
+            if journal.save(&self.node.writer).await? {
+                self.reactions.changed.notify_one();
+                return Ok(result);
+            }
+        }
+    }
+}

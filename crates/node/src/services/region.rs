@@ -1,0 +1,97 @@
+//! Two regions with a log each. Both take writes at any time, and fetch those of the other.
+//!
+//! A region stamps its events with a hybrid time. Engines fold them in the order of the stamps
+//! ([`Merger`](everview_protocol::wire::Merger)), so regions with the same events have equal views.
+
+mod conflicts;
+mod exchange;
+
+use std::path::PathBuf;
+
+use everview_protocol::wire::EventStamp;
+
+use crate::log::EventLog;
+use crate::platform::logging;
+use crate::writer::NodeLog;
+pub(crate) use conflicts::conflicts;
+pub(crate) use exchange::Exchange;
+
+/// The settings of a node in one of two regions, for [`Server::region`](crate::Server::region).
+#[derive(Debug, Clone)]
+#[cfg_attr(feature = "clap", derive(clap::Args))]
+#[cfg_attr(feature = "clap", command(next_help_heading = "Regions"))]
+pub struct Region {
+    /// The number of this node's region, which differs from that of the other
+    #[cfg_attr(
+        feature = "clap",
+        arg(long = "region", value_name = "NUMBER", required = false, requires = "peers")
+    )]
+    pub(crate) number: u8,
+
+    #[cfg_attr(feature = "clap", arg(long = "peer", value_name = "URL", requires = "number"))]
+    #[cfg_attr(
+        feature = "clap",
+        arg(
+            help = "A node of the other region; may be repeated. EVERVIEW_KEY is a viewer's key there"
+        )
+    )]
+    peers: Vec<String>,
+
+    /// Trust the certificates in this PEM file instead of the system's and the public ones
+    #[cfg_attr(feature = "clap", arg(long, value_name = "FILE", requires = "number"))]
+    peer_trust: Option<PathBuf>,
+
+    /// Show the peer this client certificate instead of that of --tls
+    #[cfg_attr(feature = "clap", arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "number"))]
+    peer_certificate: Option<Vec<PathBuf>>,
+
+    /// The region that does the work of reactions; the nodes of both name the same one
+    #[cfg_attr(feature = "clap", arg(long, value_name = "NUMBER", requires = "number"))]
+    pub(crate) reactions_in: Option<u8>,
+}
+
+impl Region {
+    /// Creates the settings from the number of this region, and a node of the other one. The
+    /// variable `EVERVIEW_KEY` has a key for it, if it asks for one.
+    pub fn new(number: u8, peer: impl Into<String>) -> Self {
+        let peers = vec![peer.into()];
+        Self { number, peers, peer_trust: None, peer_certificate: None, reactions_in: None }
+    }
+
+    /// Adds a node of the other region, for when the first one does not answer.
+    pub fn peer(mut self, url: impl Into<String>) -> Self {
+        self.peers.push(url.into());
+        self
+    }
+
+    /// Trusts the certificates in a PEM file. If a peer asks for one, the node shows its own.
+    pub fn trust(self, file: impl Into<PathBuf>) -> Self {
+        Self { peer_trust: Some(file.into()), ..self }
+    }
+
+    /// Shows the peer this client certificate instead of the node's own. Both files are PEM.
+    pub fn certificate(self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        Self { peer_certificate: Some(vec![certificate.into(), key.into()]), ..self }
+    }
+
+    /// Names the region that does the work of reactions. The nodes of both name the same one.
+    pub fn reactions_in(self, number: u8) -> Self {
+        Self { reactions_in: Some(number), ..self }
+    }
+}
+
+/// Tells an operator who may have forgotten `--region`. Leaving a region is allowed, as when the
+/// other one is gone for good.
+pub(crate) fn note_if_left(log: &NodeLog) {
+    let log: &dyn EventLog = match log {
+        NodeLog::Own(log) => &**log,
+        NodeLog::Shared(replica) => &replica.copy,
+    };
+    let last = log.reader().and_then(|mut reader| reader.read(log.head().previous(), 1));
+    if last.unwrap_or_default().iter().any(|record| EventStamp::of(&record.json).is_some()) {
+        logging::warn!(
+            "this log was that of a region. Without --region, the other one never \
+             gets the events that this node writes",
+        );
+    }
+}

@@ -1,0 +1,155 @@
+//! A database whose tables become events of the log.
+//!
+//! One node of a cluster reads it. All nodes tell their clients how far that has got.
+
+#[cfg(feature = "postgres")]
+pub mod postgres;
+#[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
+mod settings;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_protocol::definitions::sources::{self, SourceTable};
+use everview_protocol::wire::{SourcePhase, SourceStatus};
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+
+use crate::rules::development;
+use crate::services::Services;
+use crate::writer::ClusterJob;
+pub use settings::Source;
+
+/// How long a request waits for the latest changes. Clients give up after five seconds.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// How often it looks whether another node has told its progress.
+const SYNC_PAUSE: Duration = Duration::from_millis(50);
+
+/// A node's knowledge of its source.
+#[derive(Debug)]
+pub(crate) struct SourceWatch {
+    settings: Option<Source>,
+    tables: watch::Sender<Arc<[SourceTable]>>,
+    /// The status, while this node is the one that reads.
+    own: watch::Sender<Option<SourceStatus>>,
+    wal: watch::Sender<WalSamples>,
+    /// Asks for the next sample at once.
+    sample_wanted: Notify,
+    /// Locked by the worker. A program may listen at several addresses, and each starts one.
+    #[cfg(feature = "postgres")]
+    seat: tokio::sync::Mutex<()>,
+}
+
+/// The ends of the database's WAL that the log may not have reached yet, the oldest first.
+#[derive(Debug, Default)]
+struct WalSamples {
+    ends: VecDeque<WalEnd>,
+    /// The time of the first question that has no answer.
+    unanswered: Option<Instant>,
+    retained_bytes: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct WalEnd {
+    asked: Instant,
+    lsn: u64,
+}
+
+impl SourceWatch {
+    pub(crate) fn new(settings: Option<Source>, definitions: &str) -> Self {
+        let watch = Self {
+            settings,
+            tables: watch::Sender::default(),
+            own: watch::Sender::default(),
+            wal: watch::Sender::default(),
+            sample_wanted: Notify::new(),
+            #[cfg(feature = "postgres")]
+            seat: tokio::sync::Mutex::default(),
+        };
+        watch.define(definitions);
+        watch
+    }
+
+    /// Takes the tables of definitions that the node has accepted.
+    pub(crate) fn define(&self, text: &str) {
+        let tables: Arc<[_]> = sources::parse(text).unwrap_or_default().into();
+        if self.owns_tables() && *self.tables.borrow() != tables {
+            // The views of the new tables are not current, also before the worker notices them.
+            self.report(|status| status.phase = SourcePhase::Connecting);
+            self.tables.send_replace(tables);
+        }
+    }
+
+    /// Returns false for a node of a developer or a test without a database. There, appends fill the views.
+    pub(crate) fn owns_tables(&self) -> bool {
+        self.settings.is_some() || !development::is_on()
+    }
+
+    pub(crate) fn has_tables(&self) -> bool {
+        !self.tables.borrow().is_empty()
+    }
+
+    fn is_wanted(&self) -> bool {
+        self.settings.is_some() || self.has_tables()
+    }
+
+    fn report(&self, change: impl FnOnce(&mut SourceStatus)) {
+        self.own.send_if_modified(|own| own.as_mut().map(change).is_some());
+    }
+
+    /// Returns the status, if this node is the one that reads.
+    pub(crate) fn own_status(&self) -> Option<SourceStatus> {
+        let mut status = self.own.borrow().clone()?;
+        let wal = self.wal.borrow();
+        let lacking = wal.ends.iter().find(|end| status.lsn < end.lsn);
+        let lag = lacking.map(|end| end.asked).or(wal.unanswered).map(|since| since.elapsed());
+        status.lag_ms = lag.unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
+        status.retained_bytes = wal.retained_bytes;
+        Some(status)
+    }
+}
+
+impl Services {
+    /// Returns the status of the source, if the settings or the definitions name one.
+    pub(crate) fn source_status(&self) -> Option<SourceStatus> {
+        let unread = || {
+            let mut status = SourceStatus::default();
+            status.problem = Some("no node reads the database".into());
+            status.retained_bytes = self.source.wal.borrow().retained_bytes;
+            status
+        };
+        let known = || self.source.own_status().or_else(|| self.source_of_others());
+        self.source.is_wanted().then(|| known().unwrap_or_else(unread))
+    }
+
+    /// Returns a sentence if writes wait for the rest of a transaction that is not coming now.
+    pub(crate) fn unfinished_transaction(&self) -> Option<String> {
+        let is_held = self.node.writer.hold.borrow().is_on();
+        (is_held && self.source_status()?.problem.is_some())
+            .then(|| "writes wait for the rest of a transaction of the source".into())
+    }
+
+    /// Waits until this node has every transaction that the database has committed so far. Returns
+    /// false if that takes long.
+    pub(crate) async fn sync_with_source(&self) -> bool {
+        if !self.source.has_tables() {
+            return true;
+        }
+        let start = Instant::now();
+        self.source.sample_wanted.notify_one();
+        let synced = async {
+            let mut wal = self.source.wal.subscribe();
+            let is_new = |wal: &WalSamples| wal.ends.back().is_some_and(|end| start <= end.asked);
+            let end = wal.wait_for(is_new).await.ok()?.ends.back()?.lsn;
+            let has_end = |it: SourceStatus| it.phase == SourcePhase::Following && end <= it.lsn;
+            let mut own = self.source.own.subscribe();
+            while !self.source_status().is_none_or(has_end) {
+                let _ = timeout(SYNC_PAUSE, own.changed()).await;
+            }
+            self.node.writer.in_cluster(ClusterJob::CatchUp).await.ok()
+        };
+        timeout(SYNC_TIMEOUT, synced).await == Ok(Some(()))
+    }
+}

@@ -1,0 +1,31 @@
+//! Reads `PostgreSQL` by logical replication.
+//!
+//! There is one repair. A table whose changes may be incomplete is *stale*, and is reconciled: it is
+//! read in a snapshot, and what differs from the log is appended. Until then, nothing new is shown.
+
+mod array;
+mod batch;
+mod catalog;
+mod check;
+mod database;
+mod error;
+mod guard;
+mod login;
+mod monitor;
+mod progress;
+mod proposal;
+mod publication;
+mod reconcile;
+mod replication;
+mod session;
+mod slot;
+mod stream;
+mod table;
+mod values;
+mod worker;
+
+pub use check::remove;
+pub(crate) use check::{check, check_draft};
+pub(crate) use database::check_settings;
+pub use error::SourceError;
+pub(crate) use worker::run;

@@ -1,0 +1,145 @@
+//! The work on a source outside of a session: `serve --check`, new definitions and `source drop`.
+
+use everview_protocol::definitions::DefinitionsError;
+use everview_protocol::definitions::sources::SourceTable;
+
+use super::database::Database;
+use super::error::SourceError;
+use super::progress::{SourceState, Stored};
+use super::replication::Replication;
+use crate::cluster::store::block_on;
+use crate::log::metadata::SOURCE_STATES;
+use crate::platform::logging;
+use crate::services::Services;
+use crate::services::sources::Source;
+
+/// The result of checking a source.
+#[derive(Debug, Default)]
+pub(crate) struct SourceCheck {
+    pub(crate) passed: Vec<String>,
+    pub(crate) notes: Vec<String>,
+    pub(crate) failures: Vec<SourceError>,
+    /// The lines of definitions for all tables, if none is named.
+    pub(crate) proposal: Vec<String>,
+}
+
+/// Returns what a node would find, without changing anything. The call blocks.
+pub(crate) fn check(source: Option<&Source>, definitions: &[SourceTable]) -> SourceCheck {
+    let mut found = SourceCheck::default();
+    let last_error = match source {
+        Some(source) => block_on(found.examine(source, definitions)).err(),
+        None => (!definitions.is_empty()).then_some(SourceError::NoDatabase),
+    };
+    found.failures.extend(last_error);
+    found
+}
+
+impl SourceCheck {
+    async fn examine(
+        &mut self,
+        source: &Source,
+        definitions: &[SourceTable],
+    ) -> Result<(), SourceError> {
+        let database = Database::connect(source).await?;
+        let server = &database.server;
+        self.passed.push(format!(
+            "the source answers: {} on PostgreSQL {}",
+            server.database, server.version
+        ));
+        self.failures.extend(database.check_server().err());
+        self.failures.extend(Replication::connect(&database).await.err());
+        let has_slot = database.slot().await?.is_some();
+        let needed = if has_slot { 1 } else { 2 };
+        if has_slot {
+            self.notes.push("the slot was not compared with the log".into());
+        }
+        if server.free_slots < needed {
+            self.failures.push(SourceError::Server(format!(
+                "expected {needed} free replication slots, found {}: raise max_replication_slots",
+                server.free_slots
+            )));
+        }
+        if !server.has_wal_limit {
+            self.notes.push(database.wal_warning());
+        }
+        if definitions.is_empty() {
+            self.proposal = database.proposal().await?;
+            return Ok(());
+        }
+        let mut tables = Vec::new();
+        for definition in definitions {
+            match database.table(definition).await {
+                Ok(table) => {
+                    self.passed.push(format!("{} fits {}", definition.place(), table.sql_name));
+                    self.failures.extend(table.check_grants().err());
+                    tables.push(table);
+                }
+                Err(error) => self.failures.push(error),
+            }
+        }
+        let sql = database.publishing_sql(&tables).await?;
+        if !sql.is_empty() {
+            self.notes.push(format!("the node will run: {sql}"));
+        }
+        Ok(())
+    }
+}
+
+/// Refuses new definitions with a table that would stop the source. A database that does not answer
+/// refuses nothing.
+pub(crate) async fn check_draft(
+    services: &Services,
+    mut tables: Vec<SourceTable>,
+) -> Result<(), DefinitionsError> {
+    tables.retain(|table| !services.source.tables.borrow().contains(table));
+    let Some(source) = services.source.settings.as_ref().filter(|_| !tables.is_empty()) else {
+        return Ok(());
+    };
+    let checked = async {
+        let state: SourceState = Stored::read(&services.node.writer, SOURCE_STATES).await?.value;
+        for table in &tables {
+            state.tables.get(&table.name).map(|known| known.check_key(table)).transpose()?;
+        }
+        let database = Database::connect(source).await?;
+        database.publishing_sql(&database.tables(&tables).await?).await
+    };
+    match checked.await {
+        Err(SourceError::Table { place, problem }) => {
+            Err(DefinitionsError::Meaning { place, problem })
+        }
+        Err(error @ SourceError::MissingSql { .. }) => {
+            Err(DefinitionsError::Meaning { place: "tables".into(), problem: error.to_string() })
+        }
+        Err(error) => {
+            logging::warn!("the new tables are not checked: {error}");
+            Ok(())
+        }
+        Ok(_) => Ok(()),
+    }
+}
+
+/// Drops the slot and the publications, and calls `dropped` for each that there was. The call blocks.
+pub fn remove(source: &Source, mut dropped: impl FnMut(String)) -> Result<(), SourceError> {
+    block_on(async {
+        let database = Database::connect(source).await?;
+        if database.free_slot().await?.is_some() {
+            database.drop_slot().await?;
+            dropped(format!("the slot {}", database.slot_name()));
+        }
+        let mut names = Vec::new();
+        for name in database.publication_names() {
+            names.extend(database.publication(&name).await?.map(|_| name));
+        }
+        if names.is_empty() {
+            return Ok(());
+        }
+        let sql = format!("DROP PUBLICATION {};", names.join(", "));
+        match database.run(&sql).await {
+            Err(error) if error.is_denied() => Err(SourceError::MissingSql {
+                problem: "the publications belong to another role".into(),
+                sql,
+            }),
+            result => result.map(|()| dropped(format!("the publications {}", names.join(", ")))),
+        }
+    })
+}

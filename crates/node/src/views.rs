@@ -1,0 +1,372 @@
+//! The views of a node, on a thread of their own.
+//!
+//! Other threads send it commits and closures over one queue. A commit is queued before its
+//! requests are answered, so a client that was answered finds its events in the views.
+
+mod admission;
+mod archive;
+mod bounded_engine;
+mod budget;
+mod cache;
+mod dry_run;
+mod erasure;
+mod event_index;
+mod far_past;
+mod log_engine;
+pub(crate) mod notices;
+mod past;
+mod point_in_time;
+mod ranges;
+mod replay_engine;
+mod scans;
+pub(crate) mod slice_relations;
+mod snapshot;
+mod spill;
+mod streams;
+mod usage;
+mod views_thread;
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, mpsc};
+use std::thread;
+use std::time::Duration;
+
+use everview_cluster::History;
+use everview_core::{AtTime, Engine, Found, Position, Progress, ReadError};
+use everview_protocol::release::DryRun;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
+
+use crate::feed::Commit;
+use crate::log::LogError;
+use crate::slices::{ClosingCause, Slices};
+pub use admission::FullBudget;
+pub(crate) use admission::{AdmissionRequest, AdmissionTicket, LimitedWrite};
+pub(crate) use archive::Archive;
+use bounded_engine::MemoryPressure;
+pub(crate) use budget::{MemoryBudget, ReactionMemory, WORK_BYTES};
+use dry_run::DryRunRequest;
+pub(crate) use dry_run::{DryRunError, ReactionForecast};
+use erasure::ErasureStep;
+pub(crate) use erasure::effects::ErasureEffect;
+pub(crate) use erasure::{ErasurePlan, Objection, Preparation};
+use far_past::PastQuestion;
+pub(crate) use far_past::{PastEngine, PastError};
+pub use log_engine::LogEngine;
+pub(crate) use notices::notices;
+pub(crate) use past::Past;
+pub use point_in_time::{NotInLog, PointInTime};
+pub(crate) use ranges::RangeScans;
+use scans::LatestQuery;
+use slice_relations::Relations;
+use spill::Spilling;
+pub(crate) use streams::LogStreams;
+use views_thread::Folding;
+
+/// How long the start of a node waits for its views, so that the first requests find them.
+const START_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The most events that wait in memory for the views, and their most bytes.
+const MAX_WAITING_EVENTS: u64 = 20_000;
+const MAX_WAITING_BYTES: usize = 8 << 20;
+
+/// A closure to run on the engine.
+type Task = Box<dyn FnOnce(&mut Engine, &mut Archive) + Send>;
+
+/// A closure to run on an engine with all events.
+type WholeTask = Box<dyn FnOnce(Result<&mut Engine, PastError>) + Send>;
+
+enum Message {
+    Run(WholeTask),
+    RunAt(PastQuestion),
+    /// A task that needs only the latest rows.
+    RunOnLatest(Task),
+    Query(LatestQuery),
+    Ranges(ranges::RangeTask),
+    Admission(admission::AdmissionTask),
+    DryRun(DryRunRequest),
+    /// A task that moves the views among the events that the engine has, and wants those after a position.
+    RunInPast(Option<Position>, Box<dyn FnOnce(&mut Past<'_>) + Send>),
+    /// A commit with its share of [`MAX_WAITING_BYTES`].
+    Commit(Arc<Commit>, OwnedSemaphorePermit),
+    /// Commits that were not sent, because the views are far behind. The log has their events, up to
+    /// this position.
+    MoreInLog(Position),
+    /// Events of the past have changed, and the log has this history and this head now.
+    Rewritten {
+        history: History,
+        head: Position,
+        erased: BTreeSet<String>,
+    },
+    Erasure(Arc<ErasurePlan>, ErasureStep),
+    /// A term has begun, and the log has this history now.
+    Term(History),
+    /// The views may be others now, at the same position.
+    Defined,
+    ReactionMemory(ReactionMemory),
+}
+
+/// The progress of the views.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ViewsState {
+    /// The position of the latest rows.
+    pub(crate) position: Position,
+    /// False while the whole log is folded, as at a start.
+    pub(crate) is_current: bool,
+    /// The progress of new definitions. The old views answer until the new ones are complete.
+    pub(crate) building: Option<Progress>,
+    /// The number of events that views have refused.
+    pub(crate) quarantined: u64,
+    /// The number of views that have outgrown their budget.
+    pub(crate) failed: u64,
+    /// Only the beginning and the end of a garbage collection count as a change of the state.
+    pub(crate) pressure: MemoryPressure,
+    /// Why all slices are closed, if they are.
+    pub(crate) closing_cause: Option<ClosingCause>,
+    /// Why the views cannot go on, if so.
+    pub(crate) failure: Option<String>,
+}
+
+/// The node is stopping and runs no more tasks.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+#[error("the node is stopping")]
+pub(crate) struct Stopped;
+
+/// Sends commits and tasks to the thread of the views.
+#[derive(Debug, Clone)]
+pub(crate) struct Views {
+    messages: mpsc::Sender<Message>,
+    state: watch::Receiver<ViewsState>,
+    /// A permit for each byte that further commits may take in the queue.
+    queue_bytes: Arc<Semaphore>,
+    pub(crate) slices: Arc<Slices>,
+    /// The types from and to which each upcaster in Rust converts.
+    pub(crate) rust_upcasters: Arc<[(String, String)]>,
+}
+
+impl Views {
+    /// Starts the thread, which creates the engine and folds the log into it. The thread ends when
+    /// the last `Views` is dropped.
+    pub(crate) fn start<E: From<LogError> + Send + 'static>(
+        archive: Archive,
+        make: impl FnOnce() -> Result<Engine, E> + Send + 'static,
+    ) -> Result<(Self, thread::JoinHandle<()>), E> {
+        let (messages, received) = mpsc::channel();
+        let (sender, state) = watch::channel(ViewsState::default());
+        let (alive, begun) = mpsc::channel::<()>();
+        let (report, outcome) = mpsc::channel();
+        let slices = Arc::<Slices>::default();
+        let shared = Arc::clone(&slices);
+        let run = move || {
+            let engine = match make() {
+                Ok(engine) => engine,
+                Err(error) => {
+                    let _ = report.send(Err(error));
+                    return;
+                }
+            };
+            let _ = report.send(Ok(engine.rust_upcasters()));
+            let folding = Folding::start(engine, archive, (sender, Relations::new(shared)));
+            drop(alive);
+            folding.run(&received);
+        };
+        let thread = thread::Builder::new().name("views".into()).spawn(run);
+        let thread = thread.map_err(|error| LogError::Other(error.into()))?;
+        let rust_upcasters = outcome.recv().ok().transpose()?.unwrap_or_default().into();
+        // Nothing is sent here. The channel closes when the views are current.
+        let _ = begun.recv_timeout(START_TIMEOUT);
+        let queue_bytes = Arc::new(Semaphore::new(MAX_WAITING_BYTES));
+        Ok((Self { messages, state, queue_bytes, slices, rust_upcasters }, thread))
+    }
+
+    /// Runs a closure on an engine with all events, which must end with its playhead at the head.
+    /// In a long log, this waits until all of it is folded again.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T, PastError> {
+        self.ask(|answer| Message::Run(Box::new(|engine| drop(answer.send(engine.map(task))))))
+            .await?
+    }
+
+    /// Runs a closure that reads the rows at a position or a time. Its engine has the playhead there,
+    /// and may lack other events. For a time, the closure also gets what was found there.
+    pub(crate) async fn run_at<T: Send + 'static>(
+        &self,
+        point: PointInTime,
+        task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
+    ) -> Result<T, PastError> {
+        self.run_at_in(PastEngine::Shared, point, task).await
+    }
+
+    /// Does the same with a choice of the engine.
+    pub(crate) async fn run_at_in<T: Send + 'static>(
+        &self,
+        engine: PastEngine,
+        point: PointInTime,
+        task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
+    ) -> Result<T, PastError> {
+        let waiting = Arc::new(());
+        let asker = Arc::downgrade(&waiting);
+        let found = self.ask(|answer| {
+            let task: far_past::PastTask =
+                Box::new(|found| drop(answer.send(found.map(|(engine, at)| task(engine, at)))));
+            Message::RunAt(PastQuestion { point, engine, task, asker })
+        });
+        found.await?
+    }
+
+    /// Runs a closure that reads only the latest rows. This never waits for the log, so the engine
+    /// may lack earlier events. To read the past, use [`Views::run_at`], and to explain a row
+    /// [`Views::run`].
+    pub(crate) async fn run_on_latest<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        self.run_with_archive(|engine, _| task(engine)).await
+    }
+
+    /// Runs a closure that moves the views. Like [`Views::run_on_latest`], this never waits for the log.
+    /// It fails if the views cannot go on.
+    ///
+    /// The engine keeps the events after `cursor` for a while. If it has forgotten some, it gets them
+    /// back, and the state changes then.
+    pub(crate) async fn run_in_past<T: Send + 'static>(
+        &self,
+        cursor: Option<Position>,
+        task: impl FnOnce(&mut Past<'_>) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let (answer, answered) = oneshot::channel();
+        let task = Box::new(move |past: &mut Past<'_>| drop(answer.send(task(past))));
+        self.messages.send(Message::RunInPast(cursor, task)).map_err(|_| Stopped)?;
+        answered.await.map_err(|_| Stopped)
+    }
+
+    /// Finds some of the latest rows. A long query lets other work go on meanwhile. Returns none if
+    /// `select` does.
+    pub(crate) async fn find(
+        &self,
+        select: scans::Select,
+    ) -> Result<Option<Result<Found, ReadError>>, Stopped> {
+        self.ask(|answer| Message::Query(LatestQuery { select, answer })).await
+    }
+
+    /// Replays the log with a draft, while other work goes on. Dropping this future ends the dry run.
+    pub(crate) async fn dry_run(
+        &self,
+        text: String,
+        event: Option<u64>,
+        forecast: ReactionForecast,
+    ) -> Result<Result<DryRun, DryRunError>, Stopped> {
+        self.ask(|answer| Message::DryRun(DryRunRequest { text, event, forecast, answer })).await
+    }
+
+    /// Runs a closure like [`Views::run_on_latest`] that also asks about the forgotten events.
+    pub(crate) async fn run_with_archive<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine, &mut Archive) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let message = |answer: oneshot::Sender<T>| {
+            Message::RunOnLatest(Box::new(|engine, archive| {
+                drop(answer.send(task(engine, archive)));
+            }))
+        };
+        self.ask(message).await
+    }
+
+    /// Sends a message and waits for its answer. Sending that fails if the client has hung up.
+    async fn ask<T>(
+        &self,
+        message: impl FnOnce(oneshot::Sender<T>) -> Message,
+    ) -> Result<T, Stopped> {
+        let (answer, answered) = oneshot::channel();
+        self.messages.send(message(answer)).map_err(|_| Stopped)?;
+        answered.await.map_err(|_| Stopped)
+    }
+
+    /// Runs a closure like [`Views::run_on_latest`], without waiting for it.
+    pub(crate) fn run_detached_on_latest(&self, task: impl FnOnce(&mut Engine) + Send + 'static) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::RunOnLatest(Box::new(|engine, _| task(engine))));
+    }
+
+    /// Waits until the views have folded the commits so far, and any build has taken a step. Returns
+    /// false if they cannot go on.
+    pub(crate) async fn catch_up(&self) -> bool {
+        let mut states = self.states();
+        if states.borrow().building.is_some() && states.changed().await.is_err() {
+            return false;
+        }
+        self.run_on_latest(|_| ()).await.is_ok() && self.state.borrow().failure.is_none()
+    }
+
+    /// Waits until the views have folded the commits so far, and returns freed memory to the system.
+    pub(crate) async fn release_memory(&self) -> Result<(), Stopped> {
+        self.run_on_latest(|_| views_thread::give_back_memory()).await
+    }
+
+    /// Queues a commit to be folded.
+    pub(crate) fn fold(&self, commit: &Arc<Commit>) {
+        let waiting = commit.last().get().saturating_sub(self.state.borrow().position.get());
+        let bytes = u32::try_from(commit.bytes()).unwrap_or(u32::MAX);
+        let message = match Arc::clone(&self.queue_bytes).try_acquire_many_owned(bytes) {
+            Ok(permit) if waiting <= MAX_WAITING_EVENTS => {
+                Message::Commit(Arc::clone(commit), permit)
+            }
+            _ => Message::MoreInLog(commit.last()),
+        };
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(message);
+    }
+
+    /// Queues the events of the log up to a position. No task runs between them.
+    pub(crate) fn fold_log(&self, last: Position) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::MoreInLog(last));
+    }
+
+    /// Replaces all rows. Later tasks wait until the log is folded again, unless the only change is a
+    /// prepared erasure of the streams that have these names now.
+    pub(crate) fn rewrite(&self, history: History, head: Position, erased: BTreeSet<String>) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::Rewritten { history, head, erased });
+    }
+
+    /// Labels later snapshots with this history.
+    pub(crate) fn begin_term(&self, history: History) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::Term(history));
+    }
+
+    /// Wakes those who wait for a change of the state. New definitions that need no build make none.
+    pub(crate) fn note_definitions(&self) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::Defined);
+    }
+
+    /// Counts the open work of reactions against the budget of the views.
+    pub(crate) fn count_reactions(&self, memory: ReactionMemory) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::ReactionMemory(memory));
+    }
+
+    /// Returns true if the thread is gone.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.state.has_changed().is_err()
+    }
+
+    /// Returns the current progress.
+    pub(crate) fn state(&self) -> ViewsState {
+        self.state.borrow().clone()
+    }
+
+    /// Returns a receiver that changes with [`Views::state`].
+    pub(crate) fn states(&self) -> watch::Receiver<ViewsState> {
+        let mut states = self.state.clone();
+        // Otherwise the first wait for a change would end at once.
+        states.mark_unchanged();
+        states
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

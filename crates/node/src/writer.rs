@@ -1,0 +1,556 @@
+//! The thread that appends events to the log.
+//!
+//! It writes all requests that wait as one group, with one sync of the disk, and answers them when
+//! the group is on disk. While a group is written, the next one collects. A refused request does
+//! not affect the others, but a group that cannot be written is refused as a whole.
+
+mod admission;
+mod append;
+mod command;
+mod commit_batch;
+mod erasure;
+mod error;
+mod local_log;
+mod metadata;
+mod permissions;
+mod precondition;
+mod recent_commands;
+mod region_clock;
+mod rows;
+mod rules;
+mod shared_log;
+#[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "only that feature uses it"))]
+mod source;
+mod trial;
+mod upcasters;
+mod user;
+
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, OnceLock, mpsc};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use everview_core::command::{CommandBus, Envelope, Need, Outcome};
+use everview_core::json::Json;
+use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason, Timestamp};
+use everview_protocol::definitions::sources::{self, SourceTable};
+use everview_protocol::wire::EventStamp;
+use opentelemetry::Context;
+use prometheus_client::metrics::counter::Counter;
+use tokio::sync::{Semaphore, oneshot, watch};
+
+use crate::cluster::{Cluster, Replica};
+use crate::feed::{Hold, Publisher};
+use crate::log::metadata::module_of;
+use crate::log::{EventLog, LogError, LogReader, is_reserved};
+use crate::platform::metrics::{AnswerTimes, Metrics};
+use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn, development};
+use crate::slices::Slice;
+use crate::views::{AdmissionTicket, Views};
+use admission::LimitedAppend;
+use commit_batch::Group;
+use erasure::{Erase, Erased};
+pub use error::WriteError;
+use local_log::OwnLog;
+pub(crate) use precondition::{Precondition, Versions};
+pub(crate) use recent_commands::RecentCommands;
+use region_clock::RegionClock;
+pub(crate) use rows::NeededRow;
+use rows::WriterViews;
+pub(crate) use shared_log::ClusterJob;
+#[cfg(feature = "postgres")]
+pub(crate) use source::SourceEvent;
+pub use source::table_of;
+pub(crate) use source::{SourceBatch, SourceReceipt};
+pub use trial::BrokenView;
+use trial::CriticalViews;
+pub(crate) use user::with_user;
+
+/// The most events in a group, and their most bytes. Only a single request may have more.
+const MAX_GROUP_EVENTS: usize = 4_096;
+const MAX_GROUP_BYTES: usize = 8 << 20;
+
+/// How long a write is tried again while the views are late.
+const VIEWS_PATIENCE: Duration = Duration::from_secs(10);
+
+/// How long a command waits for the rules of a module, as while they fold a very long stream.
+const RULES_PATIENCE: Duration = Duration::from_mins(1);
+
+/// The most commands whose long ranges are scanned at a time, and the most scans for one command.
+/// Each scan takes memory, so further commands wait.
+const MAX_SCANNING_COMMANDS: usize = 4;
+const MAX_RANGE_SCANS: usize = 32;
+
+/// A request to append events, all of them or none.
+#[derive(Debug, Clone)]
+pub(crate) struct Append {
+    /// Each event with its JSON as one line.
+    pub(crate) events: Vec<(NewEvent, String)>,
+    /// A stream, and the numbers of events that it may have.
+    pub(crate) expected: Option<(String, Precondition)>,
+}
+
+impl Append {
+    fn check_unreserved(&self) -> Result<(), WriteError> {
+        for (event, json) in &self.events {
+            if EventStamp::of(json).is_some() {
+                return Err(WriteError::Reserved("everviewstamp".into()));
+            }
+            check_unreserved(&event.subject)?;
+            check_unreserved(&event.source)?;
+        }
+        Ok(())
+    }
+}
+
+/// A request to decide a command.
+#[derive(Debug)]
+pub(crate) struct Dispatch {
+    pub(crate) envelope: Envelope,
+    /// Checked if the command expects no single version itself.
+    pub(crate) precondition: Precondition,
+    /// The streams of a limited sender that is no end user. Its idempotency key counts only within
+    /// the stream, so that it cannot take the key from others.
+    pub(crate) patterns: Option<Vec<String>>,
+    /// The slice of an end user, whose rights change with the log.
+    pub(crate) slice: Option<Slice>,
+    /// Present if the sender is limited, so that its events need admission.
+    pub(crate) ticket: Option<Arc<AdmissionTicket>>,
+    /// A row without which the command is refused with [`WriteError::Precondition`].
+    pub(crate) row: Option<NeededRow>,
+    /// The time of the command, once it waits for a long range. The range may depend on that time.
+    pub(crate) time: OnceLock<Timestamp>,
+}
+
+impl Dispatch {
+    /// Creates a request without conditions, of a sender without limits.
+    pub(crate) fn new(envelope: Envelope) -> Self {
+        Self {
+            envelope,
+            precondition: Precondition::default(),
+            patterns: None,
+            slice: None,
+            ticket: None,
+            row: None,
+            time: OnceLock::new(),
+        }
+    }
+}
+
+/// The answer to an [`Append`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Appended {
+    /// The positions of the events, in the order of the request.
+    pub(crate) positions: Vec<Position>,
+    /// The number of events that the stream of the last event had after these. It is the same if
+    /// the request is repeated.
+    pub(crate) version: u64,
+    /// True if the log had all of the events before.
+    pub(crate) is_repeated: bool,
+}
+
+type Answer<T> = oneshot::Sender<Result<T, WriteError>>;
+
+/// A task that writes nothing, and so needs no group.
+type Aside = Box<dyn FnOnce(&mut CommandBus, &mut dyn EventLog) + Send>;
+
+/// An attempt to decide a command.
+struct CommandJob {
+    dispatch: Arc<Dispatch>,
+    /// Held until the writer is done with it, also if the client hangs up.
+    turn: Option<SlowTurn>,
+}
+
+enum Job {
+    Append(Append, Answer<Appended>),
+    LimitedAppend(LimitedAppend, Answer<Appended>),
+    Command(CommandJob, Answer<Outcome>),
+    Memos(Vec<(String, String)>, Answer<bool>),
+    Source(SourceBatch, Answer<SourceReceipt>),
+    Aside(Aside),
+    Erase(Erase, Answer<Erased>),
+    Cluster(ClusterJob, Answer<()>),
+}
+
+/// A job with its trace context and the time at which it was sent.
+type Request = (Context, Job, Instant);
+
+/// The data of a command, as its decider describes it.
+pub(crate) enum CommandShape {
+    Needs(Vec<Need>),
+    Schema(serde_json::Value),
+}
+
+impl CommandShape {
+    fn in_rust(bus: &CommandBus, command_type: &str) -> Self {
+        let schema = bus.schema(command_type).and_then(|json| json.parse().ok());
+        schema.map_or_else(|| Self::Needs(bus.needs(command_type)), Self::Schema)
+    }
+}
+
+/// Adds deciders to a bus, and writes their notices to the node's log.
+pub(crate) fn add_deciders<T>(bus: &mut CommandBus, add: impl FnOnce(&mut CommandBus) -> T) -> T {
+    let known = bus.notices();
+    let added = add(bus);
+    for notice in bus.notices().iter().filter(|notice| !known.contains(notice)) {
+        crate::platform::logging::unpaced!(WARN, "{notice}");
+    }
+    added
+}
+
+/// Returns an event as it will be read back, and its line of JSON.
+pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
+    // Outside of strings, JSON may have a space for a line end.
+    let json = event.to_json().replace(['\n', '\r'], " ");
+    // Followers of earlier releases count the event itself as a level of nesting.
+    Json::parse(&json)?;
+    with_event(json, &mut EventParser::default())
+}
+
+/// Returns a line of JSON with its event. An event that engines refuse would stop all views.
+pub fn with_event(
+    json: String,
+    parser: &mut EventParser,
+) -> Result<(NewEvent, String), RefuseReason> {
+    check_length(&json)?;
+    Ok((parser.parse(&json)?, json))
+}
+
+fn check_length(json: &str) -> Result<(), RefuseReason> {
+    // Engines read it with a line end, and maybe a stamp and its id and time written out.
+    let limit = Limits::default().record_bytes - 1 - EventStamp::BYTES - 32;
+    if limit < json.len() { Err(RefuseReason::TooLong { limit }) } else { Ok(()) }
+}
+
+/// Returns an error for the streams and the source that only a node itself writes.
+pub fn check_unreserved(name: &str) -> Result<(), WriteError> {
+    if is_reserved(name) { Err(WriteError::Reserved(name.into())) } else { Ok(()) }
+}
+
+/// The log that a node writes to.
+pub(crate) enum NodeLog {
+    Own(Box<dyn EventLog>),
+    Shared(Box<Replica>),
+}
+
+impl NodeLog {
+    pub(crate) fn cluster(&self) -> Option<Arc<Cluster>> {
+        match self {
+            Self::Own(_) => None,
+            Self::Shared(replica) => Some(Arc::clone(&replica.cluster)),
+        }
+    }
+}
+
+/// The state of the thread.
+struct WriterThread<L> {
+    log: L,
+    reader: Box<dyn LogReader>,
+    bus: CommandBus,
+    views: WriterViews,
+    critical: CriticalViews,
+    rules: Rules,
+    /// None unless there are regions.
+    clock: Option<RegionClock>,
+    metrics: Metrics,
+    trouble: watch::Sender<Option<String>>,
+    hold: watch::Receiver<Hold>,
+    /// The tables of the source, if it guards them.
+    tables: Option<Vec<SourceTable>>,
+}
+
+impl<L: AsMut<dyn EventLog>> WriterThread<L> {
+    /// Decides the following commands with the definitions of this text.
+    fn define(&mut self, text: &str) {
+        if self.views.define(text) {
+            self.rules.forget(&self.bus);
+        }
+        self.critical.define(text);
+        if let Some(tables) = &mut self.tables {
+            // The node has refused a text that cannot be read.
+            *tables = sources::parse(text).unwrap_or_default();
+        }
+        self.rules.switch(module_of(text), &mut self.bus);
+        self.advance_rules();
+    }
+
+    fn run_aside(&mut self, task: Aside) {
+        self.advance_rules();
+        task(&mut self.bus, self.log.as_mut());
+    }
+}
+
+/// The parts of a node that its writer works with.
+pub(crate) struct WriterSetup {
+    pub(crate) metrics: Metrics,
+    pub(crate) region: Option<u8>,
+    pub(crate) views: Views,
+    /// The text of the definitions that the node starts with.
+    pub(crate) definitions: String,
+    /// The module that they come from, if they come from its file.
+    pub(crate) module: Option<Arc<AppModule>>,
+    /// True if only the source writes the events of tables.
+    pub(crate) guards_tables: bool,
+    pub(crate) hold: watch::Receiver<Hold>,
+    pub(crate) recent: Arc<RecentCommands>,
+}
+
+/// Sends requests to the thread that writes.
+#[derive(Debug, Clone)]
+pub(crate) struct Writer {
+    jobs: mpsc::Sender<Request>,
+    trouble: watch::Receiver<Option<String>>,
+    cluster: Option<Arc<Cluster>>,
+    views: Views,
+    answers: Arc<AnswerTimes>,
+    unadmitted: Counter,
+    scan_permits: Arc<Semaphore>,
+    pub(crate) recent: Arc<RecentCommands>,
+    pub(crate) rules: watch::Receiver<RulesStatus>,
+    pub(crate) hold: watch::Receiver<Hold>,
+}
+
+impl Writer {
+    /// Starts the thread. It ends when the last `Writer` is dropped.
+    pub(crate) fn start(
+        log: NodeLog,
+        setup: WriterSetup,
+        register: impl FnOnce(&mut CommandBus) + Send + 'static,
+        publisher: Publisher,
+    ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
+        let cluster = log.cluster();
+        match log {
+            NodeLog::Own(log) => {
+                let run = WriterThread::<OwnLog>::run;
+                Self::spawn(OwnLog { log, publisher }, setup, cluster, register, run)
+            }
+            NodeLog::Shared(mut replica) => {
+                replica.publisher = publisher;
+                Self::spawn(*replica, setup, cluster, register, WriterThread::<Replica>::run)
+            }
+        }
+    }
+
+    fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
+        mut log: L,
+        setup: WriterSetup,
+        cluster: Option<Arc<Cluster>>,
+        register: impl FnOnce(&mut CommandBus) + Send + 'static,
+        run: fn(WriterThread<L>, &Receiver<Request>),
+    ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
+        let WriterSetup { metrics, region, views, definitions, module, hold, recent, .. } = setup;
+        let (jobs, received) = channel();
+        let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
+        let (trouble_sender, trouble) = watch::channel(is_damaged);
+        let reader = log.as_mut().reader()?;
+        let ((status, rules), is_shared) =
+            (watch::channel(RulesStatus::default()), cluster.is_some());
+        let answers = Arc::clone(&metrics.answers);
+        let writer = Self {
+            jobs,
+            trouble,
+            cluster,
+            views: views.clone(),
+            answers,
+            unadmitted: metrics.unadmitted.clone(),
+            scan_permits: Semaphore::new(MAX_SCANNING_COMMANDS).into(),
+            recent,
+            rules,
+            hold: hold.clone(),
+        };
+        let run = move || {
+            let mut bus = CommandBus::new();
+            add_deciders(&mut bus, register);
+            let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
+            let rules = Rules::new(status, module, is_shared, clock.is_some());
+            let trouble = trouble_sender;
+            let critical = CriticalViews::default();
+            let mut thread = WriterThread {
+                log,
+                reader,
+                bus,
+                views,
+                critical,
+                rules,
+                clock,
+                metrics,
+                trouble,
+                hold,
+                tables: setup.guards_tables.then(Vec::new),
+            };
+            thread.define(&definitions);
+            run(thread, &received);
+        };
+        let thread = thread::Builder::new().name("writer".into()).spawn(run);
+        let thread = thread.map_err(|error| LogError::Other(error.into()))?;
+        Ok((writer, thread))
+    }
+
+    /// Appends events, and returns when they are on disk.
+    pub(crate) async fn append(&self, append: Append) -> Result<Appended, WriteError> {
+        append.check_unreserved()?;
+        self.wait_for_release().await?;
+        self.timed(self.append_own(append)).await
+    }
+
+    /// Counts the time of a client's write, unless another node has to take it.
+    async fn timed<T>(
+        &self,
+        write: impl Future<Output = Result<T, WriteError>>,
+    ) -> Result<T, WriteError> {
+        let waiting = self.answers.begin();
+        let result = write.await;
+        if !matches!(result, Err(WriteError::Elsewhere(_))) {
+            waiting.end();
+        }
+        result
+    }
+
+    /// Appends events that the node made itself, or fetched from another region.
+    pub(crate) async fn append_own(&self, append: Append) -> Result<Appended, WriteError> {
+        self.send(|answer| Job::Append(append, answer)).await
+    }
+
+    /// Decides a command, and returns when its events and its receipt are on disk.
+    pub(crate) async fn dispatch(
+        &self,
+        command: impl Into<Envelope>,
+    ) -> Result<Outcome, WriteError> {
+        self.decide(Dispatch::new(command.into())).await
+    }
+
+    /// Decides the command of a client like [`Writer::dispatch`].
+    pub(crate) async fn decide(&self, mut dispatch: Dispatch) -> Result<Outcome, WriteError> {
+        if dispatch.patterns.is_some() || dispatch.slice.is_some() {
+            dispatch.ticket = Some(AdmissionTicket::new(dispatch.envelope.identity()));
+        }
+        let dispatch = Arc::new(dispatch);
+        let erasures = self.recent.erasures();
+        let decided = self
+            .with_admission(dispatch.ticket.as_deref(), || self.decide_with_scans(&dispatch))
+            .await;
+        if let Some(entry) = recent_commands::entry(&dispatch.envelope, &decided) {
+            self.recent.add(entry, erasures);
+        }
+        if development::is_on() {
+            rules::log_outcome(&dispatch.envelope, &decided, &self.rules.borrow());
+        }
+        decided
+    }
+
+    /// Decides a command, and in between has the long ranges scanned that it reads.
+    async fn decide_with_scans(&self, dispatch: &Arc<Dispatch>) -> Result<Outcome, WriteError> {
+        let mut permit = None;
+        let mut scans = Vec::new();
+        loop {
+            match self.decide_when_ready(dispatch).await {
+                Err(WriteError::LongRange(range)) if scans.len() < MAX_RANGE_SCANS => {
+                    if permit.is_none() {
+                        permit = self.scan_permits.acquire().await.ok();
+                    }
+                    let scan = self.views.scan_range(*range).await;
+                    scans.push(scan.map_err(|_| WriteError::Stopped)?);
+                }
+                decided => return decided,
+            }
+        }
+    }
+
+    async fn decide_when_ready(&self, dispatch: &Arc<Dispatch>) -> Result<Outcome, WriteError> {
+        let start = Instant::now();
+        let mut turn = None;
+        loop {
+            self.wait_for_release().await?;
+            let job = CommandJob { dispatch: Arc::clone(dispatch), turn: turn.take() };
+            let decided = self.timed(self.send(|answer| Job::Command(job, answer))).await;
+            if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_PATIENCE {
+                turn =
+                    RulesStatus::wait(&self.rules, &dispatch.envelope.command.command_type).await;
+                continue;
+            }
+            if !matches!(decided, Err(WriteError::ViewsLate)) || VIEWS_PATIENCE < start.elapsed() {
+                return decided;
+            }
+            // The waiting is done here, so that other writes go on.
+            if !self.views.catch_up().await {
+                return decided;
+            }
+        }
+    }
+
+    /// Runs a job for the cluster, if there is one.
+    pub(crate) async fn in_cluster(&self, job: ClusterJob) -> Result<(), WriteError> {
+        self.send(|answer| Job::Cluster(job, answer)).await
+    }
+
+    /// Returns the commands that the node decides.
+    pub(crate) async fn commands(&self) -> Result<Vec<(String, CommandShape)>, WriteError> {
+        loop {
+            let status = self.rules.clone();
+            let commands = self.with_bus(move |bus| {
+                let status = status.borrow();
+                let shape = |name: &str| match status.schemas.get(name) {
+                    Some(schema) => CommandShape::Schema(schema.clone()),
+                    None => CommandShape::in_rust(bus, name),
+                };
+                let commands = bus.command_types().map(|name| (name.into(), shape(name)));
+                (!status.is_awaited).then(|| commands.collect())
+            });
+            match commands.await? {
+                Some(commands) => return Ok(commands),
+                None => RulesStatus::loaded(&self.rules).await,
+            }
+        }
+    }
+
+    /// Returns the types of the commands that the node decides, or none while it loads its rules.
+    pub(crate) async fn command_types(&self) -> Result<Option<Vec<String>>, WriteError> {
+        let status = self.rules.clone();
+        self.with_bus(move |bus| {
+            (!status.borrow().is_awaited).then(|| bus.command_types().map(Into::into).collect())
+        })
+        .await
+    }
+
+    /// Runs a closure on the command bus.
+    pub(crate) async fn with_bus<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut CommandBus) -> T + Send + 'static,
+    ) -> Result<T, WriteError> {
+        self.aside(|bus, _| task(bus)).await
+    }
+
+    async fn aside<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut CommandBus, &mut dyn EventLog) -> T + Send + 'static,
+    ) -> Result<T, WriteError> {
+        // The client may have hung up.
+        let job = |answer: Answer<T>| {
+            Job::Aside(Box::new(|bus, log| drop(answer.send(Ok(task(bus, log))))))
+        };
+        self.send(job).await
+    }
+
+    async fn send<T>(&self, job: impl FnOnce(Answer<T>) -> Job) -> Result<T, WriteError> {
+        let (answer, answered) = oneshot::channel();
+        let request = (Context::current(), job(answer), Instant::now());
+        self.jobs.send(request).map_err(|_| WriteError::Stopped)?;
+        if let Some(cluster) = &self.cluster {
+            cluster.wake();
+        }
+        answered.await.unwrap_or(Err(WriteError::Stopped))
+    }
+
+    /// Returns true if the thread is gone.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.trouble.has_changed().is_err()
+    }
+
+    /// Returns why the log accepts no events, or None if it does.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        self.trouble.borrow().clone()
+    }
+}
+
+#[cfg(test)]
+mod tests;

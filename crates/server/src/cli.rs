@@ -1,0 +1,135 @@
+//! The subcommands of `everview` and their exit codes.
+
+mod backup;
+mod budget;
+mod capsule;
+mod certificate;
+mod drop_source;
+mod erase;
+mod import;
+mod input;
+mod mapping;
+mod output;
+mod progress;
+mod replay;
+mod report;
+mod selection;
+mod serve;
+mod settings;
+mod source;
+mod store;
+mod study;
+mod verify;
+
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand};
+use everview_node::auth;
+use everview_node::platform::logging::eprint_line;
+use everview_node::server::Server;
+/// The allocator of the command. That of glibc took a fifth of a request's time.
+pub use mimalloc::MiMalloc as Allocator;
+
+/// Read models that stay up.
+#[derive(Debug, Parser)]
+#[command(name = "everview", version)]
+struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Run a node: store events in a log, decide commands, and serve live views
+    Serve(Box<serve::ServeOptions>),
+    Key(auth::NewKey),
+    Certificate(certificate::NewCertificate),
+    LogKey(backup::NewLogKey),
+    Erase(erase::EraseOptions),
+    /// Copy the log of a node and its definitions to one file, also while the node runs
+    Backup(backup::Backup),
+    /// Create a log from a backup
+    Restore(backup::Restore),
+    /// Add event files, a backup or the log of a node to a node or a store
+    Import(Box<import::ImportOptions>),
+    /// Check a log or a backup to its end
+    Verify(Box<verify::VerifyOptions>),
+    /// Remove what nodes have made in the database of --source
+    Source(drop_source::SourceOptions),
+    /// Replay event files into views and write the views to standard output
+    Replay(replay::ReplayOptions),
+    /// Replay a capsule and check that its views are the same, or make one
+    Capsule(capsule::CapsuleOptions),
+    /// Compare cluster designs over many simulated years of failures
+    Study(study::StudyOptions),
+}
+
+/// Runs the command that the process was started with, and returns its exit code.
+pub fn main() -> ExitCode {
+    main_with(|server| server)
+}
+
+/// Does the same, and lets `extend` add Rust code to the node of `serve`.
+pub fn main_with(extend: fn(Server) -> Server) -> ExitCode {
+    let (Arguments { command }, settings) = match settings::read() {
+        Ok(read) => read,
+        Err(problem) => {
+            eprint_line(&problem);
+            return ExitCode::from(2);
+        }
+    };
+    // Huge pages make a large replay quicker. But a small one would take 13 MB more, and a follower 24 KB
+    // instead of 15.
+    #[cfg(target_os = "linux")]
+    if !matches!(&command, Command::Replay(options) if options.is_large()) {
+        let _ = rustix::thread::disable_transparent_huge_pages(true);
+    }
+    let result = match command {
+        Command::Serve(options) => return serve::run(*options, &settings, extend),
+        Command::Key(options) => match options.run() {
+            Ok(key) => {
+                println!("{key}");
+                Ok(())
+            }
+            Err(error) => Err((format!("{}: {error}", options.access.display()), 1)),
+        },
+        Command::Certificate(options) => match options.run() {
+            Ok(file) => {
+                eprint_line(&format!("everview: the private key is in {}", file.display()));
+                Ok(())
+            }
+            Err(error) => Err((error.to_string(), 1)),
+        },
+        Command::LogKey(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Erase(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Backup(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Restore(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Import(options) => match options.run() {
+            Ok(replay::ReplayOutcome::Clean) => Ok(()),
+            Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
+            Err(error) => Err((error.to_string(), error.exit_code())),
+        },
+        Command::Source(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Verify(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Replay(options) => match replay::run(&options) {
+            Ok(replay::ReplayOutcome::Clean) => Ok(()),
+            Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
+            Err(error) => Err((error.to_string(), error.exit_code())),
+        },
+        Command::Capsule(options) => match capsule::run(options) {
+            Ok(replay::ReplayOutcome::Clean) => Ok(()),
+            Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
+            Err(error) => Err((error.to_string(), error.exit_code())),
+        },
+        Command::Study(options) => {
+            study::run(&options).map_err(|error| (error.to_string(), error.exit_code()))
+        }
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err((error, code)) => {
+            eprint_line(&format!("everview: {error}"));
+            ExitCode::from(code)
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! `everview erase`: asks a running node to destroy the keys of subjects.
+
+use std::path::PathBuf;
+
+use everview_node::platform::http_client::{self, Route};
+use everview_node::platform::logging::{eprint_line, printable};
+use everview_node::platform::tls::CertificateError;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::{Value, json};
+
+/// Destroy the keys of subjects, so that nobody can read their events again. This cannot be undone
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "A node with --access needs the key of an admin in the variable EVERVIEW_KEY."
+)]
+pub(crate) struct EraseOptions {
+    /// The subjects, which are the names of their streams. All are erased, or none
+    #[arg(required = true)]
+    subject: Vec<String>,
+
+    /// Erase nothing, and show in which views rows would appear or rows of other streams would change
+    #[arg(long)]
+    dry_run: bool,
+
+    /// The address of the running node
+    #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4300")]
+    node: String,
+
+    /// Trust the certificates in this PEM file instead of the system's and the public ones
+    #[arg(long, value_name = "FILE")]
+    trust: Option<PathBuf>,
+
+    /// A certificate and its private key, for a node with --tls-clients
+    #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"])]
+    tls: Option<Vec<PathBuf>>,
+}
+
+/// Why a subject may not be erased.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum EraseError {
+    #[error(transparent)]
+    Certificate(#[from] CertificateError),
+    #[error(
+        "{node} did not answer: {error}. Name the running node with --node, and its certificate with --trust"
+    )]
+    Unreachable { node: String, error: String },
+    #[error(
+        "nothing was erased: the variable EVERVIEW_KEY has no key that the node accepts. Put an admin's there"
+    )]
+    Unknown,
+    #[error("nothing was erased, the answer is {status}: {detail}")]
+    Refused { status: u16, detail: String },
+    #[error("the erasure may be unfinished, so run this again. The answer is {status}: {detail}")]
+    Unfinished { status: u16, detail: String },
+}
+
+impl EraseOptions {
+    /// Runs `everview erase`.
+    pub(crate) fn run(&self) -> Result<(), EraseError> {
+        let node = self.node.trim_end_matches('/');
+        let unreachable = |error: reqwest::Error| EraseError::Unreachable {
+            node: self.node.clone(),
+            error: http_client::reason(&error),
+        };
+        let tls = http_client::tls(self.trust.as_deref(), self.tls.as_deref())?;
+        let builder = http_client::builder(tls, Route::to(node));
+        let client = http_client::blocking(builder, None).map_err(unreachable)?;
+        let request = match &self.subject[..] {
+            // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.
+            [subject] if !self.dry_run && !matches!(&**subject, "" | "." | "..") => {
+                let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
+                client.delete(format!("{node}/streams/{subject}"))
+            }
+            subjects => client
+                .post(format!("{node}/erasures{}", if self.dry_run { "/dry-run" } else { "" }))
+                .header("content-type", "application/json")
+                .body(json!({ "streams": subjects }).to_string()),
+        };
+        let response = request.headers(http_client::key()).send().map_err(unreachable)?;
+        let status = response.status().as_u16();
+        let body = response.bytes().map_err(unreachable)?;
+        let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let done = match (status, answer["events"].as_u64()) {
+            (200, _) if self.dry_run && answer["views"].is_array() => {
+                "this was a dry run, and nothing was erased".to_owned()
+            }
+            (200, Some(0)) => "the subjects are erased already".to_owned(),
+            (200, Some(1)) => "erased 1 event".to_owned(),
+            (200, Some(events)) => format!("erased {events} events"),
+            _ if answer["code"] == "stream-erased" => {
+                format!("the subject `{}` is erased already", printable(&self.subject[0]))
+            }
+            (401, _) => return Err(EraseError::Unknown),
+            (status, _) => {
+                let detail = answer["detail"].as_str().unwrap_or("this is no Everview node");
+                let detail = printable(detail);
+                let is_refused =
+                    self.dry_run || status < 500 || answer["code"] == "erasure-unchecked";
+                return Err(if is_refused {
+                    EraseError::Refused { status, detail }
+                } else {
+                    EraseError::Unfinished { status, detail }
+                });
+            }
+        };
+        eprint_line(&format!("everview: {done}"));
+        for line in self.effects(&answer["views"]) {
+            eprint_line(&format!("everview: {line}"));
+        }
+        for node in answer["unreached"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+            eprint_line(&format!(
+                "everview: the node {} could not be reached, and has the data until it reaches the shared log",
+                printable(node)
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns a line for each view that the node names.
+    fn effects(&self, views: &Value) -> Vec<String> {
+        let Some(views) = views.as_array() else { return Vec::new() };
+        if self.dry_run && views.is_empty() {
+            return vec!["no row would appear, and no row of another stream would change".into()];
+        }
+        let kinds =
+            [("appeared", "would appear"), ("changed", "would change"), ("removed", "would go")];
+        let line = |view: &Value| {
+            let parts = kinds.iter().filter_map(|(done, planned)| {
+                let count = view[done].as_u64().filter(|count| 0 < *count)?;
+                let rows = if count == 1 { "row" } else { "rows" };
+                Some(format!("{count} {rows} {}", if self.dry_run { planned } else { done }))
+            });
+            let name = printable(view["view"].as_str().unwrap_or_default());
+            format!("in the view `{name}`, {}", parts.collect::<Vec<_>>().join(", "))
+        };
+        views.iter().map(line).collect()
+    }
+}

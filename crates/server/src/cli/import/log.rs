@@ -1,0 +1,286 @@
+//! Imports a log: a backup, that of a node, or its copy.
+//!
+//! If the target is a beginning of it, it moves whole. Otherwise the two have parted, and the events
+//! that the target lacks get new positions.
+
+use std::collections::HashMap;
+
+use everview_core::Position;
+use everview_node::log::metadata::SEED;
+use everview_node::log::transaction::MAX_BATCH_BYTES;
+use everview_node::log::{
+    Arrival, EventLog as _, LogError, MovedAnswer, MovedEvent, Salvage, SourceLog, Tombstones,
+    epoch_of_clock,
+};
+use everview_protocol::wire::transaction::is_end;
+use serde_json::{Value, json};
+
+use super::files::EventBatch;
+use super::tally::ImportTally;
+use super::target::LogTarget;
+use super::{BATCH_BYTES, EventTarget, ImportError, batches};
+use crate::cli::progress::counted;
+
+/// The new position and version of each event that has left its own position.
+type NewPlaces = HashMap<u64, (Position, u64)>;
+
+/// Imports events, answers, memos, erasures and definitions. Unless it `may_append`, a target with
+/// the events of another log is refused.
+pub(super) fn import(
+    source: &SourceLog,
+    (target, may_append): (&mut LogTarget, bool),
+    tally: &mut ImportTally,
+) -> Result<(), ImportError> {
+    tally.bar.begin("events", Some(source.head.get()));
+    let (shared, head) = (compare(source, target, tally)?, target.log().head());
+    if shared == head {
+        return move_whole(source, target, tally);
+    }
+    if shared == Position::START && shared < source.head && !may_append {
+        return Err(ImportError::Arguments(format!(
+            "expected an empty log or a beginning of this one, found {} of another: import before \
+             a node writes there. With --append, the events follow these at new positions",
+            counted(head.get(), "event", "events")
+        )));
+    }
+    let mut places = NewPlaces::new();
+    for_each_page(source, shared, tally, |page, tally| {
+        for events in batches(page, |moved| &moved.json) {
+            tally.announce(target, events)?;
+            let arrivals = target.append(events)?;
+            tally.count(events, &arrivals);
+            for (moved, arrival) in events.iter().zip(arrivals) {
+                if let (Some(from), Arrival::Stored { position, version, .. }) =
+                    (moved.from, arrival)
+                {
+                    places.insert(from.position.get(), (position, version));
+                }
+            }
+        }
+        Ok(())
+    })?;
+    if shared < source.head {
+        tally.say(&format!(
+            "the target has other events from position {} on, so the later ones have new positions",
+            shared.get() + 1
+        ));
+    }
+    let left_out = move_answers(source, target, Some((shared, &places)), tally)?;
+    if 0 < left_out {
+        let left_out = counted(left_out, "answer or memo is", "answers and memos are");
+        tally.say(&format!("{left_out} left out, since the target's positions are others"));
+    }
+    // They may name a module, whose memos are left out.
+    let own = target.definitions()?;
+    if definitions(source)?.is_some_and(|(text, are_chosen)| are_chosen && Some(text) != own) {
+        tally.say("the target keeps its own definitions");
+    }
+    Ok(())
+}
+
+/// Appends only the events of a log, as if they were those of a file.
+pub(super) fn append_events(
+    source: &SourceLog,
+    target: &mut dyn EventTarget,
+    tally: &mut ImportTally,
+) -> Result<(), ImportError> {
+    let mut batch = EventBatch::new(target);
+    tally.bar.begin("events", Some(source.head.get()));
+    for_each_page(source, Position::START, tally, |page, tally| {
+        page.iter().try_for_each(|moved| batch.add(&moved.event, &moved.json, tally))
+    })?;
+    batch.flush(tally)
+}
+
+fn for_each_page(
+    source: &SourceLog,
+    mut after: Position,
+    tally: &mut ImportTally,
+    mut take: impl FnMut(&[MovedEvent], &mut ImportTally) -> Result<(), ImportError>,
+) -> Result<(), ImportError> {
+    let mut page = Vec::new();
+    while after < source.head {
+        // The events before a damaged one are still imported.
+        let read =
+            source.events(after).or_else(|error| take(&page, tally).and(Err(error.into())))?;
+        after = Position::new(after.get() + read.len() as u64);
+        page.extend(read);
+        let bytes: usize = page.iter().map(|moved| moved.json.len()).sum();
+        // The beginning of a transaction waits for the next page.
+        let count = match page.iter().rposition(|moved| is_end(&moved.json)) {
+            Some(last) if after < source.head => last + 1,
+            None if after < source.head && bytes < MAX_BATCH_BYTES => 0,
+            _ => page.len(),
+        };
+        let rest = page.split_off(count);
+        take(&std::mem::replace(&mut page, rest), tally)?;
+        tally.bar.show(after.get());
+    }
+    Ok(())
+}
+
+/// Returns the position up to which both logs have the same events. Streams among them that are
+/// erased in the source are erased in the target. The source may be damaged there.
+fn compare(
+    source: &SourceLog,
+    target: &mut LogTarget,
+    tally: &mut ImportTally,
+) -> Result<Position, ImportError> {
+    let mut shared = Position::START;
+    let mut tombstones = Tombstones::default();
+    let mut skipped = 0;
+    while shared < source.head.min(target.log().head()) {
+        let page = match source.events(shared) {
+            Ok(page) => page,
+            Err(error) => {
+                shared = shared.next();
+                tombstones.extend(source.skip(shared, target.log())?.ok_or(error)?);
+                skipped += 1;
+                continue;
+            }
+        };
+        let (count, erased) = target.log().compare(&page)?;
+        tombstones.extend(erased);
+        shared = Position::new(shared.get() + count as u64);
+        tally.bar.show(shared.get());
+        if count < page.len() {
+            break;
+        }
+    }
+    tally.known += shared.get();
+    if 0 < skipped {
+        let skipped = counted(skipped, "event", "events");
+        tally.say(&format!("skipped {skipped} that the source has damaged, and the target whole"));
+    }
+    let erased = target.erase(&tombstones)?;
+    if 0 < erased {
+        tally.say(&format!("erased {}, as in the source", counted(erased, "stream", "streams")));
+    }
+    Ok(shared)
+}
+
+/// Appends the rest of a log to a target that is a beginning of it.
+fn move_whole(
+    source: &SourceLog,
+    target: &mut LogTarget,
+    tally: &mut ImportTally,
+) -> Result<(), ImportError> {
+    let (after, is_alone) = (target.log().head(), target.prepare_for(source)?);
+    // A damaged text must stop the import before its events have moved.
+    let (definitions, mut current) = (definitions(source)?, None);
+    // Otherwise the journal of the source comes along, and tells which rows have had their work.
+    let has_own_reactions = match target.memo(SEED)? {
+        Some(own) => source.memo(SEED).is_ok_and(|seed| seed != Some(own)),
+        None => false,
+    };
+    let term_of = |moved: &MovedEvent| {
+        let terms = source.history.terms();
+        let begun =
+            terms.partition_point(|term| Some(term.first) <= moved.from.map(|it| it.position));
+        terms[..begun].last().copied()
+    };
+    for_each_page(source, after, tally, |page, tally| {
+        for events in page.chunk_by(|one, other| term_of(one) == term_of(other)) {
+            let term = term_of(&events[0]);
+            if let Some(term) =
+                term.filter(|term| is_alone && current.replace(*term) != Some(*term))
+            {
+                target.follow_term(term)?;
+            }
+            for events in batches(events, |moved| &moved.json) {
+                if has_own_reactions {
+                    tally.announce(target, events)?;
+                }
+                tally.count(events, &target.write(events, true)?);
+            }
+        }
+        Ok(())
+    })?;
+    let others = move_answers(source, target, None, tally)?;
+    if 0 < others {
+        let others = counted(others, "answer or memo", "answers and memos");
+        tally.say(&format!("the target keeps {others} of its own under the same names"));
+    }
+    let is_changed = after == Position::START || 0 < tally.new + tally.answers;
+    match (definitions, target.definitions()?) {
+        (Some((text, _)), Some(own)) if text == own => {}
+        (Some((text, are_chosen)), own) if own.is_none() || are_chosen && is_changed => {
+            target.define(&text, are_chosen)?;
+            if own.is_some() {
+                tally.say("the definitions of the target are replaced");
+            }
+        }
+        (Some(_), _) => tally.say("the target keeps its own definitions"),
+        (None, None) => tally.say("the source has no definitions: start a node with --views"),
+        (None, Some(_)) => {}
+    }
+    // Later events must not pass for those of the source, and its clients follow only a higher epoch.
+    if 0 < tally.new || target.log().history().epoch() <= source.history.epoch() {
+        target.begin_after(epoch_of_clock().max(source.history.epoch()))?;
+    }
+    Ok(())
+}
+
+/// Returns the text of the definitions of a log, and true if somebody has chosen them.
+fn definitions(source: &SourceLog) -> Result<Option<(String, bool)>, LogError> {
+    let Some(stored) = source.definitions()? else { return Ok(None) };
+    Ok(Some((stored.text(source.keys.as_ref())?, stored.are_chosen)))
+}
+
+/// Writes the answers and memos that the target lacks, and returns the number of those that it does
+/// not get. If the logs have `parted` at a position, only the answers to commands move.
+fn move_answers(
+    source: &SourceLog,
+    target: &mut LogTarget,
+    parted: Option<(Position, &NewPlaces)>,
+    tally: &mut ImportTally,
+) -> Result<u64, LogError> {
+    tally.bar.begin("answers and memos", source.answer_count().ok());
+    let (mut batch, mut bytes, mut seen, mut left_out) = (Vec::new(), 0, 0, 0);
+    let mut flush = |batch: Vec<MovedAnswer>| {
+        seen += batch.len() as u64;
+        let (mut lacking, others) = target.log().lacking(batch)?;
+        let count = lacking.len();
+        if let Some((shared, places)) = parted {
+            lacking.retain_mut(|answer| renumber(answer, shared, places).is_some());
+        }
+        left_out += if parted.is_some() { (count - lacking.len()) as u64 } else { others };
+        target.write_answers(&lacking)?;
+        tally.answers += lacking.len() as u64;
+        tally.bar.show(seen);
+        Ok::<_, LogError>(())
+    };
+    let Salvage { damaged, has_gaps } = source.answers(|answer| {
+        bytes += answer.text.len() + 64;
+        batch.push(answer);
+        if BATCH_BYTES < bytes {
+            bytes = 0;
+            flush(std::mem::take(&mut batch))?;
+        }
+        Ok(())
+    })?;
+    flush(batch)?;
+    tally.lacks_answers = has_gaps || !target.log().lacking(damaged)?.0.is_empty();
+    Ok(left_out)
+}
+
+/// Gives the answer to a command the new positions of its events. Returns none for a memo, which may
+/// name positions in a form of its own, and if one of the events was not imported.
+fn renumber(answer: &mut MovedAnswer, shared: Position, places: &NewPlaces) -> Option<()> {
+    let mut receipt: Value = serde_json::from_str(&answer.text).ok()?;
+    receipt.get("command")?.as_u64()?;
+    receipt.get("accepted").or(receipt.get("rejected"))?;
+    if let Some(accepted) = receipt.get_mut("accepted") {
+        let (mut positions, mut version): (Vec<u64>, u64) =
+            serde_json::from_value(accepted.take()).ok()?;
+        for position in positions.iter_mut().filter(|position| shared.get() < **position) {
+            let place = places.get(position)?;
+            (*position, version) = (place.0.get(), place.1);
+        }
+        *accepted = json!([positions, version]);
+    }
+    receipt.as_object_mut()?.remove("last");
+    // A restore up to an earlier position must not keep it without its events.
+    (answer.text, answer.position) = (receipt.to_string(), Position::new(u64::MAX));
+    Some(())
+}

@@ -1,0 +1,456 @@
+//! `everview replay`: reads event files and writes their views.
+
+use std::collections::BTreeSet;
+use std::io::{self, BufWriter};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::sync_channel;
+use std::{panic, thread};
+
+use everview_core::{
+    AppendError, DefineError, DefineProblem, Definitions, Engine, Format, Limits, LogHalf,
+    MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem, TimeFormat,
+    ViewsHalf,
+};
+use everview_node::log::{CHOSEN, SqliteLog};
+use everview_node::views::{LogEngine, NotInLog, PointInTime};
+use everview_protocol::definitions::{self, DefinitionsError};
+
+use super::budget::BudgetOption;
+use super::input::{self, Input, InputError};
+use super::mapping::{self, FieldAssignment, MappingNeeded};
+use super::output::{self, Listing};
+use super::report::Report;
+use super::selection::{Selection, query_problem};
+
+const MAP_HELP: &str = "\
+For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
+subject, time, sequence or data, such as type=event_name; may be repeated";
+
+/// The most stretches of events that are read and not yet folded.
+const STRETCHES: usize = 64;
+
+/// The bytes of a file from which the number of its events is estimated.
+const SAMPLE_BYTES: u64 = 1 << 20;
+
+/// The options of `everview replay`.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Exit codes:
+  0  everything was read
+  1  a file could not be read, or the output not written
+  2  the arguments are invalid for this input
+  3  the definitions are wrong
+  4  some records were refused or quarantined, or a view outgrew its budget; the rest was written")]
+pub(crate) struct ReplayOptions {
+    #[command(flatten)]
+    sources: Sources,
+
+    /// Write only this view; may be repeated
+    #[arg(long = "view", value_name = "NAME")]
+    names: Vec<String>,
+
+    /// Write the views as they were after the event at this position, or at this time
+    #[arg(long, value_name = "POSITION")]
+    at: Option<PointInTime>,
+
+    /// The format of the output
+    #[arg(long, value_enum, default_value = "json")]
+    format: output::Format,
+
+    #[command(flatten)]
+    selection: Selection,
+}
+
+// The events and definitions of a replay. A doc comment would replace the help of its commands.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Sources {
+    /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also with gzip; `-`
+    /// is standard input. docs/opening.md lists other formats. Or the folder of a log
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+
+    /// The definitions of the views, TOML or JSON; `-` is standard input. A log has its own
+    #[arg(long, value_name = "DEFS")]
+    views: Option<PathBuf>,
+
+    #[command(flatten)]
+    reading: FileOptions,
+
+    #[command(flatten)]
+    budget: BudgetOption,
+
+    /// Report only problems, without progress and totals
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+// The options for event files.
+#[derive(Debug, clap::Args)]
+pub(crate) struct FileOptions {
+    #[arg(long = "map", value_name = "FIELD=PATH", help = MAP_HELP)]
+    assignments: Vec<FieldAssignment>,
+
+    /// The format of times that are ambiguous in a file: day-first, month-first, seconds and others
+    #[arg(long, value_name = "FORMAT")]
+    time_format: Option<TimeFormat>,
+
+    /// Sort the events by time, for files that are newest first or unsorted
+    #[arg(long)]
+    pub(super) by_time: bool,
+
+    /// The longest record in bytes. A file may have any number of records
+    #[arg(long, value_name = "BYTES", default_value_t = Limits::default().record_bytes)]
+    pub(super) max_record: usize,
+}
+
+/// The result of a replay that wrote its views.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReplayOutcome {
+    /// The views contain every record.
+    Clean,
+    /// Some records were refused, some events quarantined, or a view has failed.
+    SomeRefused,
+}
+
+/// Why a replay wrote no views.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ReplayError {
+    #[error(transparent)]
+    Read(#[from] InputError),
+    #[error("the output: {0}")]
+    Write(io::Error),
+    #[error("standard input can be read only once")]
+    StandardInputTwice,
+    #[error("{file}: {reason}")]
+    Foreign { file: String, reason: RefuseReason },
+    #[error("expected the definitions of the views: name their file with --views")]
+    NoDefinitions,
+    #[error("{folder}: {problem}")]
+    Log { folder: PathBuf, problem: String },
+    #[error("earlier events are needed, and were not kept")]
+    Dropped,
+    #[error("--by-time: {0}")]
+    Order(AppendError),
+    #[error("{file}: {error}")]
+    MappingNeeded { file: String, error: MappingNeeded },
+    #[error("--map: {0}")]
+    Mapping(#[from] MappingError),
+    #[error("--view: no view `{name}`, there are {known}")]
+    UnknownView { name: String, known: String },
+    #[error("{what} one view, found {found}: choose one with --view")]
+    SeveralViews { what: &'static str, found: usize },
+    #[error("{}", query_problem(.0))]
+    Query(#[from] QueryError),
+    #[error("--at: {0}")]
+    Position(#[from] NotInLog),
+    #[error("{file}: {error}")]
+    Definitions { file: String, error: DefinitionsError },
+    #[error("{file}: {error}")]
+    Define { file: String, error: Box<DefineError> },
+}
+
+impl ReplayError {
+    /// Returns the exit code, as listed in the help.
+    pub(crate) const fn exit_code(&self) -> u8 {
+        match self {
+            Self::Read(_)
+            | Self::Write(_)
+            | Self::Foreign { .. }
+            | Self::Log { .. }
+            | Self::Dropped
+            | Self::Order(_) => 1,
+            Self::StandardInputTwice
+            | Self::NoDefinitions
+            | Self::MappingNeeded { .. }
+            | Self::Mapping(_)
+            | Self::UnknownView { .. }
+            | Self::SeveralViews { .. }
+            | Self::Query(_)
+            | Self::Position(_) => 2,
+            Self::Definitions { .. } | Self::Define { .. } => 3,
+        }
+    }
+}
+
+#[cfg(target_os = "linux")]
+impl ReplayOptions {
+    /// Returns true if the files have room for half a million events or more.
+    pub(crate) fn is_large(&self) -> bool {
+        let files = self.sources.files.iter().filter_map(|file| file.metadata().ok());
+        files.map(|file| file.len()).sum::<u64>() >= 1 << 27
+    }
+}
+
+/// Replays the files and writes the views to standard output.
+pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError> {
+    let (_, definitions) = options.sources.definitions()?;
+    let mut names = chosen_views(options, &definitions)?;
+    // Checkpoints pay only for several seeks.
+    let limits = Limits { checkpoint_events: u32::MAX, ..Limits::default() };
+    let goes_back = options.at.is_some() || options.selection.needs_history();
+    let (mut engine, mut report) = options.sources.replay(&definitions, limits, goes_back)?;
+    if let Some(at) = options.at {
+        let (position, at_time) = at.find(engine.log())?;
+        engine.seek(position);
+        if let Some(at) = at_time.filter(|at| at.left_out > 0) {
+            report.print(&format!("{at}: --by-time sorts the events"));
+        }
+    }
+    let finding = report.finish(&engine);
+    // A view that has failed was reported, and must not look like one without rows.
+    let chosen = names.len();
+    names.retain(|name| engine.view(name).is_some_and(|view| view.failure().is_none()));
+    if chosen == 0 || !names.is_empty() {
+        write_views(options, &mut engine, &names)?;
+    }
+    // The process ends, and freeing millions of rows would only take time.
+    std::mem::forget(engine);
+    Ok(finding)
+}
+
+impl Sources {
+    /// Returns the folder of the log, if that is what is replayed.
+    fn log(&self) -> Option<&PathBuf> {
+        self.files.first().filter(|folder| self.files.len() == 1 && SqliteLog::is_in(folder))
+    }
+
+    fn views(&self) -> Result<PathBuf, ReplayError> {
+        let of_log = || self.log().map(|folder| folder.join(CHOSEN)).filter(|file| file.exists());
+        self.views.clone().or_else(of_log).ok_or(ReplayError::NoDefinitions)
+    }
+
+    /// Returns the definitions, as text and parsed.
+    pub(crate) fn definitions(&self) -> Result<(String, Definitions), ReplayError> {
+        let path = self.views()?;
+        if self.files.iter().chain([&path]).filter(|file| **file == Path::new("-")).count() > 1 {
+            return Err(ReplayError::StandardInputTwice);
+        }
+        let (text, file) = (input::read_text(&path)?, path.display().to_string());
+        let parsed =
+            definitions::parse(&text).map_err(|error| ReplayError::Definitions { file, error })?;
+        Ok((text, parsed))
+    }
+
+    /// Returns an engine that has folded all events, and the report that is yet to be finished. Unless
+    /// it `goes_back`, only its views at the head may be read.
+    pub(crate) fn replay(
+        &self,
+        definitions: &Definitions,
+        limits: Limits,
+        goes_back: bool,
+    ) -> Result<(Engine, Report), ReplayError> {
+        let mut engine = Engine::new(Limits { record_bytes: self.reading.max_record, ..limits });
+        if let Some(bytes) = self.budget.bytes() {
+            engine.set_view_budget(bytes);
+        }
+        let mut report = Report::new(self.quiet);
+        // Definitions may use attributes that only some events have. Then they wait for the events.
+        let is_early = match engine.clone().define(definitions) {
+            Ok(()) => !self.reading.by_time,
+            Err(error) if may_be_attribute(&error) => false,
+            Err(error) => return Err(self.refused(error)),
+        };
+        if is_early {
+            engine.define(definitions).map_err(|error| self.refused(error))?;
+            if !goes_back {
+                engine.keep_no_history();
+            }
+        }
+        let doubted = (!is_early).then_some(definitions);
+        // Only a file can be read again, and several files often overlap.
+        let is_file = |file: &PathBuf| file != "-" && !file.starts_with("/dev") && file.is_file();
+        let drops = is_early && !goes_back && matches!(&self.files[..], [file] if is_file(file));
+        let mut engine = match self.log() {
+            Some(folder) => read_log(folder, engine)?,
+            None => match self.read_files(engine.clone(), (doubted, drops), &mut report) {
+                Err(ReplayError::Dropped) => {
+                    self.read_files(engine, (doubted, false), &mut report)?
+                }
+                result => result?,
+            },
+        };
+        if self.reading.by_time {
+            engine.order_by_time().map_err(ReplayError::Order)?;
+        }
+        if !is_early {
+            engine.define(definitions).map_err(|error| self.refused(error))?;
+        }
+        engine.seek(engine.head());
+        Ok((engine, report))
+    }
+
+    fn refused(&self, error: DefineError) -> ReplayError {
+        let file = self.views().unwrap_or_default().display().to_string();
+        ReplayError::Define { file, error: Box::new(error) }
+    }
+
+    /// Reads the files on a second thread, and folds their events on this one. `doubted` definitions
+    /// are tried on the first events, so that a misspelling is told at once. With `drops`, events are
+    /// not kept once they are folded.
+    fn read_files(
+        &self,
+        engine: Engine,
+        (mut doubted, drops): (Option<&Definitions>, bool),
+        report: &mut Report,
+    ) -> Result<Engine, ReplayError> {
+        let (limits, (sender, stretches)) = (engine.limits(), sync_channel(STRETCHES));
+        let read = move || {
+            let mut log = LogHalf::new(limits);
+            if drops {
+                log.drop_events();
+            }
+            let mut hand_on = |name: &str, log: &mut LogHalf| {
+                if log.misses_events() {
+                    return Err(ReplayError::Dropped);
+                }
+                if let Some(definitions) =
+                    doubted.take_if(|_| Position::START < log.engine().head())
+                {
+                    log.engine()
+                        .clone()
+                        .define(definitions)
+                        .map_err(|error| self.refused(error))?;
+                }
+                report.note(name, log.engine());
+                // This fails only if the other thread has panicked.
+                log.stretches().for_each(|stretch| drop(sender.send(stretch)));
+                Ok(())
+            };
+            self.files
+                .iter()
+                .try_for_each(|file| read_events(file, self, &mut log, &mut hand_on))
+                .map(|()| log.end())
+        };
+        thread::scope(|scope| {
+            let (reading, mut views) = (scope.spawn(read), ViewsHalf::new(engine));
+            for stretch in stretches {
+                views.fold(stretch);
+            }
+            Ok(views.join(reading.join().unwrap_or_else(|panic| panic::resume_unwind(panic))?))
+        })
+    }
+}
+
+fn read_log(folder: &Path, engine: Engine) -> Result<Engine, ReplayError> {
+    let failed = |problem| ReplayError::Log { folder: folder.into(), problem };
+    let mut log = SqliteLog::read(folder).map_err(|error| failed(error.to_string()))?;
+    let mut folding = LogEngine::new(engine);
+    while folding.read(&mut *log, usize::MAX).map_err(failed)? {}
+    Ok(folding.engine)
+}
+
+/// Returns the names of the views to write, each once.
+fn chosen_views(
+    options: &ReplayOptions,
+    definitions: &Definitions,
+) -> Result<Vec<String>, ReplayError> {
+    let known: Vec<&String> = definitions.views.iter().map(|(name, _)| name).collect();
+    let mut names: Vec<String> = known.iter().copied().cloned().collect();
+    if !options.names.is_empty() {
+        let mut chosen = BTreeSet::new();
+        names.clone_from(&options.names);
+        names.retain(|name| chosen.insert(name.clone()));
+    }
+    if let Some(name) = names.iter().find(|name| !known.contains(name)) {
+        let known: Vec<String> = known.iter().map(|name| format!("`{name}`")).collect();
+        return Err(ReplayError::UnknownView { name: name.clone(), known: known.join(", ") });
+    }
+    let only_one = match (options.format, options.selection.is_used()) {
+        (_, true) => Some("a query reads"),
+        (output::Format::Csv, false) => Some("CSV holds"),
+        (output::Format::Ndjson, false) => Some("NDJSON holds"),
+        _ => None,
+    };
+    if let Some(what) = only_one.filter(|_| names.len() != 1) {
+        return Err(ReplayError::SeveralViews { what, found: names.len() });
+    }
+    Ok(names)
+}
+
+fn may_be_attribute(error: &DefineError) -> bool {
+    matches!(&error.problem, DefineProblem::Sql(error) if matches!(error.problem, SqlProblem::UnknownColumn { .. }))
+}
+
+/// Reads a file, and calls `hand_on` with its name after each piece.
+fn read_events(
+    path: &Path,
+    options: &Sources,
+    log: &mut LogHalf,
+    hand_on: &mut dyn FnMut(&str, &mut LogHalf) -> Result<(), ReplayError>,
+) -> Result<(), ReplayError> {
+    let mut input = Input::open(path)?;
+    let name = input.name().to_owned();
+    let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
+    let mut chunk = &start[..];
+    let (before, mut size) =
+        (log.engine().head().get(), path.metadata().ok().map(|file| file.len()));
+    while !chunk.is_empty() {
+        log.receive(&mut reader, chunk);
+        // The first records tell about how many the file has.
+        if let Some(size) = size.take_if(|_| SAMPLE_BYTES <= reader.bytes()) {
+            log.expect(before + (log.engine().head().get() - before) * (size / reader.bytes()));
+        }
+        hand_on(&name, log)?;
+        chunk = input.next_piece()?;
+    }
+    log.finish(&mut reader);
+    hand_on(&name, log)
+}
+
+impl FileOptions {
+    /// Returns the reader for a file, and a first chunk that is long enough to show how the file is read.
+    pub(super) fn begin(
+        &self,
+        input: &mut Input,
+        limits: Limits,
+    ) -> Result<(Reader, Vec<u8>), ReplayError> {
+        let mut start = input.next_piece()?.to_vec();
+        loop {
+            let reader = self.reader(input.name(), &start, limits)?;
+            if !reader.needs_longer_start(&start) || !input.extend_start(&mut start)? {
+                return Ok((reader, start));
+            }
+        }
+    }
+
+    /// Returns the reader for a file that begins with these bytes.
+    fn reader(&self, name: &str, start: &[u8], limits: Limits) -> Result<Reader, ReplayError> {
+        let file = name.to_owned();
+        if let Some(reason) = Format::foreign(start) {
+            return Err(ReplayError::Foreign { file, reason });
+        }
+        let format = Format::detect(start);
+        let mapping = if self.assignments.is_empty() {
+            mapping::detected(format, start)
+                .map_err(|error| ReplayError::MappingNeeded { file, error })?
+        } else {
+            mapping::assigned(&self.assignments)
+        };
+        let reader = Reader::new(format, &mapping, name, limits)?;
+        Ok(self.time_format.into_iter().fold(reader, Reader::with_time_format))
+    }
+
+    /// Returns true if an option changes the events or their order.
+    pub(super) const fn changes_events(&self) -> bool {
+        !self.assignments.is_empty() || self.time_format.is_some() || self.by_time
+    }
+}
+
+fn write_views(
+    options: &ReplayOptions,
+    engine: &mut Engine,
+    names: &[String],
+) -> Result<(), ReplayError> {
+    let position = engine.position();
+    let views: Vec<Listing<'_>> = if options.selection.is_used() {
+        let selected = names.iter().map(|name| options.selection.listing(engine, name));
+        selected.collect::<Result<_, _>>()?
+    } else {
+        names.iter().filter_map(|name| engine.view(name)).map(Listing::from).collect()
+    };
+    let mut out = BufWriter::new(io::stdout().lock());
+    match output::write(options.format, position, views, &mut out) {
+        // The reader, such as `head`, needs no more output.
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        result => result.map_err(ReplayError::Write),
+    }
+}

@@ -1,0 +1,122 @@
+//! Reports on standard error what a replay refused, and how many events it read.
+
+use everview_core::{Concern, Engine, OverBudget, RefuseReason, Value};
+use everview_node::platform::logging::{eprint_line, printable};
+
+use super::progress::{Progress, counted};
+use super::replay::ReplayOutcome;
+
+/// How many problems of each kind are listed one by one.
+const MAX_LISTED: usize = 20;
+
+/// The report of a replay.
+pub(crate) struct Report {
+    progress: Progress,
+    /// True if only problems are reported.
+    is_quiet: bool,
+    /// How many refused records of the engine's list were reported.
+    refusals: usize,
+    /// How many gaps were reported.
+    gaps: usize,
+}
+
+impl Report {
+    /// Creates an empty report.
+    pub(crate) fn new(is_quiet: bool) -> Self {
+        Self { progress: Progress::start(), is_quiet, refusals: 0, gaps: 0 }
+    }
+
+    /// Reports new problems. They are all in `file`, which may be read for a second time.
+    pub(crate) fn note(&mut self, file: &str, engine: &Engine) {
+        let intake = engine.intake();
+        for refused in intake.refusals.iter().take(MAX_LISTED).skip(self.refusals) {
+            let (line, offset, reason) = (refused.line, refused.offset, &refused.reason);
+            let hint = match reason {
+                RefuseReason::TooLong { .. } => ": --max-record allows more",
+                _ => "",
+            };
+            self.print(&format!("{file}, line {line}, byte {offset}: {reason}{hint}"));
+        }
+        self.refusals = self.refusals.max(intake.refusals.len());
+        for gap in intake.gaps.iter().take(MAX_LISTED).skip(self.gaps) {
+            let (source, position) = (&gap.source, gap.position);
+            let (expected, found) = (gap.expected, gap.found);
+            self.print(&format!(
+                "{file}, a gap before {position}: \
+                 expected sequence {expected} from `{source}`, found {found}"
+            ));
+        }
+        self.gaps = self.gaps.max(intake.gaps.len());
+        if self.is_quiet {
+            return;
+        }
+        let events = engine.head().get();
+        self.progress.show(|so_far| format!("{file}: {}", so_far.described(events, "events")));
+    }
+
+    /// Reports what the views did not take, then the totals.
+    pub(crate) fn finish(&mut self, engine: &Engine) -> ReplayOutcome {
+        for refused in engine.quarantine().take(MAX_LISTED) {
+            let (position, view, error) = (refused.position, &refused.view, &refused.error);
+            self.print(&format!("quarantined {position} in the view `{view}`: {error}"));
+        }
+        for notice in engine.notices().iter().take(MAX_LISTED) {
+            self.print(&notice.to_string());
+        }
+        if let Some(found) = engine.log().out_of_order() {
+            self.print(&format!("{found}: --by-time sorts the events"));
+        }
+        for unmatched in engine.unmatched().iter().take(MAX_LISTED) {
+            self.print(&unmatched.to_string());
+        }
+        for warning in engine.warnings() {
+            let is_budget =
+                matches!(warning.concern, Concern::Failed(reason) if reason != OverBudget::Source);
+            self.print(&format!(
+                "{warning}{}",
+                if is_budget { ": --view-budget allows more" } else { "" }
+            ));
+        }
+        let failed = engine.views().filter(|view| view.failure().is_some()).count() as u64;
+        let left_out: Vec<String> = engine.views().flat_map(left_out_rows).collect();
+        for line in left_out.iter().take(MAX_LISTED) {
+            self.print(line);
+        }
+        let intake = engine.intake();
+        let quarantined = engine.views().map(|view| engine.quarantined(view.name()) as u64).sum();
+        let counts = [
+            (intake.duplicates, "duplicate dropped", "duplicates dropped"),
+            (intake.gap_count, "gap", "gaps"),
+            (intake.refused, "record refused", "records refused"),
+            (quarantined, "event quarantined", "events quarantined"),
+            (left_out.len() as u64, "row left out", "rows left out"),
+            (failed, "view failed", "views failed"),
+        ];
+        let mut summary = vec![self.progress.described(intake.accepted, "events")];
+        for (count, one, several) in counts.into_iter().filter(|(count, _, _)| *count > 0) {
+            summary.push(counted(count, one, several));
+        }
+        if !self.is_quiet || summary.len() > 1 {
+            self.print(&summary.join(", "));
+        }
+        let is_clean =
+            intake.refused == 0 && quarantined == 0 && left_out.is_empty() && failed == 0;
+        if is_clean { ReplayOutcome::Clean } else { ReplayOutcome::SomeRefused }
+    }
+
+    /// Prints a line in place of the progress.
+    pub(crate) fn print(&mut self, line: &str) {
+        self.progress.clear();
+        eprint_line(&printable(line));
+    }
+}
+
+/// Describes the rows of a derived view that could not be computed.
+fn left_out_rows(view: everview_core::View<'_>) -> Vec<String> {
+    let row = |(key, error): (&everview_core::Key, &everview_core::EvaluateError)| {
+        let key: Vec<String> = key.iter().map(Value::to_string).collect();
+        let (name, key) = (view.name(), key.join(", "));
+        format!("left out a row of the view `{name}` (from `{key}`): {error}")
+    };
+    view.errors().map(row).collect()
+}

@@ -1,0 +1,330 @@
+//! `everview serve`: runs a node with a log on disk.
+
+mod signals;
+
+use std::io::Write as _;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+use std::{io, process, thread};
+
+use everview_node::cluster::SharedLog;
+use everview_node::platform::logging;
+use everview_node::platform::logging::stderr::{LineFormat, LineLevel, Lines};
+use everview_node::platform::logging::{eprint_line, printable};
+use everview_node::platform::traces::Export;
+use everview_node::rules::development;
+use everview_node::server::{Checked, ServeError, Server};
+use everview_node::services::example::ExamplePast;
+use everview_node::services::region::Region;
+use everview_node::services::sources::Source;
+use everview_protocol::definitions::span;
+
+use super::budget::BudgetOption;
+use super::settings::{self, ServeSettings};
+use super::{Arguments, Command};
+use signals::Signals;
+
+/// The options of `everview serve`.
+#[derive(Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
+pub(crate) struct ServeOptions {
+    /// The folder of the log; it is created if it does not exist
+    #[arg(long, value_name = "FOLDER")]
+    data: Option<PathBuf>,
+
+    /// The address to listen on; port 0 chooses a free port
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:4300")]
+    listen: SocketAddr,
+
+    /// The definitions of the views, TOML or JSON; they replace the last ones if the file has changed
+    #[arg(long, value_name = "DEFS")]
+    views: Option<PathBuf>,
+
+    /// The module of an application, as `npx everview build` writes it; each change is taken
+    #[arg(long, value_name = "MODULE", conflicts_with_all = ["views", "example"])]
+    app: Option<PathBuf>,
+
+    /// Take each change of the module, which the node also does without this
+    #[arg(long, requires = "app")]
+    watch: bool,
+
+    #[command(flatten)]
+    budget: BudgetOption,
+
+    /// The memory of the node, in MiB, of which the views may take up to half; by default that of the
+    /// container or machine
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(64..))]
+    memory: Option<u32>,
+
+    /// Refuse events that are dated more than this after the node's clock, such as "1 hour"
+    #[arg(long, value_name = "SPAN", value_parser = span::parse)]
+    max_ahead: Option<Duration>,
+
+    /// Fill the log with orders of a made-up shop, at this many commands a second. Without a rate, a new node begins with a week of orders and goes on at their pace; any other takes 5
+    #[arg(long, value_name = "RATE", num_args = 0..=1, value_parser = rate)]
+    #[expect(
+        clippy::option_option,
+        reason = "clap's type for an option whose value may be left out"
+    )]
+    example: Option<Option<f64>>,
+
+    /// Begin the made-up shop so many days ago; it then reaches its rate only at the busiest hours. 0 writes no past orders
+    #[arg(long, value_name = "DAYS", requires = "example", value_parser = clap::value_parser!(u16).range(0..=366))]
+    example_days: Option<u16>,
+
+    #[arg(long = "allow-origin", value_name = "ORIGIN")]
+    #[arg(help = "Allow pages of this origin, such as https://shop.example; may be repeated")]
+    origins: Vec<String>,
+
+    /// Accept requests for this host name too, as behind a proxy; may be repeated
+    #[arg(long = "allow-host", value_name = "NAME")]
+    hosts: Vec<String>,
+
+    /// Allow reactions to post to this host, such as localhost:9000; may be repeated
+    #[arg(long = "allow-webhook", value_name = "HOST")]
+    webhooks: Vec<String>,
+
+    /// Sign posts with this secret, or with several after commas, instead of the one in the log
+    #[arg(long, value_name = "SECRET", value_delimiter = ',')]
+    #[arg(env = "EVERVIEW_WEBHOOK_SECRET", hide_env_values = true)]
+    webhook_secret: Vec<String>,
+
+    /// The secrets that reactions name in URLs and headers, each with its hosts; a TOML file
+    #[arg(long, value_name = "FILE")]
+    reaction_secrets: Option<PathBuf>,
+
+    /// How long a post waits for its answer; without it, "15 seconds"
+    #[arg(long, value_name = "SPAN", value_parser = span::parse)]
+    webhook_timeout: Option<Duration>,
+
+    /// After this many failures, the work of a reaction waits for an operator; without it, 20
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    reaction_attempts: Option<u32>,
+
+    /// Encrypt connections with TLS 1.3; a certificate and its private key, in PEM
+    #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"])]
+    tls: Option<Vec<PathBuf>>,
+
+    /// Accept only clients with a certificate that is in this PEM file, or signed by one in it
+    #[arg(long, value_name = "FILE", requires = "tls")]
+    tls_clients: Option<PathBuf>,
+
+    /// Accept only the requests that this file allows; `everview key` writes one
+    #[arg(long, value_name = "FILE")]
+    access: Option<PathBuf>,
+
+    /// Encrypt the log with the keys in this file; `everview log-key` makes them
+    #[arg(long, value_name = "FILE")]
+    log_keys: Option<PathBuf>,
+
+    /// Keep the secrets of subjects in this file, instead of beside the keys
+    #[arg(long, value_name = "FILE", requires = "log_keys", conflicts_with = "log")]
+    log_subjects: Option<PathBuf>,
+
+    /// Listen beyond this machine without --tls or --access, as behind a proxy that has both
+    #[arg(long)]
+    unguarded: bool,
+
+    /// The form of the lines on standard error
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = LineFormat::Text)]
+    log_format: LineFormat,
+
+    /// The least important lines that are written; `debug` has one for each request
+    #[arg(long, value_name = "LEVEL", value_enum, default_value_t = LineLevel::Info)]
+    log_level: LineLevel,
+
+    /// Test the settings, keys, certificates, the store and the source, change nothing, and exit
+    #[arg(long)]
+    check: bool,
+
+    /// For `npx everview dev`: log why commands are not accepted, set the clock to each line of standard input, and end with that
+    #[arg(long, hide = true)]
+    dev: bool,
+
+    #[command(flatten)]
+    shared: Option<SharedLog>,
+
+    #[command(flatten)]
+    region: Option<Region>,
+
+    #[command(flatten)]
+    source: Option<Source>,
+}
+
+fn rate(text: &str) -> Result<f64, String> {
+    let rate = text.parse().ok().filter(|rate| (0.01..=10_000.0).contains(rate));
+    rate.ok_or_else(|| "expected commands a second, from 0.01 to 10000".into())
+}
+
+/// Runs a node until the process receives Ctrl+C or SIGTERM, or checks its settings.
+pub(super) fn run(
+    options: ServeOptions,
+    settings: &ServeSettings,
+    extend: fn(Server) -> Server,
+) -> ExitCode {
+    let format = options.log_format;
+    let Ok(lines) = Lines::install(format, options.log_level) else {
+        eprint_line("everview: the system refuses a thread");
+        return ExitCode::FAILURE;
+    };
+    for name in settings::unknown_variables() {
+        logging::warn!("the variable {name} is ignored: `everview serve --help` names them all");
+    }
+    if options.check {
+        return check(extend(server(options)), settings);
+    }
+    let Err(error) = serve(options, settings, &lines, extend) else { return ExitCode::SUCCESS };
+    if format == LineFormat::Json {
+        logging::error!("{error}");
+    }
+    lines.write_plain(&format!("everview: {error}"));
+    ExitCode::FAILURE
+}
+
+fn serve(
+    options: ServeOptions,
+    settings: &ServeSettings,
+    lines: &Lines,
+    extend: fn(Server) -> Server,
+) -> Result<(), ServeError> {
+    let signals = Signals::new().map_err(ServeError::System)?;
+    if options.dev {
+        development::turn_on();
+        exit_with_input().map_err(ServeError::System)?;
+    }
+    let scheme = if options.tls.is_some() { "https" } else { "http" };
+    let kept = if options.shared.is_some() { "copy of the shared log" } else { "log" };
+    let folder = options.data.clone().unwrap_or_else(usual_folder).display().to_string();
+    logging::info!(version = env!("CARGO_PKG_VERSION"), data = folder, "the node starts");
+    let _traces = Export::start().map_err(ServeError::System)?;
+    let running = extend(server(options)).start()?;
+    let begin = || {
+        let (address, pulse) = (running.address(), running.pulse());
+        let (events, epoch) = (pulse.head.get(), pulse.epoch.get());
+        logging::info!(%address, scheme, events, epoch, "the node has started");
+        lines.write_plain(&format!("everview: {scheme}://{address} ({kept} in {folder})"));
+    };
+    let waited = signals.wait(begin, || {
+        logging::info!("the node reads its files again");
+        running.reload();
+        reload_settings(settings, lines);
+    });
+    logging::info!("the node stops");
+    running.stop();
+    logging::info!("the node has stopped");
+    waited.map_err(ServeError::System)
+}
+
+/// Ends the process when standard input closes, which happens even if its parent is killed. The log
+/// loses nothing, as in a crash.
+fn exit_with_input() -> io::Result<()> {
+    let waiting = thread::Builder::new().name("input".into()).spawn(|| {
+        // An input that cannot be read has ended too.
+        for line in io::stdin().lines().map_while(Result::ok) {
+            match line.parse() {
+                Ok(time) => {
+                    everview_node::platform::clock::stop_at(time);
+                    logging::unpaced!(INFO, "the clock is set");
+                }
+                Err(error) => logging::warn!("the clock is not set: {error}"),
+            }
+        }
+        process::exit(0);
+    });
+    waiting.map(drop)
+}
+
+/// Takes the level of the lines from the settings as they are now, and tells of other changes.
+fn reload_settings(first: &ServeSettings, lines: &Lines) {
+    let (Arguments { command }, now) = match settings::read() {
+        Ok(read) => read,
+        Err(problem) => return logging::warn!("the settings stay as they are: {problem}"),
+    };
+    if let Command::Serve(options) = command {
+        lines.set_level(options.log_level);
+    }
+    let mut changed = first.differences(&now);
+    changed.retain(|name| *name != "log-level");
+    if !changed.is_empty() {
+        logging::warn!("these options have changed, and need a restart: {}", changed.join(", "));
+    }
+}
+
+/// Prints a line for each test. Fails if the node would not start, or could not work.
+fn check(server: Server, settings: &ServeSettings) -> ExitCode {
+    let set = |(name, source)| Checked::Passed(format!("--{name} is set by {source}"));
+    let mut findings: Vec<_> = settings.sources().map(set).collect();
+    findings.extend(server.check());
+    findings.extend(match Export::start() {
+        Ok(None) => None,
+        Ok(Some(_)) => Some(Checked::Note("the collector of traces was not asked".into())),
+        Err(error) => Some(Checked::Failed(error.to_string())),
+    });
+    let mut code = ExitCode::SUCCESS;
+    for finding in findings {
+        let (kind, text) = match finding {
+            Checked::Passed(text) => ("ok", text),
+            Checked::Note(text) => ("note", text),
+            Checked::Proposed(line) => ("", line),
+            Checked::Failed(text) => {
+                code = ExitCode::FAILURE;
+                ("failed", text)
+            }
+        };
+        // The code counts, also if standard output is closed.
+        let _ = writeln!(io::stdout(), "{kind:<6}  {}", printable(&text));
+    }
+    code
+}
+
+fn server(options: ServeOptions) -> Server {
+    let mut server = Server::new(options.data.unwrap_or_else(usual_folder)).listen(options.listen);
+    if let Some(views) = options.views {
+        server = server.definitions(views);
+    }
+    server = options.app.into_iter().fold(server, Server::app);
+    server = options.budget.bytes().into_iter().fold(server, Server::view_budget);
+    server = options.memory.map(|it| u64::from(it) << 20).into_iter().fold(server, Server::memory);
+    server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
+    server = options.origins.into_iter().fold(server, Server::allow_origin);
+    server = options.hosts.into_iter().fold(server, Server::allow_host);
+    server = options.webhooks.into_iter().fold(server, Server::allow_webhook);
+    server = options.webhook_secret.into_iter().fold(server, Server::webhook_secret);
+    server = options.reaction_secrets.into_iter().fold(server, Server::reaction_secrets);
+    server = options.webhook_timeout.into_iter().fold(server, Server::webhook_timeout);
+    server = options.reaction_attempts.into_iter().fold(server, Server::reaction_attempts);
+    if let Some([certificate, key]) = options.tls.as_deref() {
+        server = match options.tls_clients {
+            Some(clients) => server.mutual_tls(certificate, key, clients),
+            None => server.tls(certificate, key),
+        };
+    }
+    if let Some(access) = options.access {
+        server = server.access(access);
+    }
+    if let Some(keys) = options.log_keys {
+        server = server.log_keys(keys);
+    }
+    server = options.log_subjects.into_iter().fold(server, Server::log_subjects);
+    server = options.shared.into_iter().fold(server, Server::shared_log);
+    server = options.region.into_iter().fold(server, Server::region);
+    server = options.source.into_iter().fold(server, Server::source);
+    if options.unguarded {
+        server = server.unguarded();
+    }
+    let Some(rate) = options.example else { return server };
+    let past = match options.example_days {
+        // Scripts name a low rate to get the shop's commands with a log that is nearly empty.
+        None if rate.is_none() => ExamplePast::WeekIfNew,
+        None | Some(0) => ExamplePast::None,
+        Some(days) => ExamplePast::Days(days),
+    };
+    server.example_shop(rate.unwrap_or(5.0)).example_past(past)
+}
+
+/// Returns the folder that is used without `--data`.
+pub(crate) fn usual_folder() -> PathBuf {
+    dirs::data_local_dir().unwrap_or_else(|| PathBuf::from(".")).join("everview")
+}
