@@ -76,7 +76,9 @@ pub use table::Delta;
 pub use upcast::{UpcastError, UpcastProblem};
 pub use value::decimal::{Decimal, DecimalError};
 pub(crate) use value::time::Civil;
-pub use value::time::zone::{TimeZone, missing_zones};
+pub use value::time::zone::TimeZone;
+#[expect(deprecated, reason = "a release offered it")]
+pub use value::time::zone::missing_zones;
 pub use value::time::{
     Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,
 };

@@ -39,22 +39,15 @@ compile(entries.filter((entry) => !tools.includes(entry)));
 if (existsSync(join(folder, "worker.js"))) await bundleHosts();
 if (entries.includes("jest.ts")) await bundleForJest();
 
-/** Writes the functions that `seldom.json` lists and the time zones to the files of their parts, and the rest to `wasm.js`. */
+/** Writes the functions that `seldom.json` lists to `seldom.js`, and the rest to `wasm.js`. */
 function split(module) {
   const list = join(folder, "seldom.json");
-  const gaps = JSON.parse(readFileSync(list)).map((range) => [...range, "seldom"]);
+  const gaps = JSON.parse(readFileSync(list));
   rmSync(list);
-  if (entries.includes("zones.ts")) {
-    const zones = readFileSync(join(import.meta.dirname, "../../core/src/value/time/zone/zones.txt"));
-    const start = module.indexOf(zones);
-    if (start < 0) throw new Error("expected the bytes of zones.txt in the module, in one piece");
-    gaps.push([start, start + zones.length, "zones"]);
-    writeFileSync(join(folder, "zonedata.js"), `export const text = ${JSON.stringify(zones.toString())};\n`);
-  }
   const between = [...gaps, [module.length]].map(([start], at) => [gaps[at - 1]?.[1] ?? 0, start]);
   const joined = (bytes, ranges) => Buffer.concat(ranges.map(([start, end]) => bytes.subarray(start, end)));
   const part = (ranges) => packed(joined(module, ranges), joined(module.subarray(0, endOfCode(module)), ranges).length);
-  writeFileSync(join(folder, "seldom.js"), part(gaps.filter((gap) => gap[2] === "seldom")));
+  writeFileSync(join(folder, "seldom.js"), part(gaps));
   writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(gaps)};\n`);
 }
 

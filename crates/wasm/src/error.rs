@@ -5,8 +5,6 @@ use std::fmt::Display;
 use js_sys::{Error, Reflect};
 use wasm_bindgen::{JsCast as _, JsValue};
 
-use crate::zones;
-
 /// The codes by which programs distinguish errors. Their texts are part of the package's API.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Code {
@@ -44,8 +42,6 @@ pub(crate) enum Code {
     ViewFailed,
     /// There is no view with this name.
     ViewUnknown,
-    /// SQL names a time zone, and their data is not loaded. It replaces any other code.
-    ZonesMissing,
 }
 
 impl Code {
@@ -68,21 +64,16 @@ impl Code {
             Self::SubscriptionUnknown => "subscription-unknown",
             Self::ViewFailed => "view-failed",
             Self::ViewUnknown => "view-unknown",
-            Self::ZonesMissing => "zones-missing",
         }
     }
 
     /// Returns an `Error` with this code and a message.
     pub(crate) fn error(self, message: impl Display) -> JsValue {
-        self.with_text(message.to_string())
+        self.with_text(&message.to_string())
     }
 
-    fn with_text(mut self, mut message: String) -> JsValue {
-        if zones::is_lack(&message) {
-            self = Self::ZonesMissing;
-            message.push_str("; add the line: import \"everview/zones\";");
-        }
-        let error = Error::new(&message);
+    fn with_text(self, message: &str) -> JsValue {
+        let error = Error::new(message);
         // Setting a property of a fresh object cannot fail.
         let _ = Reflect::set(&error, &"code".into(), &self.text().into());
         error.into()

@@ -25,7 +25,6 @@ mod reader;
 mod reading;
 mod timeline;
 mod values;
-mod zones;
 
 pub use decider::DeciderDefinition;
 #[doc(hidden)]
@@ -42,7 +41,6 @@ pub use memory::FileDefinition;
 pub use projector::Definition;
 pub use reader::Reader;
 use wasm_bindgen::prelude::wasm_bindgen;
-pub use zones::{lacks_zones, zones_address};
 
 /// Runs once when the module is loaded, and makes panics readable on the console and in connections.
 #[wasm_bindgen(start)]

@@ -386,12 +386,10 @@ class Connection {
       if (isBeforeEvents && this.#follower) this.#options.beforeEvents?.(headers.get("everview-start") === "snapshot");
       const reader = body?.getReader();
       const isStream = headers.get("content-type") === "text/event-stream";
-      const decoder = !this.#options.hasViews && status === 200 && address.endsWith("/definitions") && new TextDecoder();
-      let [offline, definitions] = [undefined, ""];
+      let offline;
       for (let read = await reader?.read(); read && !read.done; read = await reader.read()) {
         if (isStream && !request.signal.aborted) this.#setPace(this.#options.crowd?.mustPoll(address) ? "poll" : "stream");
         this.#step("bytes", number, undefined, read.value);
-        if (decoder) definitions += decoder.decode(read.value, { stream: true });
         offline = wasOnline && !navigator.onLine ? (offline ?? performance.now()) : undefined;
         // A stream outlasts the network in a browser's developer tools. A new request finds out if the node is still there.
         if (performance.now() - offline > OFFLINE_MS && this.state?.node && !this.#waits.has(0)) {
@@ -399,8 +397,6 @@ class Connection {
           throw new Error("the device is offline");
         }
       }
-      // The follower uses definitions at the end of their answer, and cannot wait for the data of time zones.
-      if (decoder) await this.#options.prepare?.(definitions);
     } catch (error) {
       // In Node.js, only the cause has the reason.
       reason = String(error?.cause?.message || error?.cause?.code || error?.message || error);

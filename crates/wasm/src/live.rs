@@ -135,8 +135,7 @@ extern "C" {
 }
 
 /// Returns an engine that follows a server. `TYPES` has its documentation. `hooks` has the
-/// functions of `login.ts`, and `prepare`, which is awaited with the server's definitions before
-/// they are used.
+/// helpers that `connect.ts` passes to `live.js`.
 #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
 #[wasm_bindgen(skip_typescript)]
 pub fn connect(url: &JsValue, options: JsValue, hooks: &JsValue) -> Result<Promise, JsValue> {

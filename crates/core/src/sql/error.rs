@@ -55,7 +55,7 @@ pub enum SqlProblem {
         /// The closest name, or what else to write.
         hint: String,
     },
-    /// The text names a time zone, and the npm package has not loaded their data.
+    /// Never occurs, since every program has the data of time zones. A release offered it.
     #[error("the data of time zones is not loaded")]
     ZonesMissing,
     /// Queries read each other in a cycle.

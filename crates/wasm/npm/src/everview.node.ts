@@ -1,6 +1,5 @@
-// The package for Node.js, where the engine and the data of time zones cost no download.
+// The package for Node.js, where the engine costs no download.
 
 import "./whole.js";
-import "./zones.js";
 
 export * from "./everview.js";

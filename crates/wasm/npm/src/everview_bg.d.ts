@@ -4,7 +4,6 @@ export function __wbg_set_wasm(exports: object): void;
 // The functions below are only for the package itself. The Rust sources describe them.
 
 export function connect(url: unknown, options: unknown, hooks: object): Promise<unknown>;
-export function lacksZones(definitions: string): boolean;
 export function followWith(engine: object, options: object): Promise<unknown>;
 export function showPosted(engine: object, command: object, expected: string | undefined): string | undefined;
 export function forgetUser(engine: object): void;

@@ -1,6 +1,5 @@
 // Writes the types of views and commands as TypeScript.
 
-import "./zones.js";
 import { Engine, init } from "./index.js";
 import type { NodeCommand, Origin } from "./origin.js";
 

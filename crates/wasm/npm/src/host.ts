@@ -22,7 +22,6 @@ import type { PageChange } from "./page.js";
 import { withImported } from "./plan.js";
 import { type Asked, type Table, withTexts } from "./table.js";
 import { type Watch, Watched } from "./watched.js";
-import { type ZoneAnswer, ZoneWait } from "./zonewait.js";
 
 /** An event that a command is expected to cause. */
 export interface Expected {
@@ -69,8 +68,6 @@ export interface News {
   tokens: number[];
   /** The commands and the storage, if they have changed. */
   keeping: Keeping | undefined;
-  /** True if the engine needs the data of time zones, which `giveZones` brings. */
-  wantsZones?: boolean;
 }
 
 /** The result of adding events. */
@@ -117,7 +114,6 @@ export class Host {
   #panic: string | undefined;
   #positions: Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "reloads"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0 };
   #keeper: Keeper;
-  #zones: ZoneWait;
   /** The time before which progress alone is no news, and the timer that tells it then. */
   #restsUntil = 0;
   #rest: ReturnType<typeof setTimeout> | undefined;
@@ -135,29 +131,21 @@ export class Host {
   constructor(changed: () => void) {
     this.#changed = changed;
     this.#keeper = new Keeper(changed);
-    this.#zones = new ZoneWait(changed);
   }
 
-  /** Runs a call of the page, after those that wait for the data of time zones. */
+  /** Runs a call of the page. */
   inTurn(name: string, run: () => unknown): unknown {
     if (this.#headStart?.delays(name)) return this.#headStart.ended.then(() => this.inTurn(name, run));
-    const explained = () => {
-      try {
-        return run();
-      } catch (error) {
-        const panic = this.#findPanic();
-        throw panic ? coded("closed", panic) : error;
-      }
-    };
-    return name === "giveZones" ? run() : this.#zones.inTurn(explained);
+    try {
+      return run();
+    } catch (error) {
+      const panic = this.#findPanic();
+      throw panic ? coded("closed", panic) : error;
+    }
   }
 
   #findPanic(): string | undefined {
     return (this.#panic ??= (this.#early ?? this.#node)?.__connection.findPanic());
-  }
-
-  giveZones(answer: ZoneAnswer): void {
-    this.#zones.answer(answer);
   }
 
   news(): News {
@@ -177,7 +165,7 @@ export class Host {
     const serverPosition = ofNode && (ofNode.serverPosition(confirmed) ?? 0);
     const begun = performance.now();
     const queries = [...this.#queries].flatMap(([number, watched]) => {
-      const change = watched.changed(engine, this.#zones.explain);
+      const change = watched.changed(engine);
       if (change && "rows" in change) this.#notices.note(watched.query, change);
       return change ? [[number, change] as const] : [];
     });
@@ -188,7 +176,7 @@ export class Host {
     const reloads = this.#following?.state?.reloads ?? 0;
     const { hasOldViews, hasOldSource, outdatedViews } = ofNode?.__connection ?? {};
     this.#positions = { position, head, confirmed, serverPosition, reloads };
-    return { ...this.#positions, hasOldViews, hasOldSource, outdatedViews, connection: this.#connection(), queries, tokens, keeping, wantsZones: this.#zones.news() };
+    return { ...this.#positions, hasOldViews, hasOldSource, outdatedViews, connection: this.#connection(), queries, tokens, keeping };
   }
 
   #connection(): Connection | undefined {
@@ -207,9 +195,6 @@ export class Host {
 
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
-    // An attempt that lacked the data of time zones has registered its projectors.
-    this.#engine.free();
-    this.#engine = new Engine();
     this.#prepare(this.#engine);
   }
 
@@ -343,12 +328,11 @@ export class Host {
       else this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, app: this.#definitions.ofNode, token, watch, found, start, loginOf, crowd: new Crowd(), prepare: this.#zones.prepare };
+    const options = { addresses: [url].flat(), hasViews, app: this.#definitions.ofNode, token, watch, found, start, loginOf, crowd: new Crowd() };
     this.#following = engine;
     const opening = this.#during(wait, async (signal) => {
       const loading = this.#keeper.load(options.addresses, () => engine.__connection?.user);
       const keeping = loading && (await loading);
-      if (keeping && !hasViews) await this.#zones.prepare(keeping.definitions());
       if (this.#following !== engine) throw coded("closed", "the server is not followed any more");
       // Without `keep`, this engine takes the snapshot itself if the program wants one.
       const beforeEvents = (isAdvised: boolean) => (start === "snapshot" ? keeping : isAdvised) && this.#beginHeadStart(engine, options);
@@ -443,7 +427,6 @@ export class Host {
     this.#following?.__connection?.notePage(change);
     this.#early?.__connection.notePage(change);
     if (change === "leave") return;
-    this.#zones.wake();
     this.#keeper.outbox.wake();
   }
 

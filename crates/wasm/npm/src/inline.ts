@@ -1,10 +1,9 @@
 // The parts of the engine as static imports.
 
 import * as beside from "./beside.js";
-import { parts, zonePart } from "./parts.js";
+import { parts } from "./parts.js";
 import * as script from "./script.js";
 import * as wasm from "./wasm.js";
-import * as zones from "./zonedata.js";
 
 /** Lets every `Everview` use these, and import nothing dynamically. */
 export function inlineParts(): void {
@@ -13,5 +12,4 @@ export function inlineParts(): void {
     script: async () => script,
     beside: async () => beside,
   });
-  zonePart.load = async () => zones;
 }

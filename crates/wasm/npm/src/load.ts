@@ -28,19 +28,6 @@ export function loadOnce(find: Find): Promise<void> {
   return loading;
 }
 
-/** The exports in use, and the data of time zones once it has been given. */
-let current: WebAssembly.Exports | undefined;
-let zones: string | undefined;
-
-/** Puts the data of time zones where `build.mjs` has cut it out, now or when the module is loaded. */
-export function giveZones(text: string): void {
-  zones = text;
-  if (!current) return;
-  const address = (current.zonesAddress as () => number)();
-  const { buffer } = current.memory as WebAssembly.Memory;
-  if (address) new TextEncoder().encodeInto(text, new Uint8Array(buffer, address, text.length));
-}
-
 async function load(find: Find): Promise<void> {
   const imports = { "./everview_bg.js": bindings as unknown as WebAssembly.ModuleImports };
   const { exports } = await WebAssembly.instantiate(await find(), imports).catch(({ message }) => {
@@ -49,6 +36,4 @@ async function load(find: Find): Promise<void> {
   bindings.__wbg_set_wasm(exports);
   (exports.__wbindgen_start as () => void)();
   (exports.registerDomain as (() => void) | undefined)?.();
-  current = exports;
-  if (zones) giveZones(zones);
 }

@@ -6,8 +6,6 @@
 // parts as assets, and so do those of a webpack that has the same variables. Vite drops the other branch only if the
 // condition is in place and has nothing but its own variables.
 
-import { coded } from "./border.js";
-
 const asset = ({ href }: URL) => import(/* @vite-ignore */ /* webpackIgnore: true */ href);
 
 export const parts: {
@@ -26,18 +24,3 @@ export const parts: {
         script: () => import("./script.js"),
         beside: () => import("./beside.js"),
       };
-
-/** The data of time zones. It is apart, since `connect` needs no other part. */
-export const zonePart: { load(): Promise<typeof import("./zonedata.js")> } =
-  import.meta.env?.SSR === false && import.meta.env?.MODE !== "test" && !import.meta.hot
-    ? { load: () => asset(new URL("./zonedata.js", import.meta.url)) }
-    : { load: () => import("./zonedata.js") };
-
-/** Returns that data. Throws `not-loaded`. */
-export async function loadZones(): Promise<string> {
-  try {
-    return (await zonePart.load()).text;
-  } catch (cause) {
-    throw coded("not-loaded", `the data of time zones cannot be loaded: ${(cause as Error)?.message ?? cause}`);
-  }
-}

@@ -3,7 +3,7 @@
 import { coded } from "./border.js";
 import { Compiled, type Input, notLoaded, whole } from "./compile.js";
 import type { Host, News } from "./host.js";
-import { loadZones, parts } from "./parts.js";
+import { parts } from "./parts.js";
 import type { PageWorker } from "./platform.js";
 import { type Port, type Remote, connected, remote, serve } from "./port.js";
 import { unpack } from "./unpack.js";
@@ -50,14 +50,7 @@ export async function start(inWorker: boolean | PageWorker, take: (news: News) =
 }
 
 function running(port: Port, take: (news: News) => void, close: () => void): Running {
-  const giveZones = async () => {
-    const answer = await loadZones().then((text) => ({ text }), ({ message }) => ({ problem: message }));
-    await call("giveZones", answer).catch(() => undefined);
-  };
-  const [call, stop] = remote<Host, News>(port, ({ wantsZones, ...news }) => {
-    if (wantsZones) void giveZones();
-    take(news);
-  });
+  const [call, stop] = remote<Host, News>(port, take);
   const end = (error: Error) => {
     stop(error);
     close();

@@ -26,16 +26,16 @@ export interface Part {
 /** The last instruction of a function. After zeros, it ends one that traps. */
 const END = 0x0b;
 
-/** Returns the bytes of the module. Without `seldom`, it serves only an `Everview`. `load.ts` adds the time zones. */
+/** Returns the bytes of the module. Without `seldom`, it serves only an `Everview`. */
 export function unpack({ gaps, part }: typeof import("./wasm.js"), seldom?: Part): Uint8Array<ArrayBuffer> {
   const common = bytesOf(part);
   let functions = seldom && bytesOf(seldom);
   const module = new Uint8Array(gaps.reduce((sum, [start, end]) => sum + end - start, common.length));
   let [at, missing] = [0, 0];
-  for (const [start, end, name] of gaps) {
+  for (const [start, end] of gaps) {
     module.set(common.subarray(at - missing, start - missing), at);
     module[end - 1] = END;
-    if (functions && name === "seldom") {
+    if (functions) {
       module.set(functions.subarray(0, end - start), start);
       functions = functions.subarray(end - start);
     }

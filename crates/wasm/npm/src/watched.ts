@@ -20,18 +20,17 @@ export class Watched {
     this.query = withTexts(query);
   }
 
-  /** Returns the change since the last call, if there is one. `explain` returns the error to tell, if any. */
-  changed(engine: HostedEngine, explain: (error: Failure) => Failure | undefined): Watch | undefined {
+  /** Returns the change since the last call, if there is one. */
+  changed(engine: HostedEngine): Watch | undefined {
     try {
       const change = pollList(engine, this.#number, this.query);
       this.#problem = undefined;
       return change;
     } catch (error) {
       const { code, message } = error as Error & { code?: string };
-      const told = explain({ code, message });
-      const isKnown = told?.message === this.#problem;
-      this.#problem = told?.message;
-      return isKnown ? undefined : told;
+      const isKnown = message === this.#problem;
+      this.#problem = message;
+      return isKnown ? undefined : { code, message };
     }
   }
 

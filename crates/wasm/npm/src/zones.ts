@@ -1,6 +1,3 @@
-// `everview/zones`: gives the data of time zones to the engines of `init`, before or after it.
+// `everview/zones` does nothing, since the engine includes the time zones. Programs of earlier releases import it.
 
-import { giveZones } from "./load.js";
-import { text } from "./zonedata.js";
-
-giveZones(text);
+export {};

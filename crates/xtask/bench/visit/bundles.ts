@@ -44,6 +44,6 @@ export async function sizesOf(folder: string) {
     "first-script": sum(page, (name) => page.first.has(name)),
     "rows-script": sum(rows, () => true),
     // A page loads the engine for its worker, or the one that runs beside it.
-    "engine-script": sum(page, (name) => !page.first.has(name) && !/^(beside|zonedata)-/.test(name)),
+    "engine-script": sum(page, (name) => !page.first.has(name) && !name.startsWith("beside-")),
   };
 }

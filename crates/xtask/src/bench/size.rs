@@ -22,7 +22,7 @@ pub(super) fn of_package(report: &mut Report) -> Result<()> {
     let (simulator, mut engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
     add("package", &engine, report)?;
     let is_for_engine = |file: &PathBuf| {
-        let others = ["seldom.js", "zonedata.js", "everview_bg.js", "exports.js"];
+        let others = ["seldom.js", "everview_bg.js", "exports.js"];
         let command = ["bin.js", "origin.js", "generate.js"];
         others.iter().chain(&command).any(|name| file.ends_with(name))
             || file.starts_with(package.join("rows"))

@@ -21,7 +21,7 @@ pub(super) const PROGRAMS: [&str; 3] = ["everview", "tanstack", "dexie"];
 pub(super) const SCRIPTS: [(&str, f64, &str); 3] = [
     ("first-script", 20_000.0, "the script before the first rows, with React's hooks"),
     ("rows-script", 10_000.0, "`everview/rows`, with React's hooks"),
-    ("engine-script", 820_000.0, "the engine, behind the first rows"),
+    ("engine-script", 850_000.0, "the engine, behind the first rows"),
 ];
 
 /// The figures of a visit: their names, units and goals, and what they are in words.

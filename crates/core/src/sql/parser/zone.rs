@@ -10,7 +10,7 @@ use crate::sql::ast::function::Function;
 use crate::sql::ast::zone::ZoneStep;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::suggest::closest;
-use crate::value::time::zone::{Zone, missing_zones};
+use crate::value::time::zone::Zone;
 
 impl Parser<'_> {
     /// Returns true if `AT` and this word come next. Alone, `at` is a name.
@@ -55,9 +55,6 @@ pub(super) fn zoned(
     zone: Expr<Leaf>,
     offset: usize,
 ) -> Result<Expr<Leaf>, SqlError> {
-    if missing_zones().is_some() {
-        return Err(SqlError { offset, problem: SqlProblem::ZonesMissing });
-    }
     let name = match zone {
         Expr::Literal(Value::Text(name)) => name,
         Expr::Literal(Value::Int(_) | Value::Decimal(_) | Value::Bool(_)) | Expr::Negate(_) => {

@@ -13,7 +13,6 @@
 //! found soonest. A test makes the file, and compares it.
 
 use core::cmp::Ordering;
-use core::hint::black_box;
 
 use memchr::{memchr, memrchr};
 
@@ -29,13 +28,11 @@ const _: () = assert!(
 
 const SECOND: i64 = 1_000_000;
 
-/// Returns the place of the data of time zones, if the program was loaded without it.
-///
-/// The npm package has zeros there until a page needs the data. Every other program gets `None`.
+/// Returns `None`. Earlier npm packages loaded the data of time zones apart from the engine.
 #[doc(hidden)]
+#[deprecated(note = "every program has the data of time zones")]
 pub fn missing_zones() -> Option<&'static [u8]> {
-    // The compiler knows the first byte, and would not read it.
-    (black_box(ZONES).first() == Some(&0)).then_some(ZONES)
+    None
 }
 
 /// A time zone of the IANA database, as views know it.

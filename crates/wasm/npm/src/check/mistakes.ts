@@ -1,6 +1,5 @@
 // Finds the mistakes of an application that a node would take, or would find only at its release.
 
-import "../zones.js";
 import { definitionsOf, type TableView } from "../definitions.js";
 import { Engine, init } from "../index.js";
 import { isRowEvent } from "../tables.js";

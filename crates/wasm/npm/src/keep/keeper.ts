@@ -67,7 +67,7 @@ export class Keeper {
   }
 
   /** Reads what is kept of some addresses. Resolves to the option `keeping` of `live.js`; is undefined without a storage. */
-  load(addresses: string[], user: Target["user"]): Promise<{ definitions(): string }> | undefined {
+  load(addresses: string[], user: Target["user"]): Promise<object> | undefined {
     const storage = this.#storage;
     this.#servers = addresses.map(serverOf);
     this.outbox.expect({ servers: this.#servers, user });
@@ -80,7 +80,6 @@ export class Keeper {
       void storage.run(undefined, (store) => storage.removeRows(store));
     };
     const keeping = {
-      definitions: () => log.definitions(),
       take: () => log.take(),
       refuse: () => log.refuse(),
       disown,

@@ -60,16 +60,6 @@ export class KeptLog {
     });
   }
 
-  /** Returns the kept definitions of the server, until `take` is called. */
-  definitions(): string {
-    try {
-      return String(JSON.parse(this.#loaded?.[0] ?? "{}").definitions ?? "");
-    } catch {
-      // The client refuses such a head.
-      return "";
-    }
-  }
-
   /** Hands over the head of the client and the blocks, if there are any. */
   take(): [string, string[]] | undefined {
     const loaded = this.#loaded;

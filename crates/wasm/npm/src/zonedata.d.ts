@@ -1,2 +1,0 @@
-/** The data of time zones, which `wasm.js` lacks. */
-export const text: string;
