@@ -19,7 +19,7 @@ pub(crate) fn is_on() -> bool {
     IS_ON.load(Ordering::Relaxed)
 }
 
-/// Writes the line that `dev/output.ts` of the npm package reads. `place` is a file and a line.
+/// Writes the line that `cli/dev/output.ts` of the npm package reads. `place` is a file and a line.
 pub(crate) fn log(envelope: &Envelope, outcome: &str, place: Option<&str>, reason: &str) {
     logging::unpaced!(
         WARN,

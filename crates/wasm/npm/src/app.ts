@@ -1,19 +1,19 @@
 // `everview/app`: describes an application. It has no engine, so pages, workers and servers can import the same module.
 
+import type { TypedRows } from "./app/columns.js";
+import { decidersOf } from "./app/deciders.js";
+import { checkDeclarations, PARTS } from "./app/declarations.js";
+import type { EventTable, SourceTable, WithTables } from "./app/tables.js";
+import type { AnyRow, DataOf, IsGiven, RowsOf, Schema, Unknown } from "./app/typing.js";
+import type { Conversions } from "./app/versions.js";
 import { coded } from "./border.js";
-import type { TypedRows } from "./columns.js";
-import { decidersOf } from "./deciders.js";
-import { checkDeclarations, PARTS } from "./declarations.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
-import type { EventTable, SourceTable, WithTables } from "./tables.js";
-import type { AnyRow, DataOf, IsGiven, RowsOf, Schema, Unknown } from "./typing.js";
-import type { Conversions } from "./versions.js";
 
-export type { Condition, Sql } from "./condition.js";
+export type { Condition, Sql } from "./app/condition.js";
+export type { AppTypes, Cells, Schema, TypesOf } from "./app/typing.js";
 export type { DecideContext, DecidedEvent } from "./exports.js";
 export { type SqlValue, sql } from "./sql.js";
-export type { AppTypes, Cells, Schema, TypesOf } from "./typing.js";
 
 /** The queries that give streams and users their groups. Only a server uses them. */
 export interface Slices {

@@ -5,12 +5,12 @@ import { writeFileSync } from "node:fs";
 import process from "node:process";
 import { parseArgs } from "node:util";
 
-import { buildApp } from "./build.js";
-import { init } from "./dev/init.js";
-import { Session } from "./dev/session.js";
-import { declarations } from "./generate.js";
-import { readOrigin } from "./origin.js";
-import { runProgram } from "./program.js";
+import { buildApp } from "./cli/build.js";
+import { init } from "./cli/dev/init.js";
+import { Session } from "./cli/dev/session.js";
+import { declarations } from "./cli/generate.js";
+import { readOrigin } from "./cli/origin.js";
+import { runProgram } from "./cli/program.js";
 
 const USAGE = `usage: npx everview init [--no-install]
        npx everview dev [APP] [--port PORT] [--allow-webhook HOST] [--source URL]

@@ -1,11 +1,11 @@
 // `connect`, with the hooks that `live.js` cannot import: logins, page events and the limit on connections.
 
-import { Crowd } from "./crowd.js";
 import { connect as follow } from "./everview_bg.js";
 import type { ConnectOptions, Live } from "./exports.js";
+import { Crowd } from "./host/crowd.js";
 import "./load.js";
-import { currentLogin, loginOf } from "./login.js";
-import { watchPage } from "./page.js";
+import { currentLogin, loginOf } from "./host/login.js";
+import { watchPage } from "./host/page.js";
 
 /**
  * Returns an engine that follows the server at an address such as `http://localhost:4300`, once it has every event.

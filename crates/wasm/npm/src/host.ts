@@ -2,25 +2,25 @@
 
 import type { App } from "./app.js";
 import { coded } from "./border.js";
-import { Crowd } from "./crowd.js";
+import { Crowd } from "./host/crowd.js";
 import type { Definitions } from "./definitions.js";
 import { findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
-import type { Following } from "./following.js";
-import { HeadStart } from "./headstart.js";
-import type { HostedEngine } from "./hosted.js";
-import { type Inquiries, inquiries } from "./inquiries.js";
+import type { Following } from "./host/following.js";
+import { HeadStart } from "./host/headstart.js";
+import type { HostedEngine } from "./host/hosted.js";
+import { type Inquiries, inquiries } from "./host/inquiries.js";
 import { Keeper } from "./keep/keeper.js";
 import type { Keep } from "./keep/option.js";
 import type { Keeping, Submitted } from "./keep/state.js";
-import { loginOf } from "./login.js";
-import { Messages } from "./messages.js";
-import { QueryNotices } from "./notices.js";
-import type { Outdated } from "./outdated.js";
-import type { PageChange } from "./page.js";
-import { withImported } from "./plan.js";
-import { type Asked, type Table, withTexts } from "./table.js";
+import { loginOf } from "./host/login.js";
+import { Messages } from "./host/messages.js";
+import { QueryNotices } from "./host/notices.js";
+import type { Outdated } from "./app/outdated.js";
+import type { PageChange } from "./host/page.js";
+import { withImported } from "./host/plan.js";
+import { type Asked, type Table, withTexts } from "./query/table.js";
 import { type Watch, Watched } from "./watched.js";
 
 /** An event that a command is expected to cause. */

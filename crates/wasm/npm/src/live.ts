@@ -1,9 +1,9 @@
 import { coded } from "./border.js";
 import type { Cell } from "./exports.js";
-import { type First, LOADING, type LiveResult } from "./first.js";
+import { type First, LOADING, type LiveResult } from "./query/first.js";
 import { Listeners } from "./listeners.js";
-import { type Change, type LeftOut, type Summary, applied, edited, partsAmong, summaryOf } from "./change.js";
-import type { Table } from "./table.js";
+import { type Change, type LeftOut, type Summary, applied, edited, partsAmong, summaryOf } from "./query/change.js";
+import type { Table } from "./query/table.js";
 import type { Watch } from "./watched.js";
 
 /** The rows of a query, which follow the events. */

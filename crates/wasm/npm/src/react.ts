@@ -1,16 +1,16 @@
 import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 
-import { shapeOf, standingIn } from "./changing.js";
+import { shapeOf, standingIn } from "./query/changing.js";
 import type { Everview } from "./client.js";
-import type { LiveResult } from "./first.js";
-import type { Called, Forwarded, OnlyInCalls } from "./overloads.js";
-import type { SelectQuery } from "./query.js";
+import type { LiveResult } from "./query/first.js";
+import type { Called, Forwarded, OnlyInCalls } from "./query/overloads.js";
+import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
 import { type Shared, shared } from "./shared.js";
-import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
-import type { Asked } from "./table.js";
+import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
+import type { Asked } from "./query/table.js";
 import type { Timeline } from "./timeline.js";
-import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
+import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 /** Returns the rows of a `SELECT`. */
 export function useLive<Row extends object = AnyRow, Name extends string = Called, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(source: OnlyInCalls<Everview, Name>, query: OnlyInCalls<SelectQuery<Row>, Name>): readonly Row[];

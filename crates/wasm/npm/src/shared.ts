@@ -1,7 +1,7 @@
-import type { LiveResult } from "./first.js";
+import type { LiveResult } from "./query/first.js";
 import type { LiveRows } from "./live.js";
-import { type Source, liveOf } from "./source.js";
-import type { Asked } from "./table.js";
+import { type Source, liveOf } from "./query/source.js";
+import type { Asked } from "./query/table.js";
 
 const all = new WeakMap<Source, Map<string, Shared<any>>>();
 

@@ -1,14 +1,14 @@
-import { ChangingQuery } from "./changing.js";
+import { ChangingQuery } from "./query/changing.js";
 import type { Everview } from "./client.js";
-import type { LiveResult } from "./first.js";
+import type { LiveResult } from "./query/first.js";
 import { Listeners } from "./listeners.js";
-import type { Called, OnlyInCalls } from "./overloads.js";
-import type { SelectQuery } from "./query.js";
+import type { Called, OnlyInCalls } from "./query/overloads.js";
+import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
-import { type ConnectionState, type Source, connectionOf } from "./source.js";
-import type { Asked } from "./table.js";
+import { type ConnectionState, type Source, connectionOf } from "./query/source.js";
+import type { Asked } from "./query/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
-import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
+import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 /** A store of Svelte: `$rows` has its value. */
 export interface Readable<Value> {

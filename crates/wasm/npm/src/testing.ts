@@ -2,18 +2,17 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-
+import { eventChecker } from "./app/schema.js";
+import { isRowEvent, type RowEvent } from "./app/tables.js";
+import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./app/typing.js";
+import { latestVersion, versionedType } from "./app/versions.js";
 import type { App, EventOf } from "./app.js";
 import { coded } from "./border.js";
-import { type Built, bundler } from "./build.js";
-import { load } from "./check/load.js";
+import { type Built, bundler } from "./cli/build.js";
+import { load } from "./cli/check/load.js";
+import { type Responder, TestNode, TIMEOUT_MS } from "./cli/testing/node.js";
 import { newId } from "./events.js";
 import { Everview } from "./everview.node.js";
-import { eventChecker } from "./schema.js";
-import { isRowEvent, type RowEvent } from "./tables.js";
-import { type Responder, TestNode, TIMEOUT_MS } from "./testing/node.js";
-import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./typing.js";
-import { latestVersion, versionedType } from "./versions.js";
 
 /** The most pieces of work that `work` lists for a reaction. */
 const MAX_WORK = 1_000;

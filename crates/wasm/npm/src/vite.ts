@@ -6,12 +6,12 @@ import { fileURLToPath } from "node:url";
 
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 
-import { FOLDER } from "./dev/folder.js";
-import { refuse, respond } from "./dev/gateway.js";
-import type { DevOptions } from "./dev/options.js";
-import { Session } from "./dev/session.js";
+import { FOLDER } from "./cli/dev/folder.js";
+import { refuse, respond } from "./cli/dev/gateway.js";
+import type { DevOptions } from "./cli/dev/options.js";
+import { Session } from "./cli/dev/session.js";
 
-export type { DevOptions, SetupNode } from "./dev/options.js";
+export type { DevOptions, SetupNode } from "./cli/dev/options.js";
 
 const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\", "/");
 

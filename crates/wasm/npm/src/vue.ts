@@ -1,16 +1,16 @@
 import type { MaybeRefOrGetter, ShallowRef } from "vue";
 import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffect } from "vue";
 
-import { ChangingQuery } from "./changing.js";
+import { ChangingQuery } from "./query/changing.js";
 import type { Everview } from "./client.js";
-import { LOADING, type LiveResult } from "./first.js";
-import type { Called, OnlyInCalls } from "./overloads.js";
-import type { SelectQuery } from "./query.js";
+import { LOADING, type LiveResult } from "./query/first.js";
+import type { Called, OnlyInCalls } from "./query/overloads.js";
+import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";
-import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
-import type { Asked } from "./table.js";
+import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./query/source.js";
+import type { Asked } from "./query/table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
-import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
+import type { AnyRow, AppTypes, Checked, Found } from "./app/typing.js";
 
 // The overload for views comes first, since TypeScript widens the names in a getter for the first overload that it
 // tries. It also comes last, since `Parameters` and `ReturnType` read the last one.

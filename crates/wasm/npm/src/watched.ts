@@ -1,7 +1,7 @@
-import type { Change } from "./change.js";
+import type { Change } from "./query/change.js";
 import { closeList, pollList } from "./everview_bg.js";
-import type { HostedEngine } from "./hosted.js";
-import { type Asked, withTexts } from "./table.js";
+import type { HostedEngine } from "./host/hosted.js";
+import { type Asked, withTexts } from "./query/table.js";
 
 /** The error of a query. */
 export type Failure = { code: string | undefined; message: string };

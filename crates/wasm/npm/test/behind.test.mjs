@@ -11,7 +11,7 @@ import { event, Server } from "./server.mjs";
 
 const inPackage = (file) => pathToFileURL(join(process.env.CONSUMER, "node_modules/everview", file)).href;
 const { Everview, connect, init } = await import(inPackage("everview.js"));
-const { connectionOf } = await import(inPackage("source.js"));
+const { connectionOf } = await import(inPackage("query/source.js"));
 await init();
 
 const EVENTS = 4_500;

@@ -12,7 +12,7 @@ import { EVERVIEW, Project, VITE } from "./project.mjs";
 
 const load = (file) => import(pathToFileURL(join(process.env.CONSUMER, "node_modules/everview", file)));
 const { trialToken } = await load("trial.js");
-const { foreignSender } = await load("dev/loopback.js");
+const { foreignSender } = await load("cli/dev/loopback.js");
 
 const APP = `export default {
   views: { notes: { key: "subject", on: { Noted: {} } } },

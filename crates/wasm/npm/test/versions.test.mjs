@@ -188,7 +188,7 @@ test("a job sends a command from a snapshot, also with slices and upcasters", as
 });
 
 test("the fields of an event tell its version only where a new event cannot be taken for an old one", async () => {
-  const { marksOf } = await inPackage("versions.js");
+  const { marksOf } = await inPackage("app/versions.js");
   const marks = (first, second) => {
     const upcasters = { "A.v2": { to: "A", ...second }, "A.v1": { to: "A.v2", ...first } };
     return ["A.v1", "A.v2"].map((from) => {

@@ -1,10 +1,10 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
-import { ambiguitiesOf } from "../../../../wasm/npm/src/ambiguities.js";
-import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/cell.js";
-import { decidersOf } from "../../../../wasm/npm/src/deciders.js";
-import { checkDeclarations, PARTS } from "../../../../wasm/npm/src/declarations.js";
-import { type Conversions, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/versions.js";
+import { ambiguitiesOf } from "../../../../wasm/npm/src/app/ambiguities.js";
+import { decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
+import { checkDeclarations, PARTS } from "../../../../wasm/npm/src/app/declarations.js";
+import { type Conversions, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/app/versions.js";
+import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/query/cell.js";
 import { Decider } from "../../../../wasm/src/decider.js";
 import { setClock } from "./clock.js";
 import { describe } from "./describe.js";

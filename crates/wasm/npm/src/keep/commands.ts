@@ -1,6 +1,6 @@
 // The records of commands, which a page and its engine both write. docs/formats.md describes them.
 
-import { plainType } from "../versions.js";
+import { plainType } from "../app/versions.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 import { nameOf, type Store } from "./store.js";
 

@@ -1,7 +1,7 @@
 // A shelf in a folder, with a file for each record.
 
 import { coded } from "../border.js";
-import { retryWhileBusy } from "../busy.js";
+import { retryWhileBusy } from "./busy.js";
 import { type Bytes, CIPHER, FORMAT, newer, type Shelf, USES } from "./shelf.js";
 
 /** The files that are written at a time, so that they wait for the disk together. */

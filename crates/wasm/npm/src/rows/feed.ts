@@ -1,11 +1,11 @@
 // Keeps one query supplied, from whichever node answers.
 
 import { coded } from "../border.js";
-import { type Change, summaryOf } from "../change.js";
-import { Crowd } from "../crowd.js";
+import { Crowd } from "../host/crowd.js";
+import { type PageChange, watchPage } from "../host/page.js";
 import type { Connection } from "../host.js";
-import { type PageChange, watchPage } from "../page.js";
-import { type Asked, fromJson } from "../table.js";
+import { type Change, summaryOf } from "../query/change.js";
+import { type Asked, fromJson } from "../query/table.js";
 import type { Watch } from "../watched.js";
 import { currentOf, type Failure, HEARTBEAT_MS, type List, listsOf, type Token } from "./request.js";
 

@@ -1,20 +1,20 @@
 // `everview/rows`: the live rows of a node, without an engine.
 
+import type { Condition } from "../app/condition.js";
+import type { AnyRow, AppTypes, Checked, Found } from "../app/typing.js";
 import { coded } from "../border.js";
-import type { Condition } from "../condition.js";
-import { type First, firstOf, type SavedRows } from "../first.js";
 import type { Connection } from "../host.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows } from "../live.js";
-import type { RowQuery } from "../query.js";
-import { keyOf } from "../table.js";
-import type { AnyRow, AppTypes, Checked, Found } from "../typing.js";
+import { type First, firstOf, type SavedRows } from "../query/first.js";
+import type { RowQuery } from "../query/query.js";
+import { keyOf } from "../query/table.js";
 import type { Watch } from "../watched.js";
 import { Feed } from "./feed.js";
 import { addressesOf, checkView, type Nodes, type Token } from "./request.js";
 
-export type { LeftOut } from "../change.js";
-export type { LiveResult, SavedRows } from "../first.js";
+export type { LeftOut } from "../query/change.js";
+export type { LiveResult, SavedRows } from "../query/first.js";
 export { sql } from "../sql.js";
 export { fetchRows, serializeRows } from "./render.js";
 export type { Connection, LiveQuery, RowQuery };

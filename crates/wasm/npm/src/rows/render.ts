@@ -1,11 +1,11 @@
 // Gets the rows that a server renders a page with.
 
 import { coded } from "../border.js";
-import { summaryOf } from "../change.js";
 import type { Signal } from "../exports.js";
-import type { SavedRows } from "../first.js";
-import type { Called, OnlyInCalls } from "../overloads.js";
-import { type Asked, type JsonCell, keyOf } from "../table.js";
+import { summaryOf } from "../query/change.js";
+import type { SavedRows } from "../query/first.js";
+import type { Called, OnlyInCalls } from "../query/overloads.js";
+import { type Asked, type JsonCell, keyOf } from "../query/table.js";
 import { addressesOf, checkView, currentOf, listsOf, type Nodes, type Token } from "./request.js";
 
 /** The time for which a silent node is waited for, in milliseconds. */

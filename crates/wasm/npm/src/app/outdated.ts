@@ -1,0 +1,49 @@
+// Tells whether the node runs another version of something that this page uses.
+
+import type { Connection } from "../host.js";
+import type { Asked } from "../query/table.js";
+import { textOf } from "./condition.js";
+
+/** The parts of a page's application that the node has in another version. A reload should bring that. */
+export interface Outdated {
+  /** The views that the page has read, and whose rows would differ from the node's. */
+  readonly views: readonly string[];
+  /** The commands that the page has sent, and that the node does not take in this form. */
+  readonly commands: readonly string[];
+}
+
+/** Returns true if a query may read a view. */
+export function reads({ view, sql }: Asked, name: string): boolean {
+  const words =
+    String(textOf(sql))
+      .toLowerCase()
+      .match(/'[^']*'|"[^"]*"|[\p{L}\p{N}_]+/gu) ?? [];
+  return view === name || (sql !== undefined && words.some((word) => word.replaceAll('"', "") === name.toLowerCase()));
+}
+
+/** The parts of its application that a page has used so far. */
+export class Usage {
+  #unread: Set<string>;
+  #refused = new Set<string>();
+
+  constructor(views: readonly string[]) {
+    this.#unread = new Set(views);
+  }
+
+  noteQuery(query: Asked): void {
+    for (const view of this.#unread) if (reads(query, view)) this.#unread.delete(view);
+  }
+
+  noteRefusal(command: string): void {
+    this.#refused.add(command);
+  }
+
+  /** Returns a connection with `outdated`, if the page uses something that differs. */
+  describe(connection: Connection | undefined, differing: readonly string[] = []): Connection | undefined {
+    const outdated = { views: differing.filter((view) => !this.#unread.has(view)), commands: [...this.#refused] };
+    const names = [...outdated.views, ...outdated.commands].join(", ");
+    if (!connection || !names) return connection;
+    const problem = connection.problem ?? `the server has another version of ${names}: reload the page`;
+    return { ...connection, problem, outdated };
+  }
+}

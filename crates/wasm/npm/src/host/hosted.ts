@@ -1,0 +1,28 @@
+// The members of `Engine` that an `Everview` may use. `live.js` has no types, and uses `define`, `notices` and `free`.
+//
+// `cargo xtask npm` reads these names. Code that only other members reach is left out of a page's download.
+
+import type { Engine } from "../exports.js";
+
+export type HostedEngine = Pick<
+  Engine,
+  | "atTime"
+  | "buildPast"
+  | "confirmed"
+  | "define"
+  | "diff"
+  | "finish"
+  | "free"
+  | "head"
+  | "history"
+  | "ignoredTypes"
+  | "intake"
+  | "notices"
+  | "position"
+  | "readChunk"
+  | "register"
+  | "registerDecider"
+  | "seek"
+  | "streamEvents"
+  | "why"
+>;

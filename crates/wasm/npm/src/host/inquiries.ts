@@ -1,0 +1,67 @@
+// The questions of an `Everview` beyond live rows.
+
+import type { AnyRow, Unknown } from "../app/typing.js";
+import { counted } from "../border.js";
+import type { Cell, Delta, RecordedEvent } from "../exports.js";
+import type { HostedEngine } from "./hosted.js";
+
+/** The key of a row: its value, or a list of its parts. */
+export type Key = Cell | readonly Cell[];
+
+/** A row before and after. One of them is undefined if it came or went. */
+export interface RowChange<Row = AnyRow> {
+  key: Cell[];
+  before: Row | undefined;
+  after: Row | undefined;
+}
+
+/** The latest changes to a row, each with the position of its event. */
+export interface History<Row = AnyRow> {
+  changes: (RowChange<Row> & { position: number })[];
+  hasEarlier: boolean;
+}
+
+/** An event of a stream, as it came. */
+export interface StreamEvent extends Omit<RecordedEvent, "data"> {
+  data: Unknown;
+  /** True for the predicted event of a command that the server has not confirmed. */
+  isPending: boolean;
+}
+
+const partsOf = (key: Key) => [key].flat() as Cell[];
+const rowOf = (columns: string[], cells: Cell[]): AnyRow =>
+  Object.fromEntries(cells.map((cell, at) => [columns[at], cell]));
+
+function rowChange(columns: string[], { key, before, after }: Delta): RowChange {
+  return { key, before: before && rowOf(columns, before), after: after && rowOf(columns, after) };
+}
+
+export const inquiries = {
+  history(engine: HostedEngine, view: string, key: Key, limit: number | undefined): History {
+    const { columns, written, hasEarlier } = engine.history(view, partsOf(key), counted(limit, "limit"));
+    return { changes: written.map(({ position, delta }) => ({ position, ...rowChange(columns, delta) })), hasEarlier };
+  },
+
+  why: (engine: HostedEngine, view: string, key: Key, column: string, limit: number | undefined) =>
+    engine.why(view, partsOf(key), column, counted(limit, "limit")),
+
+  diff(engine: HostedEngine, view: string, from: number, to: number | undefined): RowChange[] {
+    const { columns, deltas } = engine.diff(view, counted(from, "from"), counted(to, "to") ?? engine.position);
+    return deltas.map((delta) => rowChange(columns, delta));
+  },
+
+  events(engine: HostedEngine, stream: string, after: number | undefined, limit: number | undefined): StreamEvent[] {
+    const events = engine.streamEvents(stream, counted(after, "after"), counted(limit, "limit"));
+    return events.map((event) => ({
+      ...event,
+      data: JSON.parse(event.data),
+      isPending: event.position > engine.confirmed,
+    }));
+  },
+};
+
+export type Inquiries = typeof inquiries;
+
+/** The arguments of an inquiry after the engine. */
+export type Values<Name extends keyof Inquiries> =
+  Parameters<Inquiries[Name]> extends [HostedEngine, ...infer Rest] ? Rest : never;

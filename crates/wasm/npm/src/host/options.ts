@@ -1,0 +1,52 @@
+// The options of the calls of an `Everview`.
+
+import type { App } from "../app.js";
+import type { Upcasters, Views } from "../definitions.js";
+import type { Decider, Signal } from "../exports.js";
+import type { Expected } from "../host.js";
+import type { Keep } from "../keep/option.js";
+import type { PageWorker } from "../platform.js";
+import type { SavedRows } from "../query/first.js";
+
+export interface OpenOptions {
+  /**
+   * The result of `defineApp`, in place of `views`, `upcasters` and `deciders`. If it has functions, the engine runs
+   * beside them, unless `worker` is one whose file calls `serve(app)` of `everview/worker`.
+   */
+  app?: App | undefined;
+  /**
+   * The views: an object, or the text of a definitions file (TOML or JSON). By default, those of the Everview server
+   * that is followed.
+   */
+  views?: string | Views | undefined;
+  /** Converts events of old versions for `views` that are an object. */
+  upcasters?: Upcasters | undefined;
+  /** The rules that commands are decided by, as on the server. The engine then runs beside them, not in a worker. */
+  deciders?: readonly Decider[] | undefined;
+  /**
+   * False to run the engine beside your code. By default, it runs in a worker where there is one. A page whose policy
+   * refuses workers from a `blob:` can start one from the file `everview/worker.js`, and pass it.
+   */
+  worker?: boolean | PageWorker | undefined;
+  /** The user for whom the events of an Everview server and unsent commands are kept, so that the page works offline. */
+  keep?: Keep | undefined;
+  /** The rows that came with the page, from `fetchRows` of `everview/rows`. They show until the engine has caught up. */
+  rows?: readonly SavedRows[] | undefined;
+}
+
+/** A command, as `post` gets it. */
+export interface SentCommand {
+  type: string;
+  stream: string;
+  data: unknown;
+  /** The idempotency key: the same for each attempt. */
+  key: string;
+}
+
+export interface SendOptions {
+  /** The events that the command will presumably cause. They show until those of the server arrive. */
+  expect?: Expected | readonly Expected[] | undefined;
+  key?: string | undefined;
+  /** Ends the wait and takes back what is shown. A command that was sent may still be done. */
+  signal?: Signal | undefined;
+}

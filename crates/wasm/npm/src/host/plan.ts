@@ -1,0 +1,54 @@
+// Decides what the engine of an `Everview` gets, and where it runs.
+
+import { decidersOf } from "../app/deciders.js";
+import { upcastersOf } from "../app/versions.js";
+import type { App } from "../app.js";
+import { coded } from "../border.js";
+import type { OpenOptions } from "../client.js";
+import { type Definitions, definitionsOf } from "../definitions.js";
+import type { ContextDecider } from "../exports.js";
+import type { PageWorker } from "../platform.js";
+
+export interface Plan {
+  definitions: Definitions;
+  deciders: readonly ContextDecider[];
+  worker: boolean | PageWorker;
+}
+
+/** Returns the plan for the options of `open`. Functions cannot be passed to a worker: it has to import them. */
+export function planOf({ app, worker = true, ...given }: OpenOptions): Plan {
+  if (app !== undefined && (typeof app !== "object" || !app || (given.views ?? given.upcasters ?? given.deciders))) {
+    throw coded(
+      "argument-invalid",
+      "expected either the result of `defineApp` for `app`, or `views`, `upcasters` and `deciders`",
+    );
+  }
+  const deciders = app ? decidersOf(app) : (given.deciders ?? []);
+  const definitions = app
+    ? definitionsOf(app.views, upcastersOf(app), app.tables)
+    : definitionsOf(given.views, given.upcasters);
+  if (typeof app?.views === "object" || app?.tables) {
+    definitions.ofNode = JSON.stringify({ ...JSON.parse(`${definitions.text}`), slices: app.slices });
+  }
+  if (definitions.projectors.length + deciders.length === 0) return { definitions, deciders, worker };
+  if (!app || typeof worker !== "object") return { definitions, deciders, worker: false };
+  return { definitions: { ...definitions, projectors: [], imported: functionNames(app) }, deciders: [], worker };
+}
+
+/** Returns the definitions with the functions that the worker has imported, and its deciders. */
+export function withImported(definitions: Definitions, app: App | undefined): [Definitions, readonly ContextDecider[]] {
+  const names = app ? functionNames(app) : "no application";
+  if (!app || names !== definitions.imported) {
+    const hint = 'its file must call `serve(app)` of "everview/worker"';
+    throw coded(
+      "argument-invalid",
+      `expected a worker with ${definitions.imported}, found one with ${names || "no function"}: ${hint}`,
+    );
+  }
+  return [{ ...definitions, projectors: definitionsOf(app.views).projectors }, decidersOf(app)];
+}
+
+function functionNames({ views, deciders = [] }: App): string {
+  const commands = deciders.flatMap((decider) => Object.keys(decider?.decide ?? {}));
+  return [...definitionsOf(views).projectors.map(([name]) => name), ...commands].join(", ");
+}

@@ -1,0 +1,65 @@
+// The rows that a query shows before it has an answer.
+
+import { coded } from "../border.js";
+import { applied, type Summary, summaryOf } from "./change.js";
+import { fromJson, type JsonCell, type Table } from "./table.js";
+
+/** The rows of a live query, with what is known about them. */
+export interface LiveResult<Row> extends Summary {
+  readonly rows: readonly Row[];
+  /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
+  readonly isLoading: boolean;
+  /** False for rows that were kept or came with the page, and while a followed server is not `live`. */
+  readonly isCurrent: boolean;
+  /** In Vue and Svelte, present if the query has failed. In React, the error is thrown. */
+  readonly error?: Error & { code?: string };
+}
+
+export const LOADING: LiveResult<never> = { rows: [], isLoading: true, isCurrent: false };
+
+/** The answer to a query at a position of a server, as plain JSON. */
+export interface SavedRows extends Summary {
+  readonly query: string;
+  readonly position: number;
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly JsonCell[])[];
+}
+
+/** Saved rows that can be shown. */
+export class First {
+  readonly position: number;
+  readonly table: Table;
+  #ordered = new Map<string, readonly unknown[]>();
+  #results = new Map<string, LiveResult<unknown>>();
+
+  constructor(saved: SavedRows) {
+    this.position = saved.position;
+    this.table = { columns: saved.columns, rows: saved.rows.map(fromJson), ...summaryOf(saved) };
+  }
+
+  /** Returns the rows as objects, the same ones each time. No page gets this array, so it keeps its order. */
+  ordered<Row>(dates: ReadonlySet<string>): readonly Row[] {
+    const key = JSON.stringify([...dates]);
+    if (!this.#ordered.has(key)) this.#ordered.set(key, applied([], this.table, dates));
+    return this.#ordered.get(key) as readonly Row[];
+  }
+
+  /** Returns these objects as a result, the same one each time. */
+  result<Row>(dates: ReadonlySet<string>): LiveResult<Row> {
+    const key = JSON.stringify([...dates]);
+    if (!this.#results.has(key)) {
+      const rows = [...this.ordered(dates)];
+      this.#results.set(key, { rows, isLoading: false, isCurrent: false, ...summaryOf(this.table) });
+    }
+    return this.#results.get(key) as LiveResult<Row>;
+  }
+}
+
+/** Returns the rows that came with a page by their queries. Throws `argument-invalid`. */
+export function firstOf(saved: readonly SavedRows[] = []): Map<string, First> {
+  try {
+    return new Map(saved.map((one) => [one.query, new First(one)]));
+  } catch (cause) {
+    throw coded("argument-invalid", `expected the result of \`fetchRows\` for \`rows\`, found ${typeof saved}`, cause);
+  }
+}

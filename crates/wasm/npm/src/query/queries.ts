@@ -1,0 +1,191 @@
+// The live queries of an `Everview`. It decides when the engine's answers replace their first rows.
+
+import { reads } from "../app/outdated.js";
+import type { News } from "../host.js";
+import { LiveRows, type Standing } from "../live.js";
+import type { Watch } from "../watched.js";
+import type { First } from "./first.js";
+import type { LastRows } from "./last.js";
+import { type Asked, keyOf, type Table } from "./table.js";
+
+type State = Pick<
+  News,
+  "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "hasOldSource" | "outdatedViews"
+>;
+
+interface Query {
+  asked: Asked;
+  key: string;
+  live: LiveRows<unknown>;
+  /** The first rows, until the engine has taken over. */
+  first: First | undefined;
+  saved?: Table | undefined;
+}
+
+export class Queries {
+  #all = new Map<number, Query>();
+  #rendered: Map<string, First>;
+  #last: LastRows | undefined;
+  /** True if there may be first rows. The answers of an engine that still loads are then held back. */
+  #holds: boolean;
+  /** True if the engine has a whole log, if only that of the last visit. */
+  #isLoaded: boolean;
+  #wasLive = false;
+  #hasFailed = false;
+  #server = "";
+  #follows = 0;
+  #state: State = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, connection: undefined };
+  /** A page that is hidden may never run again. */
+  #leave = () => this.#last?.flush();
+
+  constructor(hasViews: boolean, rendered?: Map<string, First>, last?: LastRows) {
+    this.#holds = (rendered ?? last) !== undefined;
+    this.#isLoaded = hasViews && !this.#holds;
+    this.#rendered = rendered ?? new Map();
+    this.#last = last;
+    if (last) globalThis.addEventListener?.("visibilitychange", this.#leave);
+  }
+
+  open<Row>(number: number, asked: Asked, dates: readonly string[], unwatch: () => void): LiveRows<Row> {
+    const key = keyOf(asked);
+    const [rendered, kept] = [this.#rendered.get(key), this.#last?.found.get(key)?.first];
+    const newest = kept && kept.position >= (rendered?.position ?? 0) ? kept : rendered;
+    const first = this.#wasLive || (this.#isLoaded && !this.#isBehind(newest)) ? undefined : newest;
+    const close = () => {
+      if (!this.#all.delete(number)) return;
+      // Later, these rows could be written after the engine has removed their events.
+      this.#last?.flush();
+      unwatch();
+    };
+    const live = new LiveRows<Row>(dates, close, first, rendered);
+    this.#all.set(number, { asked, key, live, first });
+    return live;
+  }
+
+  /** Takes over what the engine has told. Returns a function that tells the listeners. */
+  take(changes: readonly (readonly [number, Watch])[], state: State): () => void {
+    const { head, connection } = this.#state;
+    this.#state = state;
+    // A head start loses its rows when the user may no longer see some of them.
+    if (connection?.past && head > 0 && state.head === 0) for (const { live } of this.#all.values()) live.forget();
+    for (const [number, watch] of changes) this.#all.get(number)?.live.take(watch);
+    if (
+      this.#isLoaded &&
+      head > 0 &&
+      state.head === 0 &&
+      (connection?.past || state.connection?.status === "reconnecting")
+    ) {
+      // The log is loaded anew.
+      this.#isLoaded = false;
+    } else if ((this.#follows === 0 || state.connection?.past) && state.connection?.status === "live") {
+      this.#isLoaded = true;
+    }
+    return this.#show();
+  }
+
+  /** Notes that the storage has dropped all rows, since events were removed. */
+  saveAgain(): void {
+    this.#last?.found.clear();
+    for (const query of this.#all.values()) query.saved = undefined;
+  }
+
+  /** Counts the log as incomplete until the engine follows a server. */
+  async follow(addresses: string | string[], following: Promise<void>): Promise<void> {
+    this.#server = [addresses].flat().sort().join(" ");
+    for (const [key, { first, server }] of this.#last?.found ?? []) {
+      if (server === this.#server) continue;
+      this.#last?.found.delete(key);
+      for (const query of this.#all.values()) query.live.forget(first);
+    }
+    this.#follows += 1;
+    this.#isLoaded = false;
+    this.#refresh();
+    try {
+      await following;
+    } catch (error) {
+      // The rows are those of another user than the token's.
+      if ((error as { code?: string }).code === "user-changed") this.#forget();
+      throw error;
+    } finally {
+      this.#follows -= 1;
+    }
+    this.loaded();
+  }
+
+  /** Notes that the engine has got its events. */
+  loaded(): void {
+    this.#isLoaded ||= this.#follows === 0;
+    this.#refresh();
+  }
+
+  /** Passes on a mistake for which the engine has not started. If it only cannot be loaded, first rows stay. */
+  fail(number: number, { code, message }: Error & { code?: string }): void {
+    const live = this.#all.get(number)?.live;
+    if (!live || (code !== "definitions-invalid" && code !== "argument-invalid")) return;
+    this.#hasFailed = true;
+    live.take({ code, message });
+    this.#refresh();
+  }
+
+  stopKeeping(): void {
+    globalThis.removeEventListener?.("visibilitychange", this.#leave);
+    void this.#last?.flush();
+    this.#last = undefined;
+  }
+
+  #forget(): void {
+    this.#last?.found.clear();
+    for (const { live, first } of this.#all.values()) if (first) live.forget(first);
+    this.#refresh();
+  }
+
+  #refresh(): void {
+    this.#show()();
+  }
+
+  /** Gives all rows the same position before anybody sees them. Returns a function that tells the listeners. */
+  #show(): () => void {
+    const { position, head, serverPosition, connection } = this.#state;
+    const isLive =
+      this.#isLoaded && (connection === undefined || (connection.status === "live" && !connection.progress));
+    this.#wasLive ||= isLive;
+    const changed = Array.from(this.#all.values(), (query) => {
+      const standing = this.#standing(query, isLive);
+      const tell = query.live.show(standing);
+      const { answer } = query.live;
+      if (standing === "held" || !answer) return tell;
+      query.first = undefined;
+      if (
+        answer !== query.saved &&
+        position === head &&
+        serverPosition !== undefined &&
+        connection?.status !== "closed" &&
+        // Without kept events, nothing would remove these rows after an erasure.
+        !connection?.past
+      ) {
+        this.#last?.save(query.key, answer, serverPosition, this.#server);
+        query.saved = answer;
+      }
+      return tell;
+    });
+    return () => {
+      for (const tell of changed) tell?.();
+    };
+  }
+
+  #standing({ asked, first }: Query, isLive: boolean): Standing {
+    const { hasOldViews, hasOldSource, outdatedViews } = this.#state;
+    if (isLive && hasOldSource) return "stale";
+    if (isLive) return hasOldViews || outdatedViews?.some((view) => reads(asked, view)) ? "stale" : "current";
+    if (this.#hasFailed) return "stale";
+    if (!this.#isLoaded) return this.#holds ? "held" : "partial";
+    return this.#isBehind(first) ? "held" : "stale";
+  }
+
+  /** Returns true while the engine lacks events that first rows have. Without a server, the user's own steps count more. */
+  #isBehind(first: First | undefined): boolean {
+    const { position, confirmed, serverPosition = 0, connection } = this.#state;
+    const isOnItsOwn = connection?.problem !== undefined && position !== confirmed;
+    return first !== undefined && first.position > serverPosition && !isOnItsOwn;
+  }
+}

@@ -1,0 +1,57 @@
+// The queries of a page.
+
+import type { Condition } from "../app/condition.js";
+import { coded } from "../border.js";
+import type { Cell } from "../exports.js";
+import type { LeftOut } from "./change.js";
+
+/** Which rows of a view are wanted. */
+export interface RowQuery<Row = Record<string, Cell>, Where = string> {
+  view: string;
+  /** The condition that rows must meet: an SQL expression over the view's columns. Put values into it with `sql`. */
+  where?: Where | undefined;
+  /** The columns to sort by, such as `total DESC, region`. */
+  orderBy?: string | undefined;
+  /** The number of rows to leave out before the first one. */
+  offset?: number | undefined;
+  /** The most rows. */
+  limit?: number | undefined;
+  /** True to also get the number of all rows that match, as `count` of a live query. */
+  count?: boolean | undefined;
+  /** The columns with times that become `Date` objects. */
+  dates?: readonly (keyof Row & string)[] | undefined;
+}
+
+/**
+ * Which rows of a `SELECT` over the views are wanted. A result of `sql` is such a query itself.
+ *
+ * @example
+ * everview.live(sql`SELECT status, COUNT(*) AS issues FROM issues WHERE project = ${project} GROUP BY status`);
+ */
+export interface SelectQuery<Row = Record<string, Cell>> extends Omit<RowQuery<Row, Condition>, "view"> {
+  /** Any `SELECT` that a view can have. Put values into it with `sql`. */
+  sql: Condition;
+  view?: undefined;
+}
+
+/** Some rows of a query, with the number of all that match. */
+export interface RowPage<Row = Record<string, Cell>> {
+  rows: Row[];
+  /** The number of all rows that match, without regard to `offset` and `limit`. */
+  count: number;
+  /** Present if rows are missing because they could not be computed. */
+  leftOut?: LeftOut | undefined;
+  /** The number of source rows that quarantined events make stale. While it is present, the rows may be wrong. */
+  stale?: number | undefined;
+}
+
+/** Returns the names and the SQL of aggregates. Throws `argument-invalid`. */
+export function aggregatesOf(aggregates: Readonly<Record<string, string>>): { names: string[]; text: string } {
+  const texts = typeof aggregates === "object" ? Object.values(aggregates ?? {}) : [];
+  if (texts.length === 0 || texts.some((text) => typeof text !== "string")) throw invalidAggregates();
+  return { names: Object.keys(aggregates), text: texts.map((text, at) => `${text} AS result${at}`).join(", ") };
+}
+
+export function invalidAggregates(): Error {
+  return coded("argument-invalid", 'expected one aggregate for each name, such as { cents: "SUM(cents)" }');
+}
