@@ -2,8 +2,8 @@
 //!
 //! Without HTTP/2, a browser has six connections to a host for all its tabs. So the streams that
 //! were used last stay open, and the others poll. No tab depends on another: one that receives no
-//! announcements keeps its stream. The messages are those of `crowd.ts` in the npm package, since a
-//! site may have pages of both kinds.
+//! announcements keeps its stream. The messages are those of `connection-limit.ts` in the npm package,
+//! since a site may have pages of both kinds.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

@@ -1,7 +1,7 @@
 //! The events whose version an upcaster of the module cannot tell from their fields.
 //!
-//! The host finds the kinds of such events in the application (`ambiguities.ts` of the npm package). A
-//! node gives the notice about a kind only if its log has such an event.
+//! The host finds the kinds of such events in the application (`version-ambiguities.ts` of the npm
+//! package). A node gives the notice about a kind only if its log has such an event.
 
 use everview_core::Log;
 use serde::Deserialize;

@@ -1,9 +1,9 @@
 // `everview/app`: describes an application. It has no engine, so pages, workers and servers can import the same module.
 
-import type { TypedRows } from "./app/columns.js";
+import type { TypedRows } from "./app/column-types.js";
 import { decidersOf } from "./app/deciders.js";
-import { checkDeclarations, PARTS } from "./app/declarations.js";
-import type { EventTable, SourceTable, WithTables } from "./app/tables.js";
+import { APP_PARTS, checkDeclarations } from "./app/declarations.js";
+import type { EventTable, SourceTable, WithTables } from "./app/source-tables.js";
 import type { AnyRow, DataOf, IsGiven, RowsOf, Schema, Unknown } from "./app/typing.js";
 import type { Conversions } from "./app/versions.js";
 import { coded } from "./border.js";
@@ -296,7 +296,7 @@ export function defineApp<
   // The context of a decider has more than `ContextDecider` tells.
   const untyped = app as unknown as App;
   const { commands, deciders = [] } = untyped;
-  for (const part of Object.keys(app)) if (!PARTS.includes(part)) refuse(`only ${PARTS.join(", ")}`, part);
+  for (const part of Object.keys(app)) if (!APP_PARTS.includes(part)) refuse(`only ${APP_PARTS.join(", ")}`, part);
   if (!Array.isArray(deciders)) refuse("a list of deciders", typeof deciders);
   for (const [name, schema] of Object.entries(commands ?? {})) {
     if (!schema?.["~standard"]) refuse("a Standard Schema for each command", name);

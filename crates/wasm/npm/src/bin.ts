@@ -7,10 +7,10 @@ import { parseArgs } from "node:util";
 
 import { buildApp } from "./cli/build.js";
 import { init } from "./cli/dev/init.js";
-import { Session } from "./cli/dev/session.js";
-import { declarations } from "./cli/generate.js";
-import { readOrigin } from "./cli/origin.js";
-import { runProgram } from "./cli/program.js";
+import { DevSession } from "./cli/dev/session.js";
+import { generateTypes } from "./cli/generate-types.js";
+import { runProgram } from "./cli/server-binary.js";
+import { readTypeSource } from "./cli/type-source.js";
 
 const USAGE = `usage: npx everview init [--no-install]
        npx everview dev [APP] [--port PORT] [--allow-webhook HOST] [--source URL]
@@ -50,7 +50,7 @@ async function dev(args: string[]): Promise<void> {
   const { port = "4300", "allow-webhook": allowWebhooks, source } = values;
   if (positionals.length > 1) throw new Error(`expected one application, found ${positionals.join(", ")}`);
   if (!/^\d+$/.test(port) || Number(port) > 65_535) throw new Error(`expected up to 65535 for --port, found ${port}`);
-  const session = await Session.start(".", { app: positionals[0], port: Number(port), allowWebhooks, source });
+  const session = await DevSession.start(".", { app: positionals[0], port: Number(port), allowWebhooks, source });
   await new Promise((end) => process.on("SIGINT", end).on("SIGTERM", end));
   await session.close();
 }
@@ -65,8 +65,8 @@ async function buildOrTypes(): Promise<void> {
   else if (values.watch) throw new Error("expected --watch only with `build`");
   else {
     const out = values.out ?? "everview-types.ts";
-    const text = await readOrigin(source, out)
-      .then(declarations)
+    const text = await readTypeSource(source, out)
+      .then(generateTypes)
       .catch((error) => {
         const message = String(error?.message ?? error);
         // The errors of a node have its address already.

@@ -4,30 +4,30 @@ import type { Condition } from "./app/condition.js";
 import { type Upcasters, type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
 import type { AtTime, Cell, Outcome, ReadOptions, Signal, Why } from "./exports.js";
-import { firstOf } from "./query/first.js";
+import { initialRowsOf } from "./query/initial-rows.js";
 import type { Added, Connection, News } from "./host.js";
 import { partsOf } from "./input.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./host/inquiries.js";
-import { isOutdated } from "./keep/commands.js";
-import { Handover } from "./keep/handover.js";
+import { isOutdated } from "./keep/stored-commands.js";
+import { CommandHandover } from "./keep/handover.js";
 import type { Keep } from "./keep/option.js";
-import type { Keeping, PendingCommand, RejectedCommand, StorageState, Submitted } from "./keep/state.js";
-import { Store, placeOf as partsOfKeep } from "./keep/store.js";
-import { witness } from "./keep/witness.js";
-import { LastRows } from "./query/last.js";
-import { later } from "./host/later.js";
+import type { OfflineState, PendingCommand, RejectedCommand, StorageState, Submitted } from "./keep/state.js";
+import { EncryptedStore, placeOf as partsOfKeep } from "./keep/encrypted-store.js";
+import { unsentCount } from "./keep/unsent-count.js";
+import { RowCache } from "./query/row-cache.js";
+import { lazyEngine } from "./host/lazy-engine.js";
 import { Listeners } from "./listeners.js";
 import type { LiveQuery } from "./live.js";
 import { type Token, currentLogin } from "./host/login.js";
 import type { OpenOptions, SendOptions, SentCommand } from "./host/options.js";
-import { Usage } from "./app/outdated.js";
+import { AppUsage } from "./app/outdated.js";
 import type { Called, Forwarded, OnlyInCalls } from "./query/overloads.js";
 import { type PageChange, watchPage } from "./host/page.js";
-import { planOf } from "./host/plan.js";
-import { Queries } from "./query/queries.js";
+import { planOf } from "./host/engine-plan.js";
+import { LiveQueries } from "./query/live-queries.js";
 import { applied, summaryOf } from "./query/change.js";
 import { type RowPage, type RowQuery, type SelectQuery, aggregatesOf, invalidAggregates } from "./query/query.js";
-import { inVersion, submittedOf, withReason } from "./app/sending.js";
+import { inVersion, submittedOf, withReason } from "./app/outgoing-command.js";
 import { type Running, start } from "./start.js";
 import type { Asked, Table } from "./query/table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./app/typing.js";
@@ -50,14 +50,14 @@ export class Everview<Types extends AppTypes = any> {
   #engine!: Running;
   #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
   #app: App | undefined;
-  #usage!: Usage;
+  #usage!: AppUsage;
   #unwatchPage: (() => void) | undefined;
   #keep: Keep | undefined;
-  #keeping: Keeping = { pending: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
-  #handover = new Handover(() => this.#listeners.call());
+  #keeping: OfflineState = { pending: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
+  #handover = new CommandHandover(() => this.#listeners.call());
   #closeStore: (() => Promise<void>) | undefined;
   #listeners = new Listeners();
-  #queries!: Queries;
+  #queries!: LiveQueries;
   /** The last number of a query, an input or a wait. */
   #last = 0;
   /** Settles when an input that is read in parts is complete. */
@@ -88,17 +88,17 @@ export class Everview<Types extends AppTypes = any> {
   static async open(options: OpenOptions = {}): Promise<Everview> {
     const { definitions, deciders, worker } = planOf(options);
     const { keep, rows } = options;
-    const rendered = rows === undefined ? undefined : firstOf(rows);
+    const rendered = rows === undefined ? undefined : initialRowsOf(rows);
     const opened = new Everview();
     const last = keep === undefined ? undefined : opened.#openStore(keep, definitions.text ?? "");
     opened.#app = options.app;
-    opened.#usage = new Usage(Object.keys(options.app?.views ?? {}));
-    opened.#queries = new Queries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
+    opened.#usage = new AppUsage(Object.keys(options.app?.views ?? {}));
+    opened.#queries = new LiveQueries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
     const begin = async () => {
       const engine = await start(worker, (news) => opened.#take(news));
       try {
         await engine.call("open", definitions, deciders);
-        if (keep !== undefined) await engine.call("keep", keep, await witness(keep));
+        if (keep !== undefined) await engine.call("keep", keep, await unsentCount(keep));
       } catch (error) {
         engine.end(error as Error);
         throw error;
@@ -108,7 +108,7 @@ export class Everview<Types extends AppTypes = any> {
     };
     // A worker of the program is running already, and its errors must not be missed.
     const isNow = typeof worker === "object";
-    opened.#engine = rendered || last ? later(begin, isNow, (error) => opened.#end(error.message)) : await begin();
+    opened.#engine = rendered || last ? lazyEngine(begin, isNow, (error) => opened.#end(error.message)) : await begin();
     await last?.ready();
     if (last) opened.#notePage("wake");
     return opened;
@@ -120,8 +120,8 @@ export class Everview<Types extends AppTypes = any> {
    * Throws `argument-invalid`, and the error of the storage.
    */
   static async forget(keep: Keep): Promise<void> {
-    await Store.forget(keep);
-    await witness(keep, 0);
+    await EncryptedStore.forget(keep);
+    await unsentCount(keep, 0);
   }
 
   /** The position that the rows show, or are about to show. */
@@ -481,10 +481,10 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   /** Opens the store for what the page keeps without its engine. */
-  #openStore(keep: Keep, definitions: string): LastRows {
+  #openStore(keep: Keep, definitions: string): RowCache {
     const { user } = partsOfKeep(keep);
-    const store = Store.open(keep);
-    const last = new LastRows(store, definitions);
+    const store = EncryptedStore.open(keep);
+    const last = new RowCache(store, definitions);
     this.#keep = keep;
     this.#handover.keep(user, store);
     this.#closeStore = () => Promise.all([store, last.flush(), this.#handover.end()]).then(([opened]) => opened.close());
@@ -576,7 +576,7 @@ export class Everview<Types extends AppTypes = any> {
     if (keeping && keeping.removals !== this.#keeping.removals) this.#queries.saveAgain();
     if (keeping) this.#keeping = keeping;
     if (keeping) this.#handover.take(keeping.pending);
-    if (keeping?.storage) void witness(this.#keep!, keeping.unsent);
+    if (keeping?.storage) void unsentCount(this.#keep!, keeping.unsent);
     for (const number of tokens) void this.#giveToken(number);
     const before = this.#state;
     state.connection = this.#usage.describe(state.connection, state.outdatedViews);

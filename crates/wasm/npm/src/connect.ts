@@ -2,7 +2,7 @@
 
 import { connect as follow } from "./everview_bg.js";
 import type { ConnectOptions, Live } from "./exports.js";
-import { Crowd } from "./host/crowd.js";
+import { ConnectionLimit } from "./host/connection-limit.js";
 import "./load.js";
 import { currentLogin, loginOf } from "./host/login.js";
 import { watchPage } from "./host/page.js";
@@ -16,5 +16,5 @@ import { watchPage } from "./host/page.js";
  * code of the server's answer if it refuses.
  */
 export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
-  return follow(url, options, { loginOf, currentLogin, watchPage, crowd: new Crowd() }) as Promise<Live>;
+  return follow(url, options, { loginOf, currentLogin, watchPage, crowd: new ConnectionLimit() }) as Promise<Live>;
 }

@@ -11,7 +11,7 @@ export type { Added, Connection, Expected } from "./host.js";
 export type { Outdated } from "./app/outdated.js";
 export type { Keep } from "./keep/option.js";
 export type { PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
-export type { LiveResult, SavedRows } from "./query/first.js";
+export type { LiveResult, SavedRows } from "./query/initial-rows.js";
 export type { ConnectionState } from "./query/source.js";
 export type { LiveQuery } from "./live.js";
 export type { Condition, Sql } from "./app/condition.js";

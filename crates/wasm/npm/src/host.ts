@@ -2,24 +2,24 @@
 
 import type { App } from "./app.js";
 import { coded } from "./border.js";
-import { Crowd } from "./host/crowd.js";
+import { ConnectionLimit } from "./host/connection-limit.js";
 import type { Definitions } from "./definitions.js";
 import { findRows, followWith, forgetUser, notePosted, predictedRejections, ruleExceptions, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { AtTime, Command, ContextDecider, Intake, LoadProgress, Outcome, ReadOptions } from "./exports.js";
-import type { Following } from "./host/following.js";
-import { HeadStart } from "./host/headstart.js";
-import type { HostedEngine } from "./host/hosted.js";
+import type { FollowingEngine } from "./host/following-engine.js";
+import { HeadStart } from "./host/head-start.js";
+import type { HostedEngine } from "./host/hosted-engine.js";
 import { type Inquiries, inquiries } from "./host/inquiries.js";
-import { Keeper } from "./keep/keeper.js";
+import { OfflineSync } from "./keep/offline-sync.js";
 import type { Keep } from "./keep/option.js";
-import type { Keeping, Submitted } from "./keep/state.js";
+import type { OfflineState, Submitted } from "./keep/state.js";
 import { loginOf } from "./host/login.js";
-import { Messages } from "./host/messages.js";
-import { QueryNotices } from "./host/notices.js";
+import { SseReader } from "./host/sse-reader.js";
+import { QueryNotices } from "./host/query-notices.js";
 import type { Outdated } from "./app/outdated.js";
 import type { PageChange } from "./host/page.js";
-import { withImported } from "./host/plan.js";
+import { withImported } from "./host/engine-plan.js";
 import { type Asked, type Table, withTexts } from "./query/table.js";
 import { type Watch, Watched } from "./watched.js";
 
@@ -67,7 +67,7 @@ export interface News {
   /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
   tokens: number[];
   /** The commands and the storage, if they have changed. */
-  keeping: Keeping | undefined;
+  keeping: OfflineState | undefined;
 }
 
 /** The result of adding events. */
@@ -97,7 +97,7 @@ export class Host {
   #notices = new QueryNotices();
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
-  #following: Following | undefined;
+  #following: FollowingEngine | undefined;
   #headStart: HeadStart | undefined;
   /** True until it is known what is at the other end. */
   #isOpening = false;
@@ -113,24 +113,24 @@ export class Host {
   /** The problem, once a panic has made the engine unusable, and the positions that were told before. */
   #panic: string | undefined;
   #positions: Pick<News, "position" | "head" | "confirmed" | "serverPosition" | "reloads"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0 };
-  #keeper: Keeper;
+  #keeper: OfflineSync;
   /** The time before which progress alone is no news, and the timer that tells it then. */
   #restsUntil = 0;
   #rest: ReturnType<typeof setTimeout> | undefined;
   #pastTimer: ReturnType<typeof setTimeout> | undefined;
 
-  get #node(): Following | undefined {
+  get #node(): FollowingEngine | undefined {
     return this.#following === this.#engine ? this.#following : undefined;
   }
 
   /** The engine of a head start, while queries read it. */
-  get #early(): Following | undefined {
+  get #early(): FollowingEngine | undefined {
     return this.#headStart?.shown;
   }
 
   constructor(changed: () => void) {
     this.#changed = changed;
-    this.#keeper = new Keeper(changed);
+    this.#keeper = new OfflineSync(changed);
   }
 
   /** Runs a call of the page. */
@@ -304,9 +304,9 @@ export class Host {
     forgetUser(this.#engine);
     const token = given === true ? () => this.#askForToken() : given;
     const engine = this.#newEngine();
-    let messages: Messages;
+    let messages: SseReader;
     const read = (bytes: Uint8Array, isFirst: boolean) => {
-      if (isFirst) messages = new Messages();
+      if (isFirst) messages = new SseReader();
       const [lines, ...resume] = messages.read(bytes);
       if (lines) this.read(0, lines, true, { format: "ndjson" });
       this.#changed();
@@ -328,7 +328,7 @@ export class Host {
       else this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, app: this.#definitions.ofNode, token, watch, found, start, loginOf, crowd: new Crowd() };
+    const options = { addresses: [url].flat(), hasViews, app: this.#definitions.ofNode, token, watch, found, start, loginOf, crowd: new ConnectionLimit() };
     this.#following = engine;
     const opening = this.#during(wait, async (signal) => {
       const loading = this.#keeper.load(options.addresses, () => engine.__connection?.user);
@@ -351,7 +351,7 @@ export class Host {
   }
 
   /** Lets the live queries have their rows from a snapshot, before an engine loads its events. */
-  #beginHeadStart(own: Following, options: { addresses: string[] }): void {
+  #beginHeadStart(own: FollowingEngine, options: { addresses: string[] }): void {
     if (this.#headStart || this.#queries.size === 0 || this.#definitions.projectors.length > 0) return;
     // A filter has no snapshot, and a single URL may be that of the node's events.
     if (options.addresses[0].includes("?")) return;
@@ -438,10 +438,10 @@ export class Host {
     this.#isClosed = true;
   }
 
-  #newEngine(): Following {
+  #newEngine(): FollowingEngine {
     const engine = new Engine() as HostedEngine;
     this.#prepare(engine);
-    return engine as Following;
+    return engine as FollowingEngine;
   }
 
   #prepare(engine: HostedEngine): void {

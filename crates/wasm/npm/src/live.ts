@@ -1,8 +1,8 @@
 import { coded } from "./border.js";
 import type { Cell } from "./exports.js";
-import { type First, LOADING, type LiveResult } from "./query/first.js";
+import { type InitialRows, LOADING, type LiveResult } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
-import { type Change, type LeftOut, type Summary, applied, edited, partsAmong, summaryOf } from "./query/change.js";
+import { type Change, type LeftOut, type Summary, applied, edited, diffRows, summaryOf } from "./query/change.js";
 import type { Table } from "./query/table.js";
 import type { Watch } from "./watched.js";
 
@@ -60,7 +60,7 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   #listeners = new Listeners();
   #dates: ReadonlySet<string>;
 
-  constructor(dates: readonly string[], close: () => void, first?: First, rendered?: First) {
+  constructor(dates: readonly string[], close: () => void, first?: InitialRows, rendered?: InitialRows) {
     [this.#dates, this.close] = [new Set(dates), close];
     this.rendered = rendered?.result(this.#dates) ?? LOADING;
     [this.#result, this.#shown] = [first?.result(this.#dates) ?? LOADING, first?.table];
@@ -116,7 +116,7 @@ export class LiveRows<Row> implements LiveQuery<Row> {
   }
 
   /** Takes back first rows that are still shown, or else any rows. */
-  forget(first?: First): void {
+  forget(first?: InitialRows): void {
     if (!first || this.#shown === first.table) [this.#shown, this.isReady] = [undefined, false];
   }
 
@@ -141,7 +141,7 @@ export class LiveRows<Row> implements LiveQuery<Row> {
 
   #rowsOf(answer: Table, rows: readonly Row[]): readonly Row[] {
     const known = this.#shown?.columns.join("\0") === answer.columns.join("\0") ? this.#shown.rows : undefined;
-    const change = this.#change ?? { ...answer, rows: partsAmong(known ?? [], answer.rows) };
+    const change = this.#change ?? { ...answer, rows: diffRows(known ?? [], answer.rows) };
     [this.#shown, this.#change] = [answer, undefined];
     const before = known ? this.#ordered : LOADING.rows;
     this.#ordered = applied(before, change, this.#dates);

@@ -1,8 +1,8 @@
 import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 
-import { shapeOf, standingIn } from "./query/changing.js";
+import { shapeOf, standingIn } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
-import type { LiveResult } from "./query/first.js";
+import type { LiveResult } from "./query/initial-rows.js";
 import type { Called, Forwarded, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";

@@ -1,4 +1,4 @@
-import type { LiveResult } from "./query/first.js";
+import type { LiveResult } from "./query/initial-rows.js";
 import type { LiveRows } from "./live.js";
 import { type Source, liveOf } from "./query/source.js";
 import type { Asked } from "./query/table.js";

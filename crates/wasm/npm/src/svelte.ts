@@ -1,6 +1,6 @@
-import { ChangingQuery } from "./query/changing.js";
+import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
-import type { LiveResult } from "./query/first.js";
+import type { LiveResult } from "./query/initial-rows.js";
 import { Listeners } from "./listeners.js";
 import type { Called, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";

@@ -3,13 +3,13 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { eventChecker } from "./app/schema.js";
-import { isRowEvent, type RowEvent } from "./app/tables.js";
+import { isRowEvent, type RowEvent } from "./app/source-tables.js";
 import type { AnyRow, CommandData, CommandName, RowOf, Sent, TypesOf, Unknown, ViewName } from "./app/typing.js";
 import { latestVersion, versionedType } from "./app/versions.js";
 import type { App, EventOf } from "./app.js";
 import { coded } from "./border.js";
-import { type Built, bundler } from "./cli/build.js";
-import { load } from "./cli/check/load.js";
+import { type BuildOutput, bundler } from "./cli/build.js";
+import { loadInSandbox } from "./cli/check/sandbox.js";
 import { type Responder, TestNode, TIMEOUT_MS } from "./cli/testing/node.js";
 import { newId } from "./events.js";
 import { Everview } from "./everview.node.js";
@@ -123,7 +123,7 @@ export class TestApp<Module = Unknown> {
   async release(file: string | URL): Promise<void> {
     const text = await build(typeof file === "string" ? file : fileURLToPath(file.href));
     await this.#node.release(text);
-    this.#app = load(text).app;
+    this.#app = loadInSandbox(text).app;
     await this.work();
   }
 
@@ -232,7 +232,7 @@ export class TestApp<Module = Unknown> {
 }
 
 async function build(file: string): Promise<string> {
-  let built: Built = { errors: [] };
+  let built: BuildOutput = { errors: [] };
   const builder = await bundler(file, "everview-test.js", (result) => {
     built = result;
   });

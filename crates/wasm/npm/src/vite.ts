@@ -6,17 +6,17 @@ import { fileURLToPath } from "node:url";
 
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 
-import { FOLDER } from "./cli/dev/folder.js";
-import { refuse, respond } from "./cli/dev/gateway.js";
+import { NODE_FOLDER } from "./cli/dev/folder.js";
 import type { DevOptions } from "./cli/dev/options.js";
-import { Session } from "./cli/dev/session.js";
+import { refuse, respond } from "./cli/dev/proxy.js";
+import { DevSession } from "./cli/dev/session.js";
 
 export type { DevOptions, SetupNode } from "./cli/dev/options.js";
 
 const TRIAL = fileURLToPath(new URL("trial.js", import.meta.url)).replaceAll("\\", "/");
 
 /** The last session of each project. At a restart, Vite sets the new server up before it closes the old one. */
-const sessions = new Map<string, Session>();
+const sessions = new Map<string, DevSession>();
 
 /**
  * Returns a plugin that runs a node with your module, and serves it to pages at `/everview`. In the mode `production`,
@@ -33,12 +33,12 @@ export function everview(options: DevOptions = {}): Plugin {
     // Vite serves all files of a project, and with `--host` to other machines.
     server.middlewares.use((request, response, next) => {
       const names = decode(String(request.url)).toLowerCase().split(/[\\/]/);
-      return names.includes(FOLDER) ? refuse(response, 403, `the folder ${FOLDER} is private`) : next();
+      return names.includes(NODE_FOLDER) ? refuse(response, 403, `the folder ${NODE_FOLDER} is private`) : next();
     });
     if (isProduction || process.env.VITEST) return;
     const { root } = server.config;
     await sessions.get(root)?.close();
-    const session = await Session.start(root, options);
+    const session = await DevSession.start(root, options);
     sessions.set(root, session);
     server.middlewares.use((request, response, next) => {
       const path = request.url?.match(/^\/everview(?:\/|$|(?=\?))(.*)/)?.[1];
@@ -58,7 +58,7 @@ export function everview(options: DevOptions = {}): Plugin {
   return {
     name: "everview",
     // Vite would clear the URL of the dashboard, and the errors of rules.
-    config: ({ clearScreen = false }) => ({ clearScreen, server: { watch: { ignored: [`**/${FOLDER}/**`] } } }),
+    config: ({ clearScreen = false }) => ({ clearScreen, server: { watch: { ignored: [`**/${NODE_FOLDER}/**`] } } }),
     configResolved({ mode }) {
       isProduction = mode === "production";
     },

@@ -1,9 +1,9 @@
 import type { MaybeRefOrGetter, ShallowRef } from "vue";
 import { computed, getCurrentInstance, onMounted, shallowRef, toValue, watchEffect } from "vue";
 
-import { ChangingQuery } from "./query/changing.js";
+import { ChangingQuery } from "./query/changing-query.js";
 import type { Everview } from "./client.js";
-import { LOADING, type LiveResult } from "./query/first.js";
+import { LOADING, type LiveResult } from "./query/initial-rows.js";
 import type { Called, OnlyInCalls } from "./query/overloads.js";
 import type { SelectQuery } from "./query/query.js";
 import type { Rows } from "./rows/index.js";

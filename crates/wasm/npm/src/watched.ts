@@ -1,6 +1,6 @@
 import type { Change } from "./query/change.js";
 import { closeList, pollList } from "./everview_bg.js";
-import type { HostedEngine } from "./host/hosted.js";
+import type { HostedEngine } from "./host/hosted-engine.js";
 import { type Asked, withTexts } from "./query/table.js";
 
 /** The error of a query. */

@@ -391,7 +391,7 @@ test("a page that sorts the rows in place does not disturb their changes", async
 });
 
 test("a query that changes keeps its rows, unless their columns may change", async (context) => {
-  const { ChangingQuery } = await import(pathToFileURL(join(entry, "../query/changing.js")).href);
+  const { ChangingQuery } = await import(pathToFileURL(join(entry, "../query/changing-query.js")).href);
   const shop = await opened(context);
   await shop.add([placed("a", 1), placed("b", 2)]);
   const inner = "(SELECT * FROM orders WHERE cents > 0)";

@@ -16,7 +16,7 @@ import { statesOf, tokenOf, tracker, VIEWS } from "./tracker.mjs";
 const inPackage = (file) => import(pathToFileURL(join(process.env.CONSUMER, "node_modules/everview", file)).href);
 const { Everview } = await inPackage("everview.js");
 const { fetchRows } = await inPackage("rows/index.js");
-const { ROWS, Store } = await inPackage("keep/store.js");
+const { ROWS, EncryptedStore } = await inPackage("keep/encrypted-store.js");
 
 const [token, ISSUES] = [tokenOf("ann"), { view: "issues" }];
 
@@ -36,7 +36,7 @@ async function started(context) {
 
 /** Returns the texts of the kept rows. */
 async function keptOf(keep) {
-  return [...(await (await Store.open(keep)).read(ROWS)).values()];
+  return [...(await (await EncryptedStore.open(keep)).read(ROWS)).values()];
 }
 
 /** Makes a visit that leaves the rows of the issues. */

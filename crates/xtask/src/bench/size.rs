@@ -24,7 +24,7 @@ pub(super) fn of_package(report: &mut Report) -> Result<()> {
     add("package", &engine, report)?;
     let is_for_engine = |file: &PathBuf| {
         let others = ["seldom.js", "everview_bg.js", "exports.js"];
-        let command = ["bin.js", "origin.js", "generate.js"];
+        let command = ["bin.js", "type-source.js", "generate-types.js"];
         others.iter().chain(&command).any(|name| file.ends_with(name))
             || file.starts_with(package.join("rows"))
     };

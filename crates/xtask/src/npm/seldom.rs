@@ -9,7 +9,7 @@ use wasmparser::{ElementItems, ExternalKind, Operator, Parser, Payload, TypeRef}
 use crate::project;
 
 /// The file with the type through which an `Everview` uses its engine. It has the members in quotes.
-const HOSTED: &str = "crates/wasm/npm/src/host/hosted.ts";
+const HOSTED: &str = "crates/wasm/npm/src/host/hosted-engine.ts";
 
 /// Returns the start and end of each function that is reached only by other members of `Engine`.
 pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {

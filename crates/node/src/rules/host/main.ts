@@ -1,8 +1,8 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
-import { ambiguitiesOf } from "../../../../wasm/npm/src/app/ambiguities.js";
 import { decidersOf } from "../../../../wasm/npm/src/app/deciders.js";
-import { checkDeclarations, PARTS } from "../../../../wasm/npm/src/app/declarations.js";
+import { APP_PARTS, checkDeclarations } from "../../../../wasm/npm/src/app/declarations.js";
+import { ambiguitiesOf } from "../../../../wasm/npm/src/app/version-ambiguities.js";
 import { type Conversions, upcastersOf, versionedTypes } from "../../../../wasm/npm/src/app/versions.js";
 import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/query/cell.js";
 import { Decider } from "../../../../wasm/src/decider.js";
@@ -46,8 +46,8 @@ function check(app: App) {
   if (app === null || typeof app !== "object") {
     throw new TypeError("expected the application as the default export: `export default defineApp({ … })`");
   }
-  const unknown = Object.keys(app).find((part) => !PARTS.includes(part));
-  if (unknown !== undefined) throw new TypeError(`expected only ${PARTS.join(", ")}, found \`${unknown}\``);
+  const unknown = Object.keys(app).find((part) => !APP_PARTS.includes(part));
+  if (unknown !== undefined) throw new TypeError(`expected only ${APP_PARTS.join(", ")}, found \`${unknown}\``);
   const { views = {}, commands, deciders = [] } = app;
   if (typeof views !== "object") throw new TypeError(`expected an object for \`views\`, found ${typeof views}`);
   if (!Array.isArray(deciders)) throw new TypeError(`expected a list of deciders, found ${typeof deciders}`);

@@ -1,6 +1,6 @@
 // The deciders of an application, as an engine takes them. The server runs this file too.
 
-import { type Checked, checker, eventChecker, unknownFields } from "./schema.js";
+import { checker, eventChecker, unknownFields, type ValidationResult } from "./schema.js";
 import { type Conversions, converted, versionedTypes } from "./versions.js";
 
 interface Rules<Decider> {
@@ -40,7 +40,7 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
 /** Returns the check for the data of a command in a version. That of a reaction's row is `Infinity`. */
 export function commandChecker({ commands, conversions, events }: Rules<unknown>) {
   const check = checker(commands);
-  return (type: string, data: unknown, version: number): Checked => {
+  return (type: string, data: unknown, version: number): ValidationResult => {
     const latest = converted(type, version, data, conversions);
     const checked = check(type, latest);
     // A row has more columns than its command needs.

@@ -2,7 +2,7 @@
 
 import { type Conversions, latestVersion, plainType, versionedTypes } from "./versions.js";
 
-export const PARTS = [
+export const APP_PARTS = [
   "views",
   "upcasters",
   "slices",

@@ -13,7 +13,7 @@ export interface Outdated {
 }
 
 /** Returns true if a query may read a view. */
-export function reads({ view, sql }: Asked, name: string): boolean {
+export function mayReadView({ view, sql }: Asked, name: string): boolean {
   const words =
     String(textOf(sql))
       .toLowerCase()
@@ -22,7 +22,7 @@ export function reads({ view, sql }: Asked, name: string): boolean {
 }
 
 /** The parts of its application that a page has used so far. */
-export class Usage {
+export class AppUsage {
   #unread: Set<string>;
   #refused = new Set<string>();
 
@@ -31,7 +31,7 @@ export class Usage {
   }
 
   noteQuery(query: Asked): void {
-    for (const view of this.#unread) if (reads(query, view)) this.#unread.delete(view);
+    for (const view of this.#unread) if (mayReadView(query, view)) this.#unread.delete(view);
   }
 
   noteRefusal(command: string): void {

@@ -1,23 +1,23 @@
 // Checks the data of commands and events by their Standard Schemas. The server runs this file too, so it imports nothing.
 
 /** The output of a schema, or the first thing that it refuses. `field` is a path such as `lines.0.sku`; empty for the whole. */
-export type Checked = { value: unknown; problem?: undefined } | { field: string; problem: string };
+export type ValidationResult = { value: unknown; problem?: undefined } | { field: string; problem: string };
 
 /** Checks the data of a command, as `JSON.parse` gives it. */
-export type Check = (type: string, data: unknown) => Checked;
+export type Validator = (type: string, data: unknown) => ValidationResult;
 
-interface Result {
+interface StandardResult {
   value?: unknown;
   issues?: readonly { message: string; path?: readonly (PropertyKey | { key: PropertyKey })[] }[];
   then?: Promise<unknown>["then"];
 }
 
 interface StandardSchema {
-  "~standard": { vendor?: string; validate(data: unknown): Result };
+  "~standard": { vendor?: string; validate(data: unknown): StandardResult };
   validateSync(data: unknown): unknown;
 }
 
-function validate(schema: StandardSchema, data: unknown): Result {
+function validate(schema: StandardSchema, data: unknown): StandardResult {
   if (schema["~standard"].vendor !== "yup") return schema["~standard"].validate(data);
   // The standard method of yup always returns a promise.
   try {
@@ -78,7 +78,7 @@ function droppedFields(input: unknown, output: unknown, prefix = ""): { parent: 
 }
 
 /** Returns the check for an application's `commands`. It accepts a type without a schema, and throws for an asynchronous one. */
-export function checker(commands: Readonly<Record<string, object>> = {}): Check {
+export function checker(commands: Readonly<Record<string, object>> = {}): Validator {
   return (type, data) => {
     if (!Object.hasOwn(commands, type)) return { value: data };
     const result = validate(commands[type] as StandardSchema, data);

@@ -3,9 +3,9 @@
 import type { Cell } from "../exports.js";
 import type { Nested } from "../query/cell.js";
 import type { RowQuery } from "../query/query.js";
-import type { TypedRows } from "./columns.js";
+import type { TypedRows } from "./column-types.js";
 import type { Condition } from "./condition.js";
-import type { WithTables } from "./tables.js";
+import type { WithTables } from "./source-tables.js";
 
 /** The rows of an application's views and the data of its commands, by their names. `any` allows every name. */
 export interface AppTypes {

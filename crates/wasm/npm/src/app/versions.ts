@@ -55,12 +55,12 @@ export interface Upcasting<Upcaster = UpcasterSteps> {
 const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
 
 /** Returns the fields that an upcaster takes away. */
-export function takenFields({ rename, split, remove = [] }: UpcasterSteps): string[] {
+export function removedFields({ rename, split, remove = [] }: UpcasterSteps): string[] {
   return Object.keys({ ...rename, ...split }).concat(remove);
 }
 
 /** Returns the fields that an upcaster writes. */
-export function madeFields(steps: UpcasterSteps): string[] {
+export function writtenFields(steps: UpcasterSteps): string[] {
   return [
     ...Object.values(steps.rename ?? {}),
     ...Object.values(steps.split ?? {}).flatMap(({ into }) => into),
@@ -80,10 +80,10 @@ const LATER_PARTS = ["events", "conversions", "writes", "critical", "tables", "e
  * - `deciders`: for the events of the deciders' sources, as in the second release.
  * - `all`: for events of any source.
  */
-type Detection = "never" | "cautious" | "deciders" | "all";
+type VersionDetection = "never" | "cautious" | "deciders" | "all";
 
 /** Returns the way for an application. A module keeps that of the package which built it, and so its rows. */
-export function detectionOf(app: Upcasting<unknown>): Detection {
+export function detectionOf(app: Upcasting<unknown>): VersionDetection {
   const { deciders = [] } = app;
   // `decidersOf` of each release has left its own properties.
   const has = (property: string) => property in Object(deciders[0]);
@@ -129,11 +129,11 @@ export function marksOf(upcasters: Readonly<Record<string, UpcasterSteps>>, from
   const chain = inOrder(upcasters)
     .filter(([other]) => plainType(other) === type && numberOf(other) >= numberOf(from))
     .map(([, steps]) => steps);
-  const made = chain.flatMap(madeFields);
-  const oldFields = takenFields(upcaster).filter((field) => !made.includes(field));
+  const made = chain.flatMap(writtenFields);
+  const oldFields = removedFields(upcaster).filter((field) => !made.includes(field));
   // A new event may lack a field too. That does no harm only if all else leaves such an event as it is.
   const isHarmless = chain.every(
-    (steps) => !steps.compute && !steps.split && !takenFields(steps).some((it) => made.includes(it)),
+    (steps) => !steps.compute && !steps.split && !removedFields(steps).some((it) => made.includes(it)),
   );
   const defaults = isHarmless ? Object.keys(upcaster.default ?? {}) : [];
   return { oldFields, replacements: replacementsOf(oldFields, chain), defaults };

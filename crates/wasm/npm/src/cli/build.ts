@@ -7,13 +7,13 @@ import process from "node:process";
 
 import { type BuildResult, context, type Message, type Plugin } from "esbuild";
 
-import { retryWhileBusy } from "../keep/busy.js";
-import { mistakesOf } from "./check/mistakes.js";
+import { retryWhileBusy } from "../keep/file-retry.js";
+import { lintApp } from "./check/lint.js";
 
 /** Builds an application, and prints the result. Returns false after an error. With `watch`, it builds at each change. */
 export async function buildApp(source: string, given: string | undefined, watch: boolean): Promise<boolean> {
   const out = given ?? `${source.replace(/\.[cm]?[jt]sx?$/, "")}.js`;
-  if (!identity(source)) throw new Error(`expected the file of an application, found nothing at ${source}`);
+  if (!fileIdentity(source)) throw new Error(`expected the file of an application, found nothing at ${source}`);
   checkNotAmong([source], out);
   let isBuilt = false;
   const builder = await bundler(source, out, async ({ text, errors }) => {
@@ -37,20 +37,20 @@ export async function buildApp(source: string, given: string | undefined, watch:
 }
 
 /** The text of a module, or else the errors of its build. */
-export interface Built {
+export interface BuildOutput {
   text?: string;
   errors: string[];
 }
 
 /** Returns a bundler that passes each result to `finish`, and writes no file. */
-export function bundler(source: string, out: string, finish: (built: Built) => void | Promise<void>) {
-  const read = async (result: BuildResult): Promise<Built> => {
-    for (const warning of result.warnings) console.error(`warning: ${described(warning)}`);
-    if (result.errors.length > 0) return { errors: result.errors.map(described) };
+export function bundler(source: string, out: string, finish: (built: BuildOutput) => void | Promise<void>) {
+  const read = async (result: BuildResult): Promise<BuildOutput> => {
+    for (const warning of result.warnings) console.error(`warning: ${formatMessage(warning)}`);
+    if (result.errors.length > 0) return { errors: result.errors.map(formatMessage) };
     try {
       for (const input of Object.keys(result.metafile?.inputs ?? {})) warnOfVariables(input);
       const text = moduleOf(result, source, out);
-      const { errors, warnings } = await mistakesOf(text, dirname(out));
+      const { errors, warnings } = await lintApp(text, dirname(out));
       for (const warning of warnings) console.error(`warning: ${source}: ${warning}`);
       return errors.length > 0 ? { errors: errors.map((error) => `${source}: ${error}`) } : { text, errors };
     } catch (error) {
@@ -116,7 +116,7 @@ function moduleOf({ metafile, outputFiles = [] }: BuildResult, source: string, o
 }
 
 /** Returns a message with its file, line and column. */
-function described({ text, location }: Message): string {
+function formatMessage({ text, location }: Message): string {
   const name = text.match(/^Could not resolve "(.*)"$/)?.[1] ?? "";
   const said = isBuiltin(name)
     ? `"${name}" is a module of Node.js, but an application also runs in browsers and in the server, which have none`
@@ -125,14 +125,14 @@ function described({ text, location }: Message): string {
 }
 
 /** Returns a text that is the same for all names of a file, or undefined if there is no such file. */
-function identity(path: string): string | undefined {
+function fileIdentity(path: string): string | undefined {
   const found = statSync(path, { bigint: true, throwIfNoEntry: false });
   return found && `${found.dev} ${found.ino}`;
 }
 
 function checkNotAmong(inputs: string[], out: string): void {
-  const own = identity(out);
-  if (own && inputs.some((input) => identity(input) === own)) {
+  const own = fileIdentity(out);
+  if (own && inputs.some((input) => fileIdentity(input) === own)) {
     throw new Error(`the result would overwrite the source ${out}: name another file with --out`);
   }
 }

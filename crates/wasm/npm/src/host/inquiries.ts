@@ -3,7 +3,7 @@
 import type { AnyRow, Unknown } from "../app/typing.js";
 import { counted } from "../border.js";
 import type { Cell, Delta, RecordedEvent } from "../exports.js";
-import type { HostedEngine } from "./hosted.js";
+import type { HostedEngine } from "./hosted-engine.js";
 
 /** The key of a row: its value, or a list of its parts. */
 export type Key = Cell | readonly Cell[];

@@ -6,7 +6,7 @@ export type Token = string | (() => string | null | undefined | Promise<string |
 const KEY_PREFIX = "everview_";
 
 /** A function that takes longer than so many milliseconds may be waiting for the next user to log in. */
-const PROMPT_MS = 100;
+const TOKEN_TIMEOUT_MS = 100;
 
 /** Returns a text that is the same for all tokens of one login and is no secret, if the token has a known form. */
 export function loginOf(token: unknown): string | undefined {
@@ -25,7 +25,7 @@ export function loginOf(token: unknown): string | undefined {
 export function currentLogin(token: Token | undefined): Promise<string | undefined> {
   const current = async () => loginOf(typeof token === "function" ? await token() : token);
   return new Promise((resolve) => {
-    const timer = setTimeout(resolve, PROMPT_MS, undefined);
+    const timer = setTimeout(resolve, TOKEN_TIMEOUT_MS, undefined);
     void current()
       .then(resolve, () => resolve(undefined))
       .then(() => clearTimeout(timer));

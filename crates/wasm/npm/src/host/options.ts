@@ -6,7 +6,7 @@ import type { Decider, Signal } from "../exports.js";
 import type { Expected } from "../host.js";
 import type { Keep } from "../keep/option.js";
 import type { PageWorker } from "../platform.js";
-import type { SavedRows } from "../query/first.js";
+import type { SavedRows } from "../query/initial-rows.js";
 
 export interface OpenOptions {
   /**

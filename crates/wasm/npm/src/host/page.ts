@@ -17,11 +17,11 @@ const CHANGES: Record<string, PageChange> = {
 
 /** Calls a function at each change. Returns a function that ends this. */
 export function watchPage(listener: (change: PageChange) => void): () => void {
-  const tell = ({ type }: Event) => listener(CHANGES[type]);
+  const notify = ({ type }: Event) => listener(CHANGES[type]);
   // Some of them go to the document, and do not bubble. A Cloudflare Worker refuses to capture.
   const options = { capture: "document" in globalThis };
-  for (const name in CHANGES) globalThis.addEventListener?.(name, tell, options);
+  for (const name in CHANGES) globalThis.addEventListener?.(name, notify, options);
   return () => {
-    for (const name in CHANGES) globalThis.removeEventListener?.(name, tell, options);
+    for (const name in CHANGES) globalThis.removeEventListener?.(name, notify, options);
   };
 }

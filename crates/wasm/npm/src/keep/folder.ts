@@ -1,8 +1,8 @@
 // A shelf in a folder, with a file for each record.
 
 import { coded } from "../border.js";
-import { retryWhileBusy } from "./busy.js";
-import { type Bytes, CIPHER, FORMAT, newer, type Shelf, USES } from "./shelf.js";
+import { retryWhileBusy } from "./file-retry.js";
+import { type Bytes, CIPHER, FORMAT, KEY_USAGES, newerFormatError, type RecordStore } from "./record-store.js";
 
 /** The files that are written at a time, so that they wait for the disk together. */
 const WRITERS = 8;
@@ -34,7 +34,7 @@ function files(): Files {
 }
 
 /** Returns a handler that ignores the errors with a code. */
-const unless = (code: string) => (error: { code?: string }) => {
+const ignoreCode = (code: string) => (error: { code?: string }) => {
   if (error.code !== code) throw error;
   return undefined;
 };
@@ -43,7 +43,7 @@ export function deleteFolder(path: string): Promise<void> {
   return files().rm(path, { recursive: true, force: true, maxRetries: 3 });
 }
 
-export async function openFolder(path: string, end: (error: Error) => void): Promise<Shelf> {
+export async function openFolder(path: string, end: (error: Error) => void): Promise<RecordStore> {
   const { mkdir, open, readdir, readFile, rename, link, rm } = files();
   const at = (name: string) => `${path}/${name}`;
   const remove = (name: string) => rm(at(name), { force: true });
@@ -63,23 +63,23 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
   };
   // A link fails if the file is there, so processes that start together end with the same content.
   const first = async (name: string, content: Bytes | string) => {
-    const known = await readFile(at(name)).catch(unless("ENOENT"));
+    const known = await readFile(at(name)).catch(ignoreCode("ENOENT"));
     return (
       known ??
       put(name, content, link)
-        .catch(unless("EEXIST"))
+        .catch(ignoreCode("EEXIST"))
         .then(() => readFile(at(name)))
     );
   };
 
   await mkdir(path, { recursive: true, mode: 0o700 });
-  if (Number(String(await first("format", `${FORMAT}\n`))) > FORMAT) throw newer();
+  if (Number(String(await first("format", `${FORMAT}\n`))) > FORMAT) throw newerFormatError();
   const made = crypto.getRandomValues(new Uint8Array(32));
   if ((await first("key", made)).length !== made.length) await put("key", made);
   const secret = await readFile(at("key"));
 
   const names = async (prefix: string) => {
-    const present = await readFile(at("key")).catch(unless("ENOENT"));
+    const present = await readFile(at("key")).catch(ignoreCode("ENOENT"));
     if (present?.join() !== secret.join()) {
       const error = coded("keep-forgotten", "it was deleted");
       end(error);
@@ -89,18 +89,18 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
   };
   const syncFolder = async () => {
     // Windows cannot open a folder.
-    const folder = await open(path, "r").catch(unless("EISDIR")).catch(unless("EPERM"));
+    const folder = await open(path, "r").catch(ignoreCode("EISDIR")).catch(ignoreCode("EPERM"));
     await folder
       ?.sync()
-      .catch(unless("EPERM"))
+      .catch(ignoreCode("EPERM"))
       .finally(() => folder.close());
   };
   return {
-    key: await crypto.subtle.importKey("raw", secret, CIPHER, false, USES),
+    key: await crypto.subtle.importKey("raw", secret, CIPHER, false, KEY_USAGES),
     async read(prefix) {
       const found: [string, Bytes][] = [];
       for (const name of await names(prefix)) {
-        const bytes = !name.includes("~") && (await readFile(at(name)).catch(unless("ENOENT")));
+        const bytes = !name.includes("~") && (await readFile(at(name)).catch(ignoreCode("ENOENT")));
         if (bytes) found.push([name, bytes]);
       }
       return found;
@@ -112,7 +112,7 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       // A draft that is removed fails only its own writer.
       const putAll = async (records: Iterable<[string, Bytes | undefined]>) => {
         for (const [name, bytes] of records)
-          if (bytes) await put(name, bytes).catch(found.has(name) ? unless("ENOENT") : undefined);
+          if (bytes) await put(name, bytes).catch(found.has(name) ? ignoreCode("ENOENT") : undefined);
       };
       const others = [...wanted];
       const last = others.splice(-1);

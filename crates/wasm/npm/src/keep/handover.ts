@@ -2,12 +2,12 @@
 // before that has loaded, and when it ends.
 
 import { coded } from "../border.js";
-import { channelOf, putCommand, readCommands, serverOf, shownOf, withdrawCommand } from "./commands.js";
+import { type EncryptedStore, nameOf } from "./encrypted-store.js";
 import type { PendingCommand, Submitted } from "./state.js";
-import { nameOf, type Store } from "./store.js";
+import { channelOf, putCommand, readCommands, serverOf, shownOf, withdrawCommand } from "./stored-commands.js";
 
 /** A call of `send`. */
-export interface Sending {
+export interface SendCall {
   submitted: Submitted;
   login: Promise<string | undefined>;
   signal: AbortSignal | undefined;
@@ -15,7 +15,7 @@ export interface Sending {
   abort(): void;
 }
 
-interface Entry extends Sending {
+interface TrackedCommand extends SendCall {
   servers: string[] | undefined;
   isKept: boolean;
   /** True until the engine lists it, if it was sent before that had loaded. */
@@ -23,34 +23,34 @@ interface Entry extends Sending {
 }
 
 /** A withdrawal that the engine has not confirmed. */
-interface Withdrawing {
+interface PendingWithdrawal {
   key: string;
   alone?: Promise<boolean>;
 }
 
 /** The codes of errors after which a command stays in the storage. */
-const STILL_KEPT = ["closed", "not-loaded", "user-changed", "worker-failed"];
+const STILL_STORED = ["closed", "not-loaded", "user-changed", "worker-failed"];
 
-export class Handover {
+export class CommandHandover {
   /** The commands that the engine lists, and then those that wait for it. */
   pending: readonly PendingCommand[] = [];
   isLoaded = false;
   #listed: readonly PendingCommand[] = [];
-  #entries = new Set<Entry>();
-  #withdrawals = new Set<Withdrawing>();
+  #entries = new Set<TrackedCommand>();
+  #withdrawals = new Set<PendingWithdrawal>();
   #servers: string[] | undefined;
   #user = "";
-  #store: Promise<Store | undefined> | undefined;
+  #store: Promise<EncryptedStore | undefined> | undefined;
   #work: Promise<unknown> = Promise.resolve();
   /** The commands of the last task, until it begins. Each write reads all records, so later commands join it. */
-  #nextWrite: Entry[] | undefined;
+  #nextWrite: TrackedCommand[] | undefined;
   #changed: () => void;
 
   constructor(changed: () => void) {
     this.#changed = changed;
   }
 
-  keep(user: string, store: Promise<Store>): void {
+  keep(user: string, store: Promise<EncryptedStore>): void {
     this.#user = user;
     // The engine tells of a storage that fails.
     this.#store = store.catch(() => undefined);
@@ -61,25 +61,25 @@ export class Handover {
   }
 
   /** Looks after a command until the engine answers, and returns that answer. */
-  async track<Answer>(sending: Sending, answer: Promise<Answer>): Promise<Answer> {
+  async track<Result>(sending: SendCall, result: Promise<Result>): Promise<Result> {
     const entry = { ...sending, servers: this.#servers, isKept: false, isEarly: !this.isLoaded };
     this.#entries.add(entry);
     if (entry.isEarly) {
       this.#write([entry]);
-      this.#tell();
+      this.#notify();
     }
     try {
-      return await answer;
+      return await result;
     } catch (error) {
       const { code } = error as { code: string };
       if (code === "worker-failed") void this.end();
-      if (entry.isEarly && !STILL_KEPT.includes(code))
+      if (entry.isEarly && !STILL_STORED.includes(code))
         void this.#run((store) => withdrawCommand(store, entry.submitted.command.key));
       await this.#work;
       throw error;
     } finally {
       this.#entries.delete(entry);
-      if (entry.isEarly) this.#tell();
+      if (entry.isEarly) this.#notify();
     }
   }
 
@@ -105,7 +105,7 @@ export class Handover {
   async withdraw(key: string, inEngine: () => Promise<boolean>): Promise<boolean> {
     for (const entry of this.#withKey(key)) entry.servers = undefined;
     if (!this.isLoaded) return this.#withdrawAlone(key);
-    const withdrawal: Withdrawing = { key };
+    const withdrawal: PendingWithdrawal = { key };
     this.#withdrawals.add(withdrawal);
     return inEngine()
       .catch((error) => withdrawal.alone ?? Promise.reject(error))
@@ -118,7 +118,7 @@ export class Handover {
       this.#entries.delete(entry);
       entry.abort();
     }
-    this.#tell();
+    this.#notify();
     const wasKept = await this.#run((store) => withdrawCommand(store, key)).catch((cause) => {
       throw coded("storage-failed", `the command may still be in the storage: ${cause?.message}`, cause);
     });
@@ -134,11 +134,11 @@ export class Handover {
     return this.#work;
   }
 
-  #withKey(key: string): Entry[] {
+  #withKey(key: string): TrackedCommand[] {
     return [...this.#entries].filter(({ submitted }) => submitted.command.key === key);
   }
 
-  #write(entries: Entry[]): void {
+  #write(entries: TrackedCommand[]): void {
     if (entries.length === 0) return;
     if (this.#nextWrite) {
       this.#nextWrite.push(...entries);
@@ -155,14 +155,14 @@ export class Handover {
         if (!found.has(await nameOf(submitted.command.key)))
           await putCommand(store, { ...submitted, order, servers, login: await entry.login });
         entry.isKept = true;
-        if (entry.isEarly) this.#tell();
+        if (entry.isEarly) this.#notify();
       }
     });
     this.#nextWrite = this.#store && entries;
   }
 
   /** Changes the records after all earlier changes, and tells the other tabs. */
-  #run<Result>(change: (store: Store) => Promise<Result>): Promise<Result | undefined> {
+  #run<Result>(change: (store: EncryptedStore) => Promise<Result>): Promise<Result | undefined> {
     this.#nextWrite = undefined;
     const result = Promise.all([this.#store, this.#work]).then(async ([store]) => {
       if (!store) return undefined;
@@ -181,7 +181,7 @@ export class Handover {
     this.pending = [...this.#listed, ...early.map(({ submitted, isKept }) => ({ ...shownOf(submitted), isKept }))];
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#list();
     this.#changed();
   }

@@ -3,41 +3,41 @@
 
 import { coded } from "../border.js";
 import type { Command, Outcome } from "../exports.js";
+import { type EncryptedStore, nameOf } from "./encrypted-store.js";
+import { isFull } from "./record-store.js";
+import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
+import { EVENTS, type StorageQueue } from "./storage-queue.js";
 import {
   COMMANDS,
+  type CommandFailure,
   channelOf,
-  type Failure,
-  type Found,
   isOutdated,
   putCommand,
   putFailure,
   readCommands,
   readWithdrawals,
   removeCommands,
-  type Sent,
+  type StoredCommand,
+  type StoredCommands,
   shownOf,
   type Withdrawal,
   withdrawCommand,
-} from "./commands.js";
-import { isFull } from "./shelf.js";
-import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
-import { EVENTS, type Storage } from "./storage.js";
-import { nameOf, type Store } from "./store.js";
+} from "./stored-commands.js";
 
 /** The name under which the storage tells other failures than those of a new command, until a read succeeds. */
 const UPKEEP = "upkeep";
 
 /** The first and the longest pause before commands are written again, in milliseconds. */
-const RETRY_MS = { first: 500, longest: 60_000 };
+const BACKOFF_MS = { first: 500, max: 60_000 };
 
 /** The most commands that are predicted in one task, so that a page with a long queue can draw in between. */
-const TURN_COMMANDS = 100;
+const BATCH_COMMANDS = 100;
 
 /** A record whose absence shows that the store is new. */
 const MARK = ["mark", "mark"] as const;
 
 /** The most commands that are listed as lost with a storage. */
-const MOST_LOST = 1_000;
+const MAX_LOST = 1_000;
 
 const LOST = {
   type: "",
@@ -49,7 +49,7 @@ const LOST = {
 };
 
 /** A server that is followed, or is about to be. */
-export interface Target {
+export interface TargetServer {
   servers: string[];
   /** Returns the user, once a node has named them. */
   user(): string | undefined;
@@ -62,7 +62,7 @@ export interface SendControl {
 }
 
 /** A node whose events have arrived. */
-export interface Destination extends Target {
+export interface ConnectedServer extends TargetServer {
   /** Shows a command at once, and sends it when `written` has resolved. */
   send(
     command: Command,
@@ -75,13 +75,13 @@ export interface Destination extends Target {
   discard(): void;
 }
 
-interface Entry {
+interface OutboxEntry {
   shown: PendingCommand;
 }
 
 /** A command that the program does not post itself. */
-interface Queued extends Entry {
-  sent: Sent;
+interface QueuedCommand extends OutboxEntry {
+  sent: StoredCommand;
   login: SendControl["login"];
   written: Promise<unknown>;
   stop: AbortController;
@@ -96,21 +96,21 @@ interface Queued extends Entry {
 }
 
 /** Returns true if a command may go to a target. */
-function isFor({ servers, user }: Pick<Sent, "servers" | "user">, target: Target | undefined): boolean {
+function isFor({ servers, user }: Pick<StoredCommand, "servers" | "user">, target: TargetServer | undefined): boolean {
   return servers.some((server) => target?.servers.includes(server)) && (user === undefined || user === target?.user());
 }
 
 export class Outbox {
   #changed: () => void;
-  #storage: Storage | undefined;
+  #storage: StorageQueue | undefined;
   #channel: BroadcastChannel | undefined;
-  #target: Target | undefined;
-  #destination: Destination | undefined;
-  #entries = new Set<Entry>();
+  #target: TargetServer | undefined;
+  #destination: ConnectedServer | undefined;
+  #entries = new Set<OutboxEntry>();
   /** The commands that wait for a destination or their turn, with the functions that settle their `send`. */
-  #early = new Map<Queued, { resolve(outcome: Promise<Outcome>): void; reject(error: Error): void }>();
+  #early = new Map<QueuedCommand, { resolve(outcome: Promise<Outcome>): void; reject(error: Error): void }>();
   /** The commands and withdrawals in the storage when it was last read. */
-  #found: Found = new Map();
+  #found: StoredCommands = new Map();
   #withdrawals: Withdrawal[] = [];
   /** The keys of those that are being withdrawn, or belong to another login. */
   #skipped = new Set<string>();
@@ -120,13 +120,13 @@ export class Outbox {
   /** The rejections that the storage has not taken. */
   #unwritten = new Map<string, RejectedCommand>();
   /** The commands that have ended, until the storage is told of them together. */
-  #ended: { commands: Map<Sent, Failure | undefined>; done: Promise<void> } | undefined;
-  #turn: ReturnType<typeof setTimeout> | undefined;
+  #ended: { commands: Map<StoredCommand, CommandFailure | undefined>; done: Promise<void> } | undefined;
+  #dispatchTimer: ReturnType<typeof setTimeout> | undefined;
   #order = 0;
   #isReading = false;
   #isClosed = false;
   #retry: ReturnType<typeof setTimeout> | undefined;
-  #retryMs = RETRY_MS.first;
+  #backoffMs = BACKOFF_MS.first;
 
   constructor(changed: () => void) {
     this.#changed = changed;
@@ -148,16 +148,16 @@ export class Outbox {
     return found.filter((sent) => sent && !sent.failure && !this.#taken.has(sent.command.key)).length;
   }
 
-  get #queued(): Queued[] {
-    return [...this.#entries].filter((entry): entry is Queued => "sent" in entry);
+  get #queued(): QueuedCommand[] {
+    return [...this.#entries].filter((entry): entry is QueuedCommand => "sent" in entry);
   }
 
   /** Reads the commands of a storage. `expected` is the number of those that it had at the last visit. */
-  async keep(storage: Storage, user: string, expected: number): Promise<void> {
+  async keep(storage: StorageQueue, user: string, expected: number): Promise<void> {
     this.#storage = storage;
     await storage.run(undefined, async (store) => {
       if ((await store.read(...MARK)).size === 0) {
-        for (let lost = 0; lost < Math.min(expected, MOST_LOST); lost += 1)
+        for (let lost = 0; lost < Math.min(expected, MAX_LOST); lost += 1)
           await store.put(COMMANDS, `${await nameOf(` ${lost}`)}.sent`, "null");
         await store.put(...MARK, "");
       }
@@ -173,13 +173,13 @@ export class Outbox {
   }
 
   /** Takes commands for a server before its events have arrived. Those that wait for another one throw an error. */
-  expect(target: Target | undefined, error = coded("closed", "the server is not followed any more")): void {
+  expect(target: TargetServer | undefined, error = coded("closed", "the server is not followed any more")): void {
     this.#target = target;
     for (const [{ sent }, { reject }] of this.#early) if (!isFor({ servers: sent.servers }, target)) reject(error);
   }
 
   /** Sets the server, and sends it the commands that wait for it. */
-  follow(destination: Destination | undefined): void {
+  follow(destination: ConnectedServer | undefined): void {
     this.#target = this.#destination = destination;
     this.#skipped.clear();
     this.noteUser();
@@ -230,7 +230,7 @@ export class Outbox {
     if (!target) return undefined;
     // With a storage, the user of a connection cannot change.
     const user = this.#storage && target.user();
-    const sent: Sent = { ...submitted, order: 0, servers: target.servers, user };
+    const sent: StoredCommand = { ...submitted, order: 0, servers: target.servers, user };
     const noteLogin = (known: string | undefined) => {
       sent.login = known;
       entry.needsUser = known === undefined;
@@ -239,7 +239,7 @@ export class Outbox {
     };
     // The page has written it if it was sent before this engine had loaded.
     const isKept = [...this.#found.values()].some((found) => found?.command.key === sent.command.key);
-    const entry: Queued = {
+    const entry: QueuedCommand = {
       shown: { ...shownOf(sent), isKept },
       sent,
       login: user === undefined ? login.then(noteLogin) : Promise.resolve(undefined),
@@ -302,23 +302,23 @@ export class Outbox {
     const isWritten = await storage.run(COMMANDS, (store) => this.#write(store).then(() => true));
     clearTimeout(this.#retry);
     const isDone = isWritten || storage.isEnded || this.#isClosed;
-    this.#retry = isDone ? undefined : setTimeout(() => void this.#flush(), this.#retryMs);
-    this.#retryMs = isDone ? RETRY_MS.first : Math.min(2 * this.#retryMs, RETRY_MS.longest);
+    this.#retry = isDone ? undefined : setTimeout(() => void this.#flush(), this.#backoffMs);
+    this.#backoffMs = isDone ? BACKOFF_MS.first : Math.min(2 * this.#backoffMs, BACKOFF_MS.max);
   }
 
   /** Writes them in order, so that none outlives an earlier one. */
-  async #write(store: Store): Promise<void> {
+  async #write(store: EncryptedStore): Promise<void> {
     const unwritten = this.#queued.filter(({ isUnwritten }) => isUnwritten);
     while (unwritten.length > 0) {
       // Each notice costs the length of the queue, in every tab.
-      await this.#writeSome(store, unwritten.splice(0, TURN_COMMANDS)).finally(() => {
+      await this.#writeSome(store, unwritten.splice(0, BATCH_COMMANDS)).finally(() => {
         this.#channel?.postMessage(undefined);
         this.#changed();
       });
     }
   }
 
-  async #writeSome(store: Store, entries: Queued[]): Promise<void> {
+  async #writeSome(store: EncryptedStore, entries: QueuedCommand[]): Promise<void> {
     for (const entry of entries) {
       await entry.login;
       const name = await nameOf(entry.shown.key);
@@ -346,14 +346,14 @@ export class Outbox {
   }
 
   /** Removes all that the server can give again. */
-  async #makeRoom(store: Store): Promise<void> {
+  async #makeRoom(store: EncryptedStore): Promise<void> {
     await store.remove(EVENTS);
     await this.#storage?.removeRows(store);
     this.#storage?.note("the kept events had to make room for a command");
   }
 
   /** Resolves to the outcome of a command, once `dispatchSome` has passed it on. */
-  #awaitTurn(entry: Queued): Promise<Outcome> {
+  #awaitDispatch(entry: QueuedCommand): Promise<Outcome> {
     return new Promise((resolve, reject) => {
       const end = (error: Error) => this.#early.delete(entry) && reject(error);
       this.#early.set(entry, { resolve, reject: end });
@@ -363,19 +363,19 @@ export class Outbox {
 
   #dispatchSome(): void {
     const destination = this.#destination;
-    if (!destination || this.#turn) return;
-    for (const [entry, { resolve }] of [...this.#early].slice(0, TURN_COMMANDS)) {
+    if (!destination || this.#dispatchTimer) return;
+    for (const [entry, { resolve }] of [...this.#early].slice(0, BATCH_COMMANDS)) {
       this.#early.delete(entry);
       resolve(this.#dispatch(entry, destination));
     }
     if (this.#early.size === 0) return;
-    this.#turn = setTimeout(() => {
-      this.#turn = undefined;
+    this.#dispatchTimer = setTimeout(() => {
+      this.#dispatchTimer = undefined;
       this.#dispatchSome();
     });
   }
 
-  #dispatch({ sent, login, written, stop }: Queued, destination: Destination): Promise<Outcome> {
+  #dispatch({ sent, login, written, stop }: QueuedCommand, destination: ConnectedServer): Promise<Outcome> {
     if (!isFor(sent, destination))
       return Promise.reject(
         coded("user-changed", "expected the token of the user who sent the command, found another"),
@@ -383,13 +383,13 @@ export class Outbox {
     return destination.send(sent.command, { signal: stop.signal, login, written }, sent.expected);
   }
 
-  async #carryOut(entry: Queued): Promise<Outcome> {
+  async #carryOut(entry: QueuedCommand): Promise<Outcome> {
     const { sent, isOwn } = entry;
     const { key } = sent.command;
     this.#entries.add(entry);
     if (this.#storage) this.#taken.add(key);
     this.#changed();
-    const settle = async (failure?: Failure) => {
+    const settle = async (failure?: CommandFailure) => {
       const isHeld = failure?.code === "closed" || failure?.code === "user-changed";
       if (failure?.code === "user-changed") {
         this.#skipped.add(key);
@@ -411,7 +411,7 @@ export class Outbox {
       else if (failure && stays) this.#unwritten.set(key, { ...shownOf(sent), ...failure });
       unlist();
     };
-    const outcome = await this.#awaitTurn(entry).catch(async (error) => {
+    const outcome = await this.#awaitDispatch(entry).catch(async (error) => {
       await settle({
         code: error.code,
         reason: error.message,
@@ -424,16 +424,16 @@ export class Outbox {
   }
 
   /** Removes a command from the storage, or notes its failure there. */
-  #settle(sent: Sent, failure: Failure | undefined): Promise<void> {
+  #settle(sent: StoredCommand, failure: CommandFailure | undefined): Promise<void> {
     if (!this.#ended) {
-      const commands = new Map<Sent, Failure | undefined>();
+      const commands = new Map<StoredCommand, CommandFailure | undefined>();
       this.#ended = { commands, done: this.#settleAll(commands) };
     }
     this.#ended.commands.set(sent, failure);
     return this.#ended.done;
   }
 
-  async #settleAll(commands: Map<Sent, Failure | undefined>): Promise<void> {
+  async #settleAll(commands: Map<StoredCommand, CommandFailure | undefined>): Promise<void> {
     // More commands end while the storage is busy.
     await this.#storage?.run(undefined, async () => {});
     this.#ended = undefined;
@@ -464,21 +464,21 @@ export class Outbox {
     this.#changed();
   }
 
-  async #read(store: Store): Promise<void> {
+  async #read(store: EncryptedStore): Promise<void> {
     [this.#found, this.#withdrawals] = await Promise.all([readCommands(store), readWithdrawals(store)]);
     for (const sent of this.#found.values()) this.#order = Math.max(this.#order, sent?.order ?? 0);
     for (const entry of this.#queued) if (this.#isWithdrawn(entry)) entry.stop.abort();
     this.#adopt();
   }
 
-  #isWithdrawn({ shown }: Queued): boolean {
+  #isWithdrawn({ shown }: QueuedCommand): boolean {
     return this.#withdrawals.some(({ key, time }) => key === shown.key && time === shown.time);
   }
 
   /** Makes the queue and the rejections agree with what was found. */
   #adopt(): void {
     const destination = this.#destination;
-    const waiting: Sent[] = [];
+    const waiting: StoredCommand[] = [];
     const rejected: [string, RejectedCommand][] = [];
     for (const [name, sent] of [...this.#found].sort(([, one], [, other]) => (one?.order ?? 0) - (other?.order ?? 0))) {
       if (!sent) rejected.push([name, { ...LOST, key: name }]);
@@ -495,7 +495,7 @@ export class Outbox {
     const adopted = waiting
       .filter(({ command: { key } }) => !this.#taken.has(key) && !this.#skipped.has(key))
       .map(
-        (sent): Queued => ({
+        (sent): QueuedCommand => ({
           shown: { ...shownOf(sent), isKept: true },
           sent,
           login: Promise.resolve(sent.login),
@@ -505,7 +505,7 @@ export class Outbox {
         }),
       );
     const orders = new Map(waiting.map(({ command, order }) => [command.key, order]));
-    const orderOf = ({ shown }: Queued) => orders.get(shown.key) ?? Number.MAX_VALUE;
+    const orderOf = ({ shown }: QueuedCommand) => orders.get(shown.key) ?? Number.MAX_VALUE;
     for (const entry of [...adopted, ...this.#early.keys()].sort((one, other) => orderOf(one) - orderOf(other))) {
       const early = this.#early.get(entry);
       this.#early.delete(entry);

@@ -48,7 +48,7 @@ export interface StorageState {
 }
 
 /** The commands and the storage of an engine. */
-export interface Keeping {
+export interface OfflineState {
   pending: readonly PendingCommand[];
   rejected: readonly RejectedCommand[];
   storage: StorageState | undefined;

@@ -20,12 +20,12 @@ export interface Summary {
 }
 
 /** A new row, or the previous rows from one index up to another. */
-export type Part = Cell[] | { readonly from: number; readonly to: number };
+export type RowEdit = Cell[] | { readonly from: number; readonly to: number };
 
 /** The rows of a query in terms of its previous ones. The engine and nodes both send this. */
 export interface Change extends Summary {
   readonly columns: readonly string[];
-  readonly rows: readonly Part[];
+  readonly rows: readonly RowEdit[];
 }
 
 /** Returns only the properties of a summary that are present. */
@@ -36,7 +36,7 @@ export function summaryOf({ count, leftOut, stale }: Summary = {}): Summary {
 /** Returns the rows after a change. Rows that stayed are the same objects, and so is a list that stayed. */
 export function edited<Row>(
   before: readonly Row[],
-  parts: readonly Part[],
+  parts: readonly RowEdit[],
   make: (row: Cell[]) => Row,
 ): readonly Row[] {
   const rows: Row[] = [];
@@ -66,7 +66,7 @@ export function applied<Row>(
  * Returns rows in terms of others that came from elsewhere: from the last visit, with the page, or from another node. So
  * their components need not render again.
  */
-export function partsAmong(known: readonly Cell[][], rows: readonly Cell[][]): readonly Part[] {
+export function diffRows(known: readonly Cell[][], rows: readonly Cell[][]): readonly RowEdit[] {
   if (known.length === 0) return rows;
   const text = (row: readonly Cell[]) => JSON.stringify(row.map(cellToJson));
   const texts = known.map(text);

@@ -6,15 +6,15 @@ import { coded } from "../border.js";
 import type { Connection } from "../host.js";
 import { Listeners } from "../listeners.js";
 import { type LiveQuery, LiveRows } from "../live.js";
-import { type First, firstOf, type SavedRows } from "../query/first.js";
+import { type InitialRows, initialRowsOf, type SavedRows } from "../query/initial-rows.js";
 import type { RowQuery } from "../query/query.js";
 import { keyOf } from "../query/table.js";
 import type { Watch } from "../watched.js";
-import { Feed } from "./feed.js";
-import { addressesOf, checkView, type Nodes, type Token } from "./request.js";
+import { checkView, type Nodes, nodeUrls, type Token } from "./request.js";
+import { RowSubscription } from "./subscription.js";
 
 export type { LeftOut } from "../query/change.js";
-export type { LiveResult, SavedRows } from "../query/first.js";
+export type { LiveResult, SavedRows } from "../query/initial-rows.js";
 export { sql } from "../sql.js";
 export { fetchRows, serializeRows } from "./render.js";
 export type { Connection, LiveQuery, RowQuery };
@@ -31,18 +31,18 @@ export interface RowsOptions {
 export class Rows<Types extends AppTypes = any> {
   #nodes: string[];
   #token: Token | undefined;
-  #rendered: Map<string, First>;
+  #rendered: Map<string, InitialRows>;
   /** The queries whose rows from the page are outdated. */
-  #answered = new Set<string>();
-  #feeds = new Map<Feed, Pick<LiveRows<unknown>, "show" | "close">>();
+  #refreshed = new Set<string>();
+  #subscriptions = new Map<RowSubscription, Pick<LiveRows<unknown>, "show" | "close">>();
   #connection: Connection | undefined;
   #listeners = new Listeners();
 
   /** Throws `argument-invalid`. */
   constructor(nodes: Nodes, { token, rows }: RowsOptions = {}) {
-    this.#nodes = addressesOf(nodes);
+    this.#nodes = nodeUrls(nodes);
     this.#token = token;
-    this.#rendered = firstOf(rows);
+    this.#rendered = initialRowsOf(rows);
   }
 
   /** With a tag of its own, Vue makes no proxy of it, which could not reach its private fields. */
@@ -75,26 +75,32 @@ export class Rows<Types extends AppTypes = any> {
     const key = keyOf(query);
     const rendered = this.#rendered.get(key);
     const close = () => {
-      feed.close();
-      if (this.#feeds.delete(feed)) this.#update();
+      subscription.close();
+      if (this.#subscriptions.delete(subscription)) this.#update();
     };
-    const live = new LiveRows<Row>(dates, close, this.#answered.has(key) ? undefined : rendered, rendered);
+    const live = new LiveRows<Row>(dates, close, this.#refreshed.has(key) ? undefined : rendered, rendered);
     const changed = (watch?: Watch) => {
       if (watch) live.take(watch);
-      if (watch && rendered) this.#answered.add(key);
-      const tell = live.show(feed.connection?.status === "live" && !feed.connection.problem ? "current" : "stale");
+      if (watch && rendered) this.#refreshed.add(key);
+      const notify = live.show(
+        subscription.connection?.status === "live" && !subscription.connection.problem ? "current" : "stale",
+      );
       this.#update();
-      tell?.();
+      notify?.();
     };
-    const feed = new Feed(query, rendered?.position ?? 0, { nodes: this.#nodes, token: this.#token, changed });
-    this.#feeds.set(feed, live);
+    const subscription = new RowSubscription(query, rendered?.position ?? 0, {
+      nodes: this.#nodes,
+      token: this.#token,
+      changed,
+    });
+    this.#subscriptions.set(subscription, live);
     return live;
   }
 
   /** Ends all queries. Rows stay as they are. */
   close(): void {
     this.#connection = { status: "closed", problem: undefined };
-    for (const live of [...this.#feeds.values()]) {
+    for (const live of [...this.#subscriptions.values()]) {
       live.close();
       live.show("stale")?.();
     }
@@ -106,7 +112,7 @@ export class Rows<Types extends AppTypes = any> {
   }
 
   #update(): void {
-    const all = Array.from(this.#feeds.keys(), (feed) => feed.connection);
+    const all = Array.from(this.#subscriptions.keys(), (subscription) => subscription.connection);
     // A query that has just begun is loading, and says nothing about the connection yet.
     const worst = all.find((one) => one && one.status !== "live") ?? all.find((one) => one);
     if (this.#connection?.status === "closed" || JSON.stringify(worst) === JSON.stringify(this.#connection)) return;

@@ -3,13 +3,13 @@
 import { coded } from "../border.js";
 import type { Signal } from "../exports.js";
 import { summaryOf } from "../query/change.js";
-import type { SavedRows } from "../query/first.js";
+import type { SavedRows } from "../query/initial-rows.js";
 import type { Called, OnlyInCalls } from "../query/overloads.js";
 import { type Asked, type JsonCell, keyOf } from "../query/table.js";
-import { addressesOf, checkView, currentOf, listsOf, type Nodes, type Token } from "./request.js";
+import { checkView, currentToken, type Nodes, nodeUrls, streamRows, type Token } from "./request.js";
 
 /** The time for which a silent node is waited for, in milliseconds. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /**
  * Returns the present rows of queries as plain JSON, for the option `rows`. Nodes are asked in turn, each once.
@@ -22,19 +22,19 @@ export async function fetchRows<Key extends string = Called>(
   { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
 ): Promise<SavedRows[]> {
   queries.forEach(checkView);
-  const [addresses, current] = [addressesOf(nodes), await currentOf(token)];
+  const [urls, current] = [nodeUrls(nodes), await currentToken(token)];
   const fetched = async (query: Asked) => {
     let failure: unknown;
-    for (const node of addresses) {
+    for (const node of urls) {
       const request = new AbortController();
       const abort = () => request.abort(coded("aborted", "the wait was aborted", signal?.reason));
       const silent = () =>
-        setTimeout(() => request.abort(coded("server-unreachable", `${node} is silent`)), PATIENCE_MS);
+        setTimeout(() => request.abort(coded("server-unreachable", `${node} is silent`)), TIMEOUT_MS);
       let timer = silent();
       signal?.addEventListener("abort", abort);
       if (signal?.aborted) abort();
       try {
-        for await (const list of listsOf(node, query, { token: current, after: 0, signal: request.signal })) {
+        for await (const list of streamRows(node, query, { token: current, after: 0, signal: request.signal })) {
           clearTimeout(timer);
           timer = silent();
           if (!list?.columns) continue;

@@ -12,28 +12,28 @@ export type Token = string | (() => string | null | undefined | Promise<string |
 export type Nodes = string | URL | readonly (string | URL)[];
 
 /** The data of a `rows` event. With `columns`, it has all rows. */
-export interface List extends Summary {
+export interface RowsEvent extends Summary {
   position: number;
   columns?: string[];
   rows: (JsonCell[] | { from: number; to: number })[];
 }
 
 /** An error of a request. */
-export interface Failure extends Error {
+export interface RequestFailure extends Error {
   code: string;
   /** The status of a node's own refusal. */
   status?: number | undefined;
   /** The milliseconds for which the node does not want to be asked. */
-  pause?: number;
+  retryAfterMs?: number;
 }
 
 export const HEARTBEAT_MS = 1_000;
 
 /** The most characters of an event. */
-const LONGEST = 64 << 20;
+const MAX_EVENT_CHARS = 64 << 20;
 
 /** Returns absolute addresses without a last slash. Throws `argument-invalid`. */
-export function addressesOf(nodes: Nodes): string[] {
+export function nodeUrls(nodes: Nodes): string[] {
   const all: unknown[] = Array.isArray(nodes) && nodes.length > 0 ? nodes : [nodes];
   return all.map((node) => {
     const here = globalThis.location?.href;
@@ -45,9 +45,9 @@ export function addressesOf(nodes: Nodes): string[] {
   });
 }
 
-function urlOf(address: string | URL, base: string | undefined): URL | undefined {
+function urlOf(url: string | URL, base: string | undefined): URL | undefined {
   try {
-    return new URL(address, base);
+    return new URL(url, base);
   } catch {
     return undefined;
   }
@@ -62,7 +62,7 @@ export function checkView({ sql }: Asked): void {
   );
 }
 
-export async function currentOf(token: Token | undefined): Promise<string | null | undefined> {
+export async function currentToken(token: Token | undefined): Promise<string | null | undefined> {
   try {
     return typeof token === "function" ? await token() : token;
   } catch (cause) {
@@ -70,7 +70,7 @@ export async function currentOf(token: Token | undefined): Promise<string | null
   }
 }
 
-interface ListRequest {
+interface RowsRequest {
   token: string | null | undefined;
   /** The position of the rows that the client has. */
   after: number;
@@ -81,12 +81,12 @@ interface ListRequest {
   onSource?: (isCurrent: boolean) => void;
 }
 
-/** Yields the lists of a node, and undefined for other signs of life. Throws a `Failure`. */
-export async function* listsOf(
+/** Yields the lists of a node, and undefined for other signs of life. Throws a `RequestFailure`. */
+export async function* streamRows(
   node: string,
   { view, where, orderBy, offset, limit, count }: Asked,
-  { token, after, signal, onExpiry, onSource }: ListRequest,
-): AsyncGenerator<List | undefined> {
+  { token, after, signal, onExpiry, onSource }: RowsRequest,
+): AsyncGenerator<RowsEvent | undefined> {
   // Nodes of earlier releases refuse these two.
   const paging = { offset: offset || undefined, count: count || undefined };
   const all = { list: true, where: textOf(where), order: orderBy, limit, ...paging, heartbeat: HEARTBEAT_MS };
@@ -95,31 +95,32 @@ export async function* listsOf(
   );
   const headers = { "last-event-id": `${after}`, ...(token && { authorization: `Bearer ${token}` }) };
   try {
-    const address = `${node}/views/${encodeURIComponent(`${view}`)}/changes?${new URLSearchParams(given)}`;
-    const answer = await fetch(address, { headers, signal, cache: "no-store" });
-    const kind = answer.headers.get("content-type") ?? "";
-    if (!answer.ok || !answer.body || !kind.startsWith("text/event-stream")) {
-      const problem = kind.includes("json") ? await answer.json().catch(() => undefined) : undefined;
-      const wait = answer.headers.get("retry-after") ?? "0";
-      const pause = Number(wait) * 1_000 || Date.parse(wait) - Date.now();
-      const detail = `expected rows from ${node}, found the status ${answer.status} with ${kind || "no type"}`;
-      throw Object.assign(refusal(problem, detail), { pause: Math.max(pause || 0, 0) });
+    const url = `${node}/views/${encodeURIComponent(`${view}`)}/changes?${new URLSearchParams(given)}`;
+    const response = await fetch(url, { headers, signal, cache: "no-store" });
+    const kind = response.headers.get("content-type") ?? "";
+    if (!response.ok || !response.body || !kind.startsWith("text/event-stream")) {
+      const problem = kind.includes("json") ? await response.json().catch(() => undefined) : undefined;
+      const wait = response.headers.get("retry-after") ?? "0";
+      const retryAfterMs = Number(wait) * 1_000 || Date.parse(wait) - Date.now();
+      const detail = `expected rows from ${node}, found the status ${response.status} with ${kind || "no type"}`;
+      throw Object.assign(refusal(problem, detail), { retryAfterMs: Math.max(retryAfterMs || 0, 0) });
     }
-    onExpiry?.(Number(answer.headers.get("everview-expires-in") ?? Infinity));
-    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+    onExpiry?.(Number(response.headers.get("everview-expires-in") ?? Infinity));
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     let [begun, name] = ["", ""];
     for (let read = await reader.read(); !read.done; read = await reader.read()) {
       const lines = read.value.split("\n");
       lines[0] = begun + lines[0];
       begun = lines.pop() ?? "";
-      if (begun.length > LONGEST) throw coded("server-refused", `expected at most ${LONGEST} characters: set a limit`);
+      if (begun.length > MAX_EVENT_CHARS)
+        throw coded("server-refused", `expected at most ${MAX_EVENT_CHARS} characters: set a limit`);
       // A node writes the data of an event on one line.
       for (const line of lines) {
         if (line.startsWith("event: ")) name = line.slice(7).trim();
         if (!line.startsWith("data: ")) continue;
         if (name === "problem") throw refusal(JSON.parse(line.slice(6)), `${node} has ended its answer`);
         if (name === "source") onSource?.(JSON.parse(line.slice(6)) === true);
-        if (name === "rows") yield listOf(JSON.parse(line.slice(6)));
+        if (name === "rows") yield rowsEventOf(JSON.parse(line.slice(6)));
       }
       yield;
     }
@@ -131,7 +132,7 @@ export async function* listsOf(
   }
 }
 
-function listOf({ errors, error, ...list }: List & { errors?: number; error?: string }): List {
+function rowsEventOf({ errors, error, ...list }: RowsEvent & { errors?: number; error?: string }): RowsEvent {
   return { ...list, ...summaryOf({ leftOut: errors ? { rows: errors, reason: `${error}` } : undefined }) };
 }
 

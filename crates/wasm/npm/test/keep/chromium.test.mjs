@@ -190,7 +190,7 @@ test("a database that the browser has closed is opened again, unless it was dele
   await page.evaluate(async () => {
     closeAll(false);
     await Everview.forget("ann");
-    await (await import("/keep/store.js")).Store.open("ann");
+    await (await import("/keep/encrypted-store.js")).EncryptedStore.open("ann");
   });
   await send("new-other-key");
   await holds(page, () => /has removed it/.test(db.storage.problem));
@@ -351,7 +351,10 @@ test("format 1 opens from IndexedDB, and a newer one is left alone", full, async
       "encrypt",
       "decrypt",
     ]);
-    const request = indexedDB.open(`everview-${await (await import("/keep/store.js")).nameOf("ann")}`, version);
+    const request = indexedDB.open(
+      `everview-${await (await import("/keep/encrypted-store.js")).nameOf("ann")}`,
+      version,
+    );
     const done = (asked) => new Promise((resolve) => asked.addEventListener("success", resolve));
     request.onupgradeneeded = () => {
       if (version > 1) return;

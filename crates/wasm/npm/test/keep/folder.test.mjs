@@ -12,7 +12,7 @@ import { fixture, order, Shop, token, until, VIEWS } from "./shop.mjs";
 
 const inPackage = (file) => pathToFileURL(join(process.env.CONSUMER, "node_modules/everview", file)).href;
 const { Everview } = await import(inPackage("everview.js"));
-const { ROWS, Store, nameOf } = await import(inPackage("keep/store.js"));
+const { ROWS, EncryptedStore, nameOf } = await import(inPackage("keep/encrypted-store.js"));
 
 /** The address in the fixture. It is never asked. */
 const OFFLINE = "http://kept.invalid";
@@ -55,7 +55,7 @@ function device(context, shop) {
     },
     /** Returns all that Ann's key opens. */
     async plain() {
-      const store = await Store.open({ user: "ann", folder });
+      const store = await EncryptedStore.open({ user: "ann", folder });
       const parts = await Promise.all(["events", "commands", ROWS].map((part) => store.read(part)));
       return parts.flatMap((texts) => [...texts.values()]).join("\n");
     },
@@ -214,7 +214,8 @@ describe("keep over a folder", { concurrency: 3, timeout: 300_000 }, () => {
     const { visit, plain, folder } = device(context, shop);
     await shop.add(["Joined", "south", { user: "ann" }]);
     await shop.place("north", 1, 700);
-    const keepRow = async (text) => (await Store.open({ user: "ann", folder })).put(ROWS, await nameOf("query"), text);
+    const keepRow = async (text) =>
+      (await EncryptedStore.open({ user: "ann", folder })).put(ROWS, await nameOf("query"), text);
     const first = await visit();
     await keepRow("customer of south-0");
 
@@ -368,7 +369,7 @@ test("a record is replaced although Windows refuses that while either file is op
       await files.rename(from, to);
     },
   }));
-  const store = await Store.open({ user: "ann", folder });
+  const store = await EncryptedStore.open({ user: "ann", folder });
   await store.put(ROWS, "list", "old");
 
   readers = 2;

@@ -4,21 +4,21 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, renameSync, unwatchFile, watchFile, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { cannotRun } from "../program.js";
-import { Issuer } from "./issuer.js";
+import { cannotRun } from "../server-binary.js";
+import { TokenIssuer } from "./token-issuer.js";
 
 /** The name of the folder, in that of the project. */
-export const FOLDER = ".everview";
+export const NODE_FOLDER = ".everview";
 
 export class NodeFolder {
-  readonly issuer: Issuer;
+  readonly issuer: TokenIssuer;
   readonly #path: string;
   readonly #data: string;
 
   constructor(root: string) {
-    this.#path = join(root, FOLDER);
+    this.#path = join(root, NODE_FOLDER);
     this.#data = join(this.#path, "data");
-    this.issuer = new Issuer(this.#path);
+    this.issuer = new TokenIssuer(this.#path);
   }
 
   get hasLog(): boolean {

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname } from "node:path";
 import process from "node:process";
 
-import { findProgram, packageManager } from "../program.js";
+import { findProgram, packageManager } from "../server-binary.js";
 
 const TEMPLATE = new URL("../../template/", import.meta.url);
 

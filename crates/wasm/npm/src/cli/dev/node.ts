@@ -3,20 +3,20 @@
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 
-import { findProgram } from "../program.js";
+import { findProgram } from "../server-binary.js";
 import { NodeFolder } from "./folder.js";
-import type { Issuer } from "./issuer.js";
 import { print, printError, printLine } from "./output.js";
 import { spawnNode } from "./process.js";
+import type { TokenIssuer } from "./token-issuer.js";
 
 /** A built module, with the name of its source. */
-interface Module {
+interface BuiltModule {
   source: string;
   text: string;
 }
 
 export class DevNode {
-  readonly issuer: Issuer;
+  readonly issuer: TokenIssuer;
   /** The URL at which the process listens, while it does. */
   url: string | undefined;
   readonly #program = findProgram();
@@ -27,9 +27,9 @@ export class DevNode {
   #isSetUp = false;
   #process: ChildProcess | undefined;
   /** The module that the node has not been sent yet. */
-  #unsent: Module | undefined;
+  #unsent: BuiltModule | undefined;
   /** The last module that the node has taken. */
-  #taken: Module | undefined;
+  #accepted: BuiltModule | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
   /** `setup` is called when the node has taken the first module, and again for each new log. */
@@ -41,11 +41,11 @@ export class DevNode {
   }
 
   start(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (!this.#folder.hasLog) {
         await this.#kill();
         if (this.#process) print("The log was deleted, so the node begins a new one. Reload your pages");
-        this.#unsent ??= this.#taken;
+        this.#unsent ??= this.#accepted;
         this.#isSetUp = false;
       }
       this.url ??= await this.#spawn();
@@ -54,7 +54,7 @@ export class DevNode {
   }
 
   stop(): Promise<void> {
-    return this.#inTurn(() => this.#kill());
+    return this.#enqueue(() => this.#kill());
   }
 
   /** Stops or starts the node at the developer's request, and says so. */
@@ -64,8 +64,8 @@ export class DevNode {
   }
 
   /** Gives the node a module, now or at its next start. */
-  replaceModule(module: Module): Promise<void> {
-    return this.#inTurn(async () => {
+  replaceModule(module: BuiltModule): Promise<void> {
+    return this.#enqueue(async () => {
       this.#unsent = module;
       await this.#send();
     });
@@ -88,7 +88,7 @@ export class DevNode {
   }
 
   /** Runs a task after the earlier ones, since edits, keys and requests come at any time. */
-  #inTurn(task: () => Promise<void>): Promise<void> {
+  #enqueue(task: () => Promise<void>): Promise<void> {
     const done = this.#queue.then(task);
     // The caller gets the error.
     this.#queue = done.catch(() => {});
@@ -108,7 +108,7 @@ export class DevNode {
     this.#unsent = undefined;
     // The node has one name for all modules that it is sent.
     if (!response.ok) return this.refuseModule([detail.replace(/^app\.js: /, `${source}: `)]);
-    this.#taken = { source, text };
+    this.#accepted = { source, text };
     if (!this.#isSetUp) await this.#setup();
     this.#isSetUp = true;
     print(

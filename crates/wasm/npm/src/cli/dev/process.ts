@@ -4,7 +4,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import process from "node:process";
 import { createInterface } from "node:readline";
 
-import { cannotRun } from "../program.js";
+import { cannotRun } from "../server-binary.js";
 import { type LogLine, parseLine } from "./output.js";
 
 /** Returns the process, and its URL once it listens. `onLine` gets each line of its log. */

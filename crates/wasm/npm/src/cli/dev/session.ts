@@ -10,12 +10,12 @@ import process from "node:process";
 import type { BuildContext } from "esbuild";
 
 import { bundler } from "../build.js";
-import { respond } from "./gateway.js";
 import { DevNode } from "./node.js";
 import type { DevOptions } from "./options.js";
 import { print, printError } from "./output.js";
+import { respond } from "./proxy.js";
 
-export class Session {
+export class DevSession {
   readonly node: DevNode;
   readonly #server: Server;
   readonly #ending = new AbortController();
@@ -23,14 +23,14 @@ export class Session {
   #bundler: BuildContext | undefined;
 
   /** Resolves when the node listens, and has taken or refused the module. `root` is the project's folder. */
-  static async start(root: string, options: DevOptions): Promise<Session> {
+  static async start(root: string, options: DevOptions): Promise<DevSession> {
     const source = relative(".", resolve(root, options.app ?? "app.ts"));
     if (!existsSync(source)) {
       throw new Error(
         `expected an application, found nothing at ${source}: name its file, or run \`npx everview init\``,
       );
     }
-    const session = new Session(root, options);
+    const session = new DevSession(root, options);
     try {
       await session.#listen(options.port ?? 0);
       await session.node.start();

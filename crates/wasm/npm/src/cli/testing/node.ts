@@ -10,11 +10,11 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import type { AnyRow } from "../../app/typing.js";
 import { coded } from "../../border.js";
-import { withLastStatement } from "../check/load.js";
-import { Issuer } from "../dev/issuer.js";
+import { withLastStatement } from "../check/sandbox.js";
 import { type LogLine, printLine } from "../dev/output.js";
 import { spawnNode } from "../dev/process.js";
-import { findProgram } from "../program.js";
+import { TokenIssuer } from "../dev/token-issuer.js";
+import { findProgram } from "../server-binary.js";
 
 /** The longest wait for the node, in milliseconds. */
 export const TIMEOUT_MS = 30_000;
@@ -28,7 +28,7 @@ export class TestNode {
   readonly posts: { reaction: string; row: unknown }[] = [];
   readonly responders = new Map<string, Responder>();
   readonly #folder = mkdtempSync(join(tmpdir(), "everview-test-"));
-  readonly issuer = new Issuer(this.#folder);
+  readonly issuer = new TokenIssuer(this.#folder);
   #process: ChildProcessWithoutNullStreams | undefined;
   readonly #lines = new EventEmitter();
   /** The lines about commands whose rules have failed, until they are asked for. */
@@ -39,8 +39,8 @@ export class TestNode {
     if (!body) return void response.end();
     const reaction = decodeURIComponent(`${request.url}`.slice(1));
     this.posts.push({ reaction, row: body.data });
-    const answer = this.responders.get(reaction)?.(body.data);
-    response.writeHead(answer?.status ?? 200).end(JSON.stringify(answer?.body));
+    const reply = this.responders.get(reaction)?.(body.data);
+    response.writeHead(reply?.status ?? 200).end(JSON.stringify(reply?.body));
   });
 
   get #receiverHost(): string {

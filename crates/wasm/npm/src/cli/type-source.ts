@@ -16,17 +16,17 @@ export interface NodeCommand {
   schema?: { properties?: Record<string, { type?: string }>; required?: string[] };
 }
 
-export interface Origin {
+export interface TypeSource {
   definitions: Definitions;
   /** The commands of a node, or the path from which the generated file imports an application with schemas. */
   commands?: NodeCommand[] | string | undefined;
 }
 
 /** The longest wait for an answer of a node, in milliseconds. */
-const PATIENCE = 30_000;
+const TIMEOUT_MS = 30_000;
 
 /** Reads a node, a module or a definitions file. `out` is the file that will have the types. */
-export async function readOrigin(source: string, out: string): Promise<Origin> {
+export async function readTypeSource(source: string, out: string): Promise<TypeSource> {
   if (/^https?:\/\//.test(source)) {
     const [text, listed] = await Promise.all([get(source, "definitions"), get(source, "commands")]);
     return { definitions: definitionsOf(text), commands: JSON.parse(listed).commands };
@@ -46,14 +46,14 @@ export async function readOrigin(source: string, out: string): Promise<Origin> {
 }
 
 async function get(node: string, name: string): Promise<string> {
-  const [address, token] = [`${node.replace(/\/+$/, "")}/${name}`, process.env.EVERVIEW_TOKEN];
+  const [url, token] = [`${node.replace(/\/+$/, "")}/${name}`, process.env.EVERVIEW_TOKEN];
   const headers: Record<string, string> = token ? { authorization: `Bearer ${token}` } : {};
-  const answer = await fetch(address, { headers, signal: AbortSignal.timeout(PATIENCE) }).catch((error) => {
-    throw new Error(`${address} cannot be reached: ${error.cause?.message || error.message}`);
+  const response = await fetch(url, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) }).catch((error) => {
+    throw new Error(`${url} cannot be reached: ${error.cause?.message || error.message}`);
   });
-  if (answer.ok) return answer.text();
-  const hint = [401, 403].includes(answer.status) ? ": set EVERVIEW_TOKEN to a key that may read it" : "";
-  throw new Error(`${address} answers ${answer.status}${hint}`);
+  if (response.ok) return response.text();
+  const hint = [401, 403].includes(response.status) ? ": set EVERVIEW_TOKEN to a key that may read it" : "";
+  throw new Error(`${url} answers ${response.status}${hint}`);
 }
 
 /** Imports a module. TypeScript that Node.js cannot run is bundled first. */

@@ -1,11 +1,11 @@
 import type { Live } from "../exports.js";
-import type { KeptConnection } from "../keep/keeper.js";
-import type { HostedEngine } from "./hosted.js";
+import type { SyncConnection } from "../keep/offline-sync.js";
+import type { HostedEngine } from "./hosted-engine.js";
 import type { PageChange } from "./page.js";
 
 /** An engine with the connection of `live.js`. */
-export interface Following extends HostedEngine, Pick<Live, "close" | "serverPosition" | "state"> {
-  __connection: KeptConnection & {
+export interface FollowingEngine extends HostedEngine, Pick<Live, "close" | "serverPosition" | "state"> {
+  __connection: SyncConnection & {
     isPartial: boolean | undefined;
     hasOldViews: boolean | undefined;
     hasOldSource: boolean | undefined;

@@ -1,19 +1,19 @@
 // The store of an engine, with all that has gone wrong with it.
 
+import { EncryptedStore, ROWS } from "./encrypted-store.js";
 import type { Keep } from "./option.js";
-import { isFull } from "./shelf.js";
-import { ROWS, Store } from "./store.js";
+import { isFull } from "./record-store.js";
 
 /** The beginning of the parts with events. */
 export const EVENTS = "events";
 
 /** Runs the tasks of one engine on its store, one after the other. */
-export class Storage {
+export class StorageQueue {
   /** The causes for which something is only in memory, by its part. */
   #failures = new Map<string, string>();
   /** The last cause of a reload from the server. */
   #notice: string | undefined;
-  #store: Store | undefined;
+  #store: EncryptedStore | undefined;
   #last: Promise<unknown>;
   #changed: () => void;
   /** True once the store is refused or deleted. It is not opened again, since the user may have logged out. */
@@ -30,7 +30,7 @@ export class Storage {
       this.#failures.clear();
       this.#fail("", error);
     };
-    this.#last = Store.open(keep, end).then((store) => (this.#store = store), end);
+    this.#last = EncryptedStore.open(keep, end).then((store) => (this.#store = store), end);
   }
 
   get failure(): string | undefined {
@@ -47,7 +47,7 @@ export class Storage {
   }
 
   /** Runs a task after all earlier ones. Resolves to undefined if it fails, which is told until one for that part succeeds. */
-  run<Result>(part: string | undefined, task: (store: Store) => Promise<Result>): Promise<Result | undefined> {
+  run<Result>(part: string | undefined, task: (store: EncryptedStore) => Promise<Result>): Promise<Result | undefined> {
     const result = this.#last.then(async () => {
       try {
         const value = this.#store && (await task(this.#store));
@@ -67,7 +67,7 @@ export class Storage {
     if (this.#failures.delete(part)) this.#changed();
   }
 
-  async removeRows(store: Store): Promise<void> {
+  async removeRows(store: EncryptedStore): Promise<void> {
     await store.remove(ROWS);
     this.removals += 1;
     this.#changed();

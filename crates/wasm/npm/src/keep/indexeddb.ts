@@ -1,7 +1,7 @@
 // A shelf in IndexedDB.
 
 import { coded } from "../border.js";
-import { type Bytes, CIPHER, FORMAT, isFull, newer, type Shelf, USES } from "./shelf.js";
+import { type Bytes, CIPHER, FORMAT, isFull, KEY_USAGES, newerFormatError, type RecordStore } from "./record-store.js";
 
 const RECORDS = "records";
 const KEY = "key";
@@ -17,13 +17,13 @@ type Task<Value> = (records: IDBObjectStore) => Promise<Value>;
 function result<Value>(request: IDBRequest<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
     request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error?.name === "VersionError" ? newer() : request.error);
+    request.onerror = () => reject(request.error?.name === "VersionError" ? newerFormatError() : request.error);
   });
 }
 
 const readKey = (records: IDBObjectStore) => result(records.get(KEY));
 
-function soon<Value>(wait: Promise<Value>): Promise<Value> {
+function withTimeout<Value>(wait: Promise<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
       () => reject(new Error("IndexedDB does not answer: close the other tabs of this site")),
@@ -34,7 +34,7 @@ function soon<Value>(wait: Promise<Value>): Promise<Value> {
 }
 
 export async function deleteDatabase(name: string): Promise<void> {
-  await soon(result(indexedDB.deleteDatabase(`everview-${name}`)));
+  await withTimeout(result(indexedDB.deleteDatabase(`everview-${name}`)));
 }
 
 function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, run: Task<Value>): Promise<Value> {
@@ -73,7 +73,7 @@ class Database {
   /** Runs a transaction, and once more on a new connection if it fails: browsers do not always tell that one is lost. */
   async within<Value>(mode: IDBTransactionMode, run: Task<Value>, mayRetry = true): Promise<Value> {
     if (this.#ended) throw this.#ended;
-    this.#connection ??= soon(this.#connect());
+    this.#connection ??= withTimeout(this.#connect());
     const connection = this.#connection;
     let database: IDBDatabase | undefined;
     try {
@@ -115,7 +115,7 @@ class Database {
     });
     database.onversionchange = ({ newVersion }) => {
       database.close();
-      this.#end(newVersion ? newer() : coded("keep-forgotten", "it was deleted"));
+      this.#end(newVersion ? newerFormatError() : coded("keep-forgotten", "it was deleted"));
     };
     database.onclose = () => {
       this.#disconnect();
@@ -128,7 +128,7 @@ class Database {
   }
 }
 
-export async function openDatabase(name: string, end: (error: Error) => void): Promise<Shelf> {
+export async function openDatabase(name: string, end: (error: Error) => void): Promise<RecordStore> {
   const database = new Database(name, end);
   const within = database.within.bind(database);
   const under = (prefix: string) => IDBKeyRange.bound(prefix, `${prefix}~`);
@@ -137,7 +137,7 @@ export async function openDatabase(name: string, end: (error: Error) => void): P
 
   let key = await within("readonly", readKey);
   if (!(key instanceof CryptoKey)) {
-    const made = await crypto.subtle.generateKey(CIPHER, false, USES);
+    const made = await crypto.subtle.generateKey(CIPHER, false, KEY_USAGES);
     // Tabs that start together end with the same key.
     key = await within("readwrite", async (records) => {
       const known = await readKey(records);

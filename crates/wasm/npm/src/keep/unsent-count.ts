@@ -1,18 +1,18 @@
 // The number of kept commands, in `localStorage`. A browser that evicts IndexedDB leaves no other trace of them.
 
+import { nameOf, placeOf } from "./encrypted-store.js";
 import type { Keep } from "./option.js";
-import { nameOf, placeOf } from "./store.js";
 
 /** The latest call. Digests finish in any order, so without turns an older number could replace a newer one. */
 let latest = Promise.resolve(0);
 
 /** Returns the number of a user, after setting it if one is given. It is 0 where there is no such storage. */
-export function witness(keep: Keep, count?: number): Promise<number> {
-  latest = latest.then(() => exchange(keep, count));
+export function unsentCount(keep: Keep, count?: number): Promise<number> {
+  latest = latest.then(() => updateCount(keep, count));
   return latest;
 }
 
-async function exchange(keep: Keep, count?: number): Promise<number> {
+async function updateCount(keep: Keep, count?: number): Promise<number> {
   try {
     const name = `everview-${await nameOf(placeOf(keep).user)}`;
     // Node.js warns about its own `localStorage`.

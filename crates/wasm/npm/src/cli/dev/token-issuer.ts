@@ -7,7 +7,7 @@ import { join } from "node:path";
 const NAME = "everview-dev";
 const TOKEN_SECONDS = 3_600;
 
-export class Issuer {
+export class TokenIssuer {
   readonly #folder: string;
   readonly #secret: string;
 

@@ -9,14 +9,14 @@ import { type Definitions, definitionsOf } from "../definitions.js";
 import type { ContextDecider } from "../exports.js";
 import type { PageWorker } from "../platform.js";
 
-export interface Plan {
+export interface EnginePlan {
   definitions: Definitions;
   deciders: readonly ContextDecider[];
   worker: boolean | PageWorker;
 }
 
 /** Returns the plan for the options of `open`. Functions cannot be passed to a worker: it has to import them. */
-export function planOf({ app, worker = true, ...given }: OpenOptions): Plan {
+export function planOf({ app, worker = true, ...given }: OpenOptions): EnginePlan {
   if (app !== undefined && (typeof app !== "object" || !app || (given.views ?? given.upcasters ?? given.deciders))) {
     throw coded(
       "argument-invalid",

@@ -2,41 +2,41 @@
 // So tabs at different cursors need no lock: each writes the blocks that are missing with its own head, and removes all
 // others.
 
-import { isFull } from "./shelf.js";
-import { EVENTS, type Storage } from "./storage.js";
-import { nameOf, type Store } from "./store.js";
+import { type EncryptedStore, nameOf } from "./encrypted-store.js";
+import { isFull } from "./record-store.js";
+import { EVENTS, type StorageQueue } from "./storage-queue.js";
 
 /** The number of events in each block but the last. */
-const BLOCK = 512;
+const BLOCK_EVENTS = 512;
 
 /** The pause between two writes, in milliseconds. Removals do not wait. */
-const PAUSE_MS = 1_000;
+const WRITE_INTERVAL_MS = 1_000;
 
 const HEAD = "head";
 
 const DAMAGED = "the kept events were damaged, so they are loaded from the server again";
 
 /** The connection of `live.js`. */
-export interface Source {
+export interface EventProvider {
   state: { status: string; rewinds: number };
   kept(): [head: string, count: number, unchanged: number | undefined] | undefined;
   keptEvents(from: number, to: number): string | undefined;
 }
 
-interface Head {
+interface BlockManifest {
   client: string;
   count: number;
   blocks: string[];
 }
 
-export class KeptLog {
-  source: Source | undefined;
-  #storage: Storage;
-  #addresses: string;
+export class EventCache {
+  source: EventProvider | undefined;
+  #storage: StorageQueue;
+  #urls: string;
   #part = "";
   #loaded: [string, string[]] | undefined;
   /** The last head that was read or written. Its count ends before the first event that has changed since. */
-  #head: Head = { client: "", count: 0, blocks: [] };
+  #head: BlockManifest = { client: "", count: 0, blocks: [] };
   /** True if the storage may have something that the engine no longer has. */
   #hasRemoved = true;
   /** True once the storage is another user's, or has had no room: trying again would take it from the commands. */
@@ -46,13 +46,13 @@ export class KeptLog {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isQueued = false;
 
-  constructor(storage: Storage, addresses: string[]) {
-    [this.#storage, this.#addresses] = [storage, addresses.join(" ")];
+  constructor(storage: StorageQueue, urls: string[]) {
+    [this.#storage, this.#urls] = [storage, urls.join(" ")];
   }
 
   async load(): Promise<void> {
     await this.#storage.run(undefined, async (store) => {
-      this.#part = `${EVENTS}.${await nameOf(this.#addresses)}`;
+      this.#part = `${EVENTS}.${await nameOf(this.#urls)}`;
       // In a folder, another process may be in the middle of a write.
       if (this.#read(await store.read(this.#part)) || this.#read(await store.read(this.#part))) return;
       this.#storage.note(DAMAGED);
@@ -89,7 +89,7 @@ export class KeptLog {
   changed(): void {
     const rewinds = this.source?.state.rewinds ?? 0;
     if (rewinds !== this.#rewinds && !this.#isQueued) void this.save();
-    else this.#timer ??= setTimeout(() => void this.save(), PAUSE_MS);
+    else this.#timer ??= setTimeout(() => void this.save(), WRITE_INTERVAL_MS);
     this.#rewinds = rewinds;
   }
 
@@ -113,7 +113,7 @@ export class KeptLog {
 
   #read(texts: Map<string, string | undefined>): boolean {
     if (texts.size === 0) return true;
-    const head: Head | null = JSON.parse(texts.get(HEAD) ?? "null");
+    const head: BlockManifest | null = JSON.parse(texts.get(HEAD) ?? "null");
     const blocks = head?.blocks.map((name) => texts.get(name));
     if (!head || !blocks?.every((block) => block !== undefined)) return false;
     [this.#head, this.#loaded, this.#hasRemoved] = [head, [head.client, blocks], false];
@@ -122,13 +122,13 @@ export class KeptLog {
     return true;
   }
 
-  async #remove(store: Store): Promise<void> {
+  async #remove(store: EncryptedStore): Promise<void> {
     await store.remove(this.#part);
     await this.#storage.removeRows(store);
   }
 
   /** Takes the changed blocks from the engine, and returns the task that writes them. */
-  #prepare(): ((store: Store) => Promise<void>) | undefined {
+  #prepare(): ((store: EncryptedStore) => Promise<void>) | undefined {
     const [source, known] = [this.source, this.#head];
     const [client, count = 0, unchanged] = source?.kept() ?? [];
     if (!source || client === undefined) return undefined;
@@ -139,10 +139,10 @@ export class KeptLog {
     if (!hasRemoved && !isNews) return undefined;
     this.#hasRemoved = false;
     if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
-    const blocks = known.blocks.slice(0, Math.floor(known.count / BLOCK));
+    const blocks = known.blocks.slice(0, Math.floor(known.count / BLOCK_EVENTS));
     const texts: (string | undefined)[] = [];
-    for (let from = blocks.length * BLOCK; from < count; from += BLOCK)
-      texts.push(source.keptEvents(from, Math.min(from + BLOCK, count)));
+    for (let from = blocks.length * BLOCK_EVENTS; from < count; from += BLOCK_EVENTS)
+      texts.push(source.keptEvents(from, Math.min(from + BLOCK_EVENTS, count)));
 
     return async (store) => {
       try {
@@ -160,7 +160,7 @@ export class KeptLog {
           return;
         }
         // Another tab has written other blocks.
-        [known.client, known.count, this.#hasRemoved] = ["", blocks.indexOf(missing) * BLOCK, hasRemoved];
+        [known.client, known.count, this.#hasRemoved] = ["", blocks.indexOf(missing) * BLOCK_EVENTS, hasRemoved];
         await (this.#prepare()?.(store) ?? (hasRemoved ? this.#remove(store) : undefined));
       } catch (error) {
         this.#isGivenUp ||= isFull(error as Error);

@@ -1,20 +1,20 @@
 // A second engine that follows from a snapshot. Queries read it while the page's own engine loads all events.
 
 import { followWith } from "../everview_bg.js";
-import { Crowd } from "./crowd.js";
-import type { Following } from "./following.js";
+import { ConnectionLimit } from "./connection-limit.js";
+import type { FollowingEngine } from "./following-engine.js";
 
 /** The calls of a host that need all events. */
 const NEED_PAST = ["accept", "atTime", "define", "findAt", "inquire", "seek", "serverPosition"];
 
 export class HeadStart {
   /** The second engine, until it is of no more use. */
-  engine: Following | undefined;
+  engine: FollowingEngine | undefined;
   /** Resolves when it is shown, or has failed. */
   readonly begun: Promise<void>;
   /** Resolves when the own engine has taken over, or never will. */
   readonly ended: Promise<void>;
-  #own: Following;
+  #own: FollowingEngine;
   /** How far the own engine is: it gets the events, asks a node for the present, catches up with the second one. */
   #stage: "loading" | "confirming" | "overtaking" | "ended" = "loading";
   #wasShown = false;
@@ -22,7 +22,7 @@ export class HeadStart {
   #resolveEnded!: () => void;
 
   /** `options` are those with which `own` follows. */
-  constructor(engine: Following, own: Following, options: object, changed: () => void) {
+  constructor(engine: FollowingEngine, own: FollowingEngine, options: object, changed: () => void) {
     this.engine = engine;
     this.#own = own;
     this.#changed = changed;
@@ -38,14 +38,14 @@ export class HeadStart {
     };
     // The events would take the line from the snapshot.
     own.__connection.hold();
-    this.begun = followWith(engine, { ...options, start: "snapshot", crowd: new Crowd(), watch, found })
+    this.begun = followWith(engine, { ...options, start: "snapshot", crowd: new ConnectionLimit(), watch, found })
       // The own engine needs none of this, and tells its own failures.
       .catch(() => this.#dropEngine())
       .then(() => own.__connection.release(this.#wasShown));
   }
 
   /** The second engine, while queries read it. */
-  get shown(): Following | undefined {
+  get shown(): FollowingEngine | undefined {
     return this.#wasShown ? this.engine : undefined;
   }
 

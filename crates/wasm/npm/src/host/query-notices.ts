@@ -3,7 +3,7 @@
 import { spellingAdvice } from "../everview_bg.js";
 import type { Summary } from "../query/change.js";
 import { type Asked, keyOf } from "../query/table.js";
-import type { HostedEngine } from "./hosted.js";
+import type { HostedEngine } from "./hosted-engine.js";
 
 /** The most queries that are remembered. */
 const MAX_QUERIES = 100;

@@ -5,7 +5,7 @@ import { SourceMap } from "node:module";
 import { join } from "node:path";
 import { createContext, runInContext } from "node:vm";
 
-import type { VersionAmbiguity } from "../../app/ambiguities.js";
+import type { VersionAmbiguity } from "../../app/version-ambiguities.js";
 import type { App } from "../../app.js";
 
 /** The longest time for the module's own code, in milliseconds. */
@@ -40,7 +40,7 @@ export function withLastStatement(text: string, statement: (name: string) => str
 }
 
 /** Throws the error with which a node would refuse the module, after its file and line. It is built for `folder`. */
-export function load(text: string, folder = "."): LoadedApp {
+export function loadInSandbox(text: string, folder = "."): LoadedApp {
   const parseUrl = (url: string, base?: string) => {
     if (!URL.canParse(url, base)) return undefined;
     const parsed = new URL(url, base);
@@ -63,11 +63,11 @@ export function load(text: string, folder = "."): LoadedApp {
     const { definitions, ambiguities } = JSON.parse(open(app));
     return { app, definitions, ambiguities, describe };
   } catch (error) {
-    throw new Error(`${placeOf(error as Error, text, folder)}a node cannot load the module: ${error}`);
+    throw new Error(`${sourceLocation(error as Error, text, folder)}a node cannot load the module: ${error}`);
   }
 }
 
-function placeOf({ stack = "" }: Error, text: string, folder: string): string {
+function sourceLocation({ stack = "" }: Error, text: string, folder: string): string {
   const encoded = text.slice(text.lastIndexOf("base64,") + "base64,".length);
   const map = new SourceMap(JSON.parse(Buffer.from(encoded, "base64").toString()));
   for (const [, line, column] of stack.matchAll(/built-module:(\d+):(\d+)/g)) {

@@ -1,10 +1,10 @@
 // The encrypted texts that are kept for one user. It needs no engine, and works on a page, in a worker and in Node.js.
 
 import { coded } from "../border.js";
-import { deleteDatabase, openDatabase } from "./database.js";
 import { deleteFolder, openFolder } from "./folder.js";
+import { deleteDatabase, openDatabase } from "./indexeddb.js";
 import type { Keep } from "./option.js";
-import { type Bytes, CIPHER, type Shelf } from "./shelf.js";
+import { type Bytes, CIPHER, type RecordStore } from "./record-store.js";
 
 /** The part with the last rows of live queries. The engine empties it whenever events are removed. */
 export const ROWS = "rows";
@@ -34,19 +34,19 @@ export function placeOf(keep: Keep): { user: string; folder: string | undefined 
  * Texts in parts, by names from `nameOf`. Any number of stores may be open for a user. All methods throw if the storage
  * is refused, full, deleted or of a newer format.
  */
-export class Store {
-  #shelf: Shelf;
+export class EncryptedStore {
+  #records: RecordStore;
 
-  private constructor(shelf: Shelf) {
-    this.#shelf = shelf;
+  private constructor(records: RecordStore) {
+    this.#records = records;
   }
 
   /** Opens the store of a user. `end` is called if it is deleted or gets a newer format meanwhile. */
-  static async open(keep: Keep, end: (error: Error) => void = () => {}): Promise<Store> {
+  static async open(keep: Keep, end: (error: Error) => void = () => {}): Promise<EncryptedStore> {
     const { user, folder } = placeOf(keep);
     if (!globalThis.crypto?.subtle) throw new Error("only pages from https or localhost can encrypt");
     const name = await nameOf(user);
-    return new Store(await (folder ? openFolder(`${folder}/${name}`, end) : openDatabase(name, end)));
+    return new EncryptedStore(await (folder ? openFolder(`${folder}/${name}`, end) : openDatabase(name, end)));
   }
 
   /** Deletes all that is kept for a user, with its key. Stores that are open write nothing afterwards. */
@@ -59,7 +59,7 @@ export class Store {
 
   /** Returns the texts of a part by their names, or only one. A damaged text is undefined. */
   async read(part: string, name = ""): Promise<Map<string, string | undefined>> {
-    const records = await this.#shelf.read(`${part}.${name}`);
+    const records = await this.#records.read(`${part}.${name}`);
     const opened = records.map(
       async ([whole, bytes]) => [whole.slice(part.length + 1), await this.#decrypt(whole, bytes)] as const,
     );
@@ -68,17 +68,17 @@ export class Store {
 
   async put(part: string, name: string, text: string): Promise<void> {
     const whole = `${part}.${name}`;
-    await this.#shelf.write(whole, new Map([[whole, await this.#encrypt(whole, text)]]));
+    await this.#records.write(whole, new Map([[whole, await this.#encrypt(whole, text)]]));
   }
 
   /** Removes a text, or all of a part. */
   async remove(part: string, name = ""): Promise<void> {
-    await this.#shelf.write(`${part}.${name}`, new Map());
+    await this.#records.write(`${part}.${name}`, new Map());
   }
 
   /** Removes the texts with these whole names in one step. */
   removeAll(part: string, names: string[]): Promise<void> {
-    return this.#shelf.remove(names.map((name) => `${part}.${name}`));
+    return this.#records.remove(names.map((name) => `${part}.${name}`));
   }
 
   /**
@@ -92,19 +92,19 @@ export class Store {
       const whole = `${part}.${name}`;
       sealed.set(whole, text === undefined ? undefined : await this.#encrypt(whole, text));
     }
-    const missing = await this.#shelf.write(`${part}.`, sealed);
+    const missing = await this.#records.write(`${part}.`, sealed);
     return missing.map((whole) => whole.slice(part.length + 1));
   }
 
   close(): void {
-    this.#shelf.close();
+    this.#records.close();
   }
 
   async #encrypt(name: string, text: string): Promise<Bytes> {
     const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
     const sealed = await crypto.subtle.encrypt(
       { ...CIPHER, iv, additionalData: encode(name) },
-      this.#shelf.key,
+      this.#records.key,
       encode(text),
     );
     const bytes = new Uint8Array(NONCE_BYTES + sealed.byteLength);
@@ -117,7 +117,7 @@ export class Store {
     try {
       const cipher = { ...CIPHER, iv: bytes.subarray(0, NONCE_BYTES), additionalData: encode(name) };
       return new TextDecoder().decode(
-        await crypto.subtle.decrypt(cipher, this.#shelf.key, bytes.subarray(NONCE_BYTES)),
+        await crypto.subtle.decrypt(cipher, this.#records.key, bytes.subarray(NONCE_BYTES)),
       );
     } catch {
       return undefined;

@@ -6,12 +6,12 @@ import { coded } from "../border.js";
 export const FORMAT = 1;
 
 export const CIPHER = { name: "AES-GCM", length: 256 };
-export const USES: KeyUsage[] = ["encrypt", "decrypt"];
+export const KEY_USAGES: KeyUsage[] = ["encrypt", "decrypt"];
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
 /** Records by their names. A write is on the disk when it resolves. */
-export interface Shelf {
+export interface RecordStore {
   key: CryptoKey;
   /** Returns the records whose names begin with a prefix. */
   read(prefix: string): Promise<[string, Bytes][]>;
@@ -29,7 +29,7 @@ export function isFull(error: Error & { code?: unknown }): boolean {
 }
 
 /** Returns the error for a storage that a later release has written. */
-export function newer(): Error {
+export function newerFormatError(): Error {
   return coded(
     "keep-newer",
     `expected format ${FORMAT}, found a newer one, which stays as it is: reload the page, or update everview`,

@@ -1,16 +1,16 @@
 // Keeps the last rows of live queries for the next visit.
 
-import { nameOf, ROWS, type Store } from "../keep/store.js";
-import { First, type SavedRows } from "./first.js";
+import { type EncryptedStore, nameOf, ROWS } from "../keep/encrypted-store.js";
+import { InitialRows, type SavedRows } from "./initial-rows.js";
 import { type Table, toJson } from "./table.js";
 
 /** The bounds, in queries and characters of JSON. All is read before the first rows show, so it must be little. */
-const [MOST_QUERIES, LONGEST, LONGEST_IN_ALL] = [64, 500_000, 2_000_000];
+const [MAX_QUERIES, MAX_ENTRY_CHARS, MAX_TOTAL_CHARS] = [64, 500_000, 2_000_000];
 
 /** The time for which changes are collected, and that for which a page waits for its storage, in milliseconds. */
-const [PAUSE_MS, PATIENCE_MS] = [250, 1_000];
+const [WRITE_DELAY_MS, READ_TIMEOUT_MS] = [250, 1_000];
 
-interface Entry extends SavedRows {
+interface CacheEntry extends SavedRows {
   /** The name of the definitions. With others, the rows may lack columns that the page needs. */
   views: string;
   server: string;
@@ -18,10 +18,10 @@ interface Entry extends SavedRows {
 }
 
 /** The kept rows of a user. They only save time, and the engine tells of a storage that fails, so this never does. */
-export class LastRows {
+export class RowCache {
   /** The rows of the last visit, by their queries. */
-  readonly found = new Map<string, { first: First; server: string }>();
-  #store: Promise<Store>;
+  readonly found = new Map<string, { first: InitialRows; server: string }>();
+  #store: Promise<EncryptedStore>;
   #views: Promise<string>;
   /** The lengths of the records by their names, the oldest first. */
   #lengths = new Map<string, number>();
@@ -29,7 +29,7 @@ export class LastRows {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #work: Promise<unknown>;
 
-  constructor(store: Promise<Store>, definitions: string) {
+  constructor(store: Promise<EncryptedStore>, definitions: string) {
     this.#store = store;
     this.#views = this.#store.then(() => nameOf(definitions));
     this.#work = this.#read().catch(() => undefined);
@@ -38,14 +38,14 @@ export class LastRows {
   /** Resolves when `found` is filled, or the storage has taken too long. */
   ready(): Promise<unknown> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, PATIENCE_MS);
+      const timer = setTimeout(resolve, READ_TIMEOUT_MS);
       void this.#work.then(resolve).then(() => clearTimeout(timer));
     });
   }
 
   save(query: string, table: Table, position: number, server: string): void {
     this.#due.set(query, { table, position, server });
-    this.#timer ??= setTimeout(() => this.flush(), PAUSE_MS);
+    this.#timer ??= setTimeout(() => this.flush(), WRITE_DELAY_MS);
   }
 
   flush(): Promise<unknown> {
@@ -57,10 +57,10 @@ export class LastRows {
 
   async #read(): Promise<void> {
     const [views, texts] = await Promise.all([this.#views, this.#store.then((store) => store.read(ROWS))]);
-    const all = Array.from(texts, ([name, text = "{}"]) => ({ name, text, entry: JSON.parse(text) as Entry }));
+    const all = Array.from(texts, ([name, text = "{}"]) => ({ name, text, entry: JSON.parse(text) as CacheEntry }));
     for (const { name, text, entry } of all.sort((one, other) => (one.entry.time ?? 0) - (other.entry.time ?? 0))) {
       this.#lengths.set(name, text.length);
-      if (entry.views === views) this.found.set(entry.query, { first: new First(entry), server: entry.server });
+      if (entry.views === views) this.found.set(entry.query, { first: new InitialRows(entry), server: entry.server });
     }
   }
 
@@ -74,10 +74,10 @@ export class LastRows {
       this.#lengths.delete(name);
       const { table, ...place } = due;
       // A cell takes at least two characters.
-      const mayFit = table.rows.length * table.columns.length * 2 < LONGEST;
+      const mayFit = table.rows.length * table.columns.length * 2 < MAX_ENTRY_CHARS;
       const rows = mayFit && table.rows.map(toJson);
       const text = rows && JSON.stringify({ query, views, time: Date.now(), ...place, ...table, rows });
-      if (text && text.length <= LONGEST) {
+      if (text && text.length <= MAX_ENTRY_CHARS) {
         await store.put(ROWS, name, text);
         this.#lengths.set(name, text.length);
       } else {
@@ -86,7 +86,7 @@ export class LastRows {
     }
     let total = [...this.#lengths.values()].reduce((sum, length) => sum + length, 0);
     for (const [name, length] of this.#lengths) {
-      if (this.#lengths.size <= MOST_QUERIES && total <= LONGEST_IN_ALL) break;
+      if (this.#lengths.size <= MAX_QUERIES && total <= MAX_TOTAL_CHARS) break;
       await store.remove(ROWS, name);
       this.#lengths.delete(name);
       total -= length;

@@ -1,52 +1,52 @@
 // Keeps one query supplied, from whichever node answers.
 
 import { coded } from "../border.js";
-import { Crowd } from "../host/crowd.js";
+import { ConnectionLimit } from "../host/connection-limit.js";
 import { type PageChange, watchPage } from "../host/page.js";
 import type { Connection } from "../host.js";
 import { type Change, summaryOf } from "../query/change.js";
 import { type Asked, fromJson } from "../query/table.js";
 import type { Watch } from "../watched.js";
-import { currentOf, type Failure, HEARTBEAT_MS, type List, listsOf, type Token } from "./request.js";
+import { currentToken, HEARTBEAT_MS, type RequestFailure, type RowsEvent, streamRows, type Token } from "./request.js";
 
 /** The silence after which rows are not current. */
 const STALE_MS = 3 * HEARTBEAT_MS;
 
 /** The first silence after which a node is left, and the first pause after all have failed. Both double. */
-const [SILENCE_MS, PAUSE_MS, LONGEST_MS] = [5_000, 500, 30_000];
+const [TIMEOUT_MS, BACKOFF_MS, MAX_DELAY_MS] = [5_000, 500, 30_000];
 
 /** The pause between two requests of a query that polls. */
 const POLL_MS = 1_000;
 
-export interface Options {
+export interface SubscriptionOptions {
   nodes: readonly string[];
   token: Token | undefined;
   /** Is called with each change of the rows, and without one if only `connection` has changed. */
   changed(watch?: Watch): void;
 }
 
-export class Feed {
+export class RowSubscription {
   /** Undefined while the first attempt is young. */
   connection: Connection | undefined;
   #query: Asked;
-  #options: Options;
+  #options: SubscriptionOptions;
   #position: number;
   #columns: readonly string[] = [];
   /** The attempts that have failed since the rows last came steadily, and the refusals in a row. */
   #failures = 0;
   #refusals = 0;
   /** The times before which nodes do not want to be asked. */
-  #resting = new Map<string, number>();
+  #retryAt = new Map<string, number>();
   #isClosed = false;
   /** Ends the request or the pause. */
   #interrupt: (() => void) | undefined;
   /** Ends a pause, since the network may be back. */
   #wake: (() => void) | undefined;
   #isAway = false;
-  #crowd = new Crowd();
+  #connectionLimit = new ConnectionLimit();
   #unwatchPage = watchPage((change) => this.#notePage(change));
 
-  constructor(query: Asked, position: number, options: Options) {
+  constructor(query: Asked, position: number, options: SubscriptionOptions) {
     this.#query = query;
     this.#position = position;
     this.#options = options;
@@ -57,59 +57,59 @@ export class Feed {
   close(): void {
     this.#isClosed = true;
     this.#unwatchPage();
-    this.#crowd.leave();
+    this.#connectionLimit.leave();
     this.#interrupt?.();
   }
 
   #notePage(change: PageChange): void {
     if (change !== "wake") this.#isAway = change === "leave";
     if (this.#isAway) {
-      this.#crowd.leave();
+      this.#connectionLimit.leave();
       this.#interrupt?.();
     } else {
-      this.#crowd.noteUse();
+      this.#connectionLimit.noteUse();
       this.#wake?.();
     }
   }
 
   /** Follows a node until that fails. A request that ends for a new token or for other pages is no failure. */
-  async #follow(node: string): Promise<Failure | undefined> {
+  async #follow(node: string): Promise<RequestFailure | undefined> {
     while (!this.#isClosed) {
-      if (this.#isAway) this.#tell({ status: "reconnecting", problem: undefined });
-      const end = this.#isAway ? LONGEST_MS : await this.#attempt(node);
-      if (typeof end === "number") await this.#pause(end, true);
+      if (this.#isAway) this.#notify({ status: "reconnecting", problem: undefined });
+      const end = this.#isAway ? MAX_DELAY_MS : await this.#attempt(node);
+      if (typeof end === "number") await this.#sleep(end, true);
       else if (!this.#isAway) return end;
     }
   }
 
   async #run(): Promise<void> {
     const { nodes, token } = this.#options;
-    for (let turn = 0; !this.#isClosed; turn += 1) {
-      const node = nodes[turn % nodes.length];
-      const soonest = Math.min(...nodes.map((one) => this.#resting.get(one) ?? 0));
-      if ((this.#resting.get(node) ?? 0) > Math.max(soonest, performance.now())) continue;
-      if (soonest > performance.now()) await this.#pause(soonest - performance.now(), false);
+    for (let attempt = 0; !this.#isClosed; attempt += 1) {
+      const node = nodes[attempt % nodes.length];
+      const soonest = Math.min(...nodes.map((one) => this.#retryAt.get(one) ?? 0));
+      if ((this.#retryAt.get(node) ?? 0) > Math.max(soonest, performance.now())) continue;
+      if (soonest > performance.now()) await this.#sleep(soonest - performance.now(), false);
       const failure = await this.#follow(node);
       if (!failure || this.#isClosed) return;
-      const { code, message, status = 0, pause = 0 } = failure;
+      const { code, message, status = 0, retryAfterMs = 0 } = failure;
       const mayPass = status < 400 || status === 429 || status > 500 || (status === 401 && typeof token === "function");
       this.#failures += 1;
       this.#refusals = mayPass ? 0 : this.#refusals + 1;
-      this.#resting.set(node, performance.now() + Math.min(pause, 3_600_000));
+      this.#retryAt.set(node, performance.now() + Math.min(retryAfterMs, 3_600_000));
       // It is asked again all the same, since definitions and rights change.
       const watch = this.#refusals >= nodes.length ? { code, message } : undefined;
-      this.#tell({ status: "reconnecting", problem: message }, watch);
+      this.#notify({ status: "reconnecting", problem: message }, watch);
       const isRound = this.#failures % nodes.length === 0;
-      const backOff = isRound ? this.#doubled(PAUSE_MS, this.#failures - 1) : PAUSE_MS / 2;
-      await this.#pause(backOff * (0.5 + Math.random() / 2), true);
+      const backoff = isRound ? this.#doubled(BACKOFF_MS, this.#failures - 1) : BACKOFF_MS / 2;
+      await this.#sleep(backoff * (0.5 + Math.random() / 2), true);
     }
   }
 
   #doubled(first: number, failures: number): number {
-    return Math.min(first * 2 ** Math.floor(failures / this.#options.nodes.length), LONGEST_MS);
+    return Math.min(first * 2 ** Math.floor(failures / this.#options.nodes.length), MAX_DELAY_MS);
   }
 
-  #pause(milliseconds: number, mayWake: boolean): Promise<void> {
+  #sleep(milliseconds: number, mayWake: boolean): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, this.#isClosed ? 0 : milliseconds);
       const end = () => resolve(clearTimeout(timer));
@@ -119,17 +119,17 @@ export class Feed {
   }
 
   /** Makes a request. Returns its failure, or else the pause before the next one. */
-  async #attempt(node: string): Promise<Failure | number> {
+  async #attempt(node: string): Promise<RequestFailure | number> {
     const request = new AbortController();
-    const patience = this.#doubled(SILENCE_MS, this.#failures);
+    const timeout = this.#doubled(TIMEOUT_MS, this.#failures);
     let timers: ReturnType<typeof setTimeout>[] = [];
     let [length, since] = [-1, 0];
     const expect = (problem?: string) => {
       timers.forEach(clearTimeout);
       if (!problem) return;
       const status = length < 0 ? "reconnecting" : "stale";
-      timers = [setTimeout(() => this.#tell({ status, problem, node }), STALE_MS)];
-      timers.push(setTimeout(() => request.abort(coded("server-unreachable", problem)), patience));
+      timers = [setTimeout(() => this.#notify({ status, problem, node }), STALE_MS)];
+      timers.push(setTimeout(() => request.abort(coded("server-unreachable", problem)), timeout));
     };
     const aborted = new Promise<never>((_, reject) => {
       request.signal.onabort = () => reject(request.signal.reason);
@@ -137,7 +137,7 @@ export class Feed {
     this.#interrupt = () => request.abort();
     try {
       expect("the function for the token has not answered");
-      const token = await Promise.race([currentOf(this.#options.token), aborted]);
+      const token = await Promise.race([currentToken(this.#options.token), aborted]);
       expect(`${node} does not answer`);
       const sent = performance.now();
       let expiry = Infinity;
@@ -148,7 +148,7 @@ export class Feed {
       const onSource = (isCurrent: boolean) => {
         problem = isCurrent ? undefined : "the node lacks the latest changes of its database";
       };
-      for await (const list of listsOf(node, this.#query, {
+      for await (const list of streamRows(node, this.#query, {
         token,
         after: this.#position,
         signal: request.signal,
@@ -163,15 +163,15 @@ export class Feed {
           // A node that fails after each first list must not be asked ever faster.
           if (performance.now() - since > HEARTBEAT_MS / 2) this.#failures = 0;
           this.#refusals = 0;
-          this.#tell({ status: "live", problem, node }, change);
-          if (!request.signal.aborted && this.#crowd.mustPoll(node)) return POLL_MS;
+          this.#notify({ status: "live", problem, node }, change);
+          if (!request.signal.aborted && this.#connectionLimit.mustPoll(node)) return POLL_MS;
         }
         expect(`${node} is silent`);
       }
       if (length >= 0 && expiry <= performance.now()) return 0;
       throw coded("server-unreachable", `${node} has ended its answer`);
     } catch (error) {
-      return (request.signal.aborted ? request.signal.reason : error) as Failure;
+      return (request.signal.aborted ? request.signal.reason : error) as RequestFailure;
     } finally {
       expect();
       request.abort();
@@ -179,7 +179,7 @@ export class Feed {
   }
 
   /** Returns the change that a list makes to one with `length` rows; -1 stands for none. */
-  #changeOf(list: List, length: number): Change {
+  #changeOf(list: RowsEvent, length: number): Change {
     const known = list.columns ? 0 : length;
     const wrong = () => coded("server-refused", "expected changes of the rows that were sent, found others");
     if (known < 0 || !Array.isArray(list.rows)) throw wrong();
@@ -193,7 +193,7 @@ export class Feed {
     return { columns: this.#columns, rows, ...summaryOf(list) };
   }
 
-  #tell(connection: Connection, watch?: Watch): void {
+  #notify(connection: Connection, watch?: Watch): void {
     const isSame = JSON.stringify(connection) === JSON.stringify(this.connection);
     if (this.#isClosed || (isSame && !watch)) return;
     this.connection = connection;

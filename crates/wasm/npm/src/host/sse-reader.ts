@@ -5,10 +5,10 @@ import { createParser, type EventSourceMessage } from "eventsource-parser";
 import { newId } from "../events.js";
 
 /** The most characters of a message. A record of a log has at most 16 MiB. */
-const LONGEST = 17 << 20;
+const MAX_MESSAGE_CHARS = 17 << 20;
 
 /** The messages of one connection. */
-export class Messages {
+export class SseReader {
   #decoder = new TextDecoder();
   /** The last character that was read. */
   #last = "\n";
@@ -17,7 +17,7 @@ export class Messages {
   #id: string | undefined;
   #retry: number | undefined;
   #parser = createParser({
-    maxBufferSize: LONGEST,
+    maxBufferSize: MAX_MESSAGE_CHARS,
     onEvent: (message) => this.#take(message),
     onRetry: (retry) => {
       this.#retry = retry;
@@ -46,11 +46,12 @@ export class Messages {
     if (data === "" || (data === "\n" && event === "message")) return;
     const [value, json] = parsed(data.slice(0, -1));
     if (Array.isArray(value) && (value.length === 0 || value.some(isEvent))) {
-      for (const [at, element] of elements(json, value.length).entries()) this.#lines.push(filled(value[at], element));
+      for (const [at, element] of elements(json, value.length).entries())
+        this.#lines.push(withDefaults(value[at], element));
     } else if (isEvent(value) && (event === "message" || event === value.type || "specversion" in value)) {
-      this.#lines.push(filled(value, json, own));
+      this.#lines.push(withDefaults(value, json, own));
     } else {
-      this.#lines.push(filled({ type: event }, `{"type":${JSON.stringify(event)},"data":${json}}`, own));
+      this.#lines.push(withDefaults({ type: event }, `{"type":${JSON.stringify(event)},"data":${json}}`, own));
     }
   }
 }
@@ -82,7 +83,7 @@ function elements(list: string, count: number): string[] {
 }
 
 /** Returns the JSON of an event with the attributes that it lacks. What is no event is left for the engine to refuse. */
-function filled(value: unknown, json: string, id?: string): string {
+function withDefaults(value: unknown, json: string, id?: string): string {
   if (!isEvent(value)) return json;
   const lacking = Object.entries({ specversion: "1.0", id: id || newId(), source: "/" }).filter(
     ([name]) => !(name in value),

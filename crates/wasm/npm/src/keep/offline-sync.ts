@@ -2,27 +2,27 @@
 
 import { coded } from "../border.js";
 import type { Outcome } from "../exports.js";
-import { serverOf } from "./commands.js";
-import { KeptLog, type Source } from "./log.js";
+import { placeOf } from "./encrypted-store.js";
+import { EventCache, type EventProvider } from "./event-cache.js";
 import type { Keep } from "./option.js";
-import { type Destination, Outbox, type SendControl, type Target } from "./outbox.js";
-import type { Keeping, PendingCommand, Submitted } from "./state.js";
-import { Storage } from "./storage.js";
-import { placeOf } from "./store.js";
+import { type ConnectedServer, Outbox, type SendControl, type TargetServer } from "./outbox.js";
+import type { OfflineState, PendingCommand, Submitted } from "./state.js";
+import { StorageQueue } from "./storage-queue.js";
+import { serverOf } from "./stored-commands.js";
 
 /** The connection of `live.js`. */
-export type KeptConnection = Source & Pick<Destination, "send"> & { user: string | undefined };
+export type SyncConnection = EventProvider & Pick<ConnectedServer, "send"> & { user: string | undefined };
 
 const notFollowing = () => coded("not-following", "expected `post`, or an Everview server that is followed");
 
-export class Keeper {
+export class OfflineSync {
   readonly outbox: Outbox;
   #changed: () => void;
-  #storage: Storage | undefined;
+  #storage: StorageQueue | undefined;
   #opening: Promise<void> | undefined;
-  #log: KeptLog | undefined;
+  #log: EventCache | undefined;
   #servers: string[] = [];
-  #destination: Destination | undefined;
+  #destination: ConnectedServer | undefined;
   #hasNews = false;
   #isOpen = true;
   #rejections = "[]";
@@ -36,7 +36,7 @@ export class Keeper {
   }
 
   /** Returns the state if it has changed. `rejections` is the result of `predictedRejections`. */
-  news(rejections: string): Keeping | undefined {
+  news(rejections: string): OfflineState | undefined {
     if ((!this.#hasNews && rejections === this.#rejections) || !this.#isOpen) return undefined;
     this.#rejections = rejections;
     const reasons = new Map<string, string>(JSON.parse(rejections));
@@ -59,7 +59,7 @@ export class Keeper {
   /** Opens the storage. `expected` is the number of commands that it had at the last visit. */
   keep(keep: Keep, expected: number): void {
     const { user } = placeOf(keep);
-    [this.#storage, this.#isOpen] = [new Storage(keep, this.#changed), false];
+    [this.#storage, this.#isOpen] = [new StorageQueue(keep, this.#changed), false];
     this.#opening = this.outbox.keep(this.#storage, user, expected).then(() => {
       this.#isOpen = true;
       this.#changed();
@@ -67,12 +67,12 @@ export class Keeper {
   }
 
   /** Reads what is kept of some addresses. Resolves to the option `keeping` of `live.js`; is undefined without a storage. */
-  load(addresses: string[], user: Target["user"]): Promise<object> | undefined {
+  load(urls: string[], user: TargetServer["user"]): Promise<object> | undefined {
     const storage = this.#storage;
-    this.#servers = addresses.map(serverOf);
+    this.#servers = urls.map(serverOf);
     this.outbox.expect({ servers: this.#servers, user });
     if (!storage) return undefined;
-    const log = new KeptLog(storage, addresses);
+    const log = new EventCache(storage, urls);
     this.#log = log;
     const disown = () => {
       this.unfollow();
@@ -89,14 +89,14 @@ export class Keeper {
   }
 
   /** Notes that a connection has a whole log. */
-  keepEvents(connection: KeptConnection): void {
+  keepEvents(connection: SyncConnection): void {
     if (this.#log) this.#log.source = connection;
   }
 
   /** Notes that there is a node at the addresses. */
-  follow(connection: KeptConnection): void {
+  follow(connection: SyncConnection): void {
     const log = this.#log;
-    const destination: Destination = {
+    const destination: ConnectedServer = {
       servers: this.#servers,
       user: () => connection.user,
       send: (...values) => connection.send(...values),

@@ -26,7 +26,7 @@ export interface SavedRows extends Summary {
 }
 
 /** Saved rows that can be shown. */
-export class First {
+export class InitialRows {
   readonly position: number;
   readonly table: Table;
   #ordered = new Map<string, readonly unknown[]>();
@@ -56,9 +56,9 @@ export class First {
 }
 
 /** Returns the rows that came with a page by their queries. Throws `argument-invalid`. */
-export function firstOf(saved: readonly SavedRows[] = []): Map<string, First> {
+export function initialRowsOf(saved: readonly SavedRows[] = []): Map<string, InitialRows> {
   try {
-    return new Map(saved.map((one) => [one.query, new First(one)]));
+    return new Map(saved.map((one) => [one.query, new InitialRows(one)]));
   } catch (cause) {
     throw coded("argument-invalid", `expected the result of \`fetchRows\` for \`rows\`, found ${typeof saved}`, cause);
   }

@@ -6,7 +6,7 @@ import {
   fieldsReadByViews,
   marksOf,
   plainType,
-  takenFields,
+  removedFields,
   type Upcasting,
   type VersionMarks,
 } from "./versions.js";
@@ -30,7 +30,7 @@ export interface EventFields {
   required?: string[] | undefined;
 }
 
-type Found = Partial<VersionAmbiguity> & Pick<VersionAmbiguity, "notice" | "isLikely">;
+type PartialAmbiguity = Partial<VersionAmbiguity> & Pick<VersionAmbiguity, "notice" | "isLikely">;
 
 /** Returns the ambiguities of all upcasters without a `version`. `fieldsOf` describes a type of event. */
 export function ambiguitiesOf(app: Upcasting, fieldsOf: (type: string) => EventFields): VersionAmbiguity[] {
@@ -45,7 +45,12 @@ export function ambiguitiesOf(app: Upcasting, fieldsOf: (type: string) => EventF
   });
 }
 
-function* ofFields(app: Upcasting, from: string, marks: VersionMarks, schema: EventFields): Generator<Found> {
+function* ofFields(
+  app: Upcasting,
+  from: string,
+  marks: VersionMarks,
+  schema: EventFields,
+): Generator<PartialAmbiguity> {
   const { oldFields, replacements, defaults } = marks;
   const { properties = {}, required = [] } = schema;
   const type = plainType(from);
@@ -75,7 +80,7 @@ function* ofFields(app: Upcasting, from: string, marks: VersionMarks, schema: Ev
     }
   }
   const upcaster = app.upcasters?.[from];
-  const taken = upcaster?.compute ? takenFields(upcaster) : [];
+  const taken = upcaster?.compute ? removedFields(upcaster) : [];
   const renamed = taken.map((field): string => Reflect.get(upcaster?.rename ?? {}, field) ?? field);
   if (taken.length > 0 && renamed.every((field) => field in properties && !required.includes(field))) {
     const notice = `the upcaster \`${from}\` computes nothing for old events without ${taken.join(", ")}: give it a \`version\``;
@@ -84,7 +89,11 @@ function* ofFields(app: Upcasting, from: string, marks: VersionMarks, schema: Ev
 }
 
 /** Yields the old events that a module leaves as they are because the second release built it. */
-function* ofOtherSources(app: Upcasting, from: string, { oldFields, defaults }: VersionMarks): Generator<Found> {
+function* ofOtherSources(
+  app: Upcasting,
+  from: string,
+  { oldFields, defaults }: VersionMarks,
+): Generator<PartialAmbiguity> {
   if (detectionOf(app) !== "deciders") return;
   const exceptSources = app.deciders?.map(({ source }) => source) ?? [];
   const notice = (fields: string) =>

@@ -1,31 +1,31 @@
 // The live queries of an `Everview`. It decides when the engine's answers replace their first rows.
 
-import { reads } from "../app/outdated.js";
+import { mayReadView } from "../app/outdated.js";
 import type { News } from "../host.js";
 import { LiveRows, type Standing } from "../live.js";
 import type { Watch } from "../watched.js";
-import type { First } from "./first.js";
-import type { LastRows } from "./last.js";
+import type { InitialRows } from "./initial-rows.js";
+import type { RowCache } from "./row-cache.js";
 import { type Asked, keyOf, type Table } from "./table.js";
 
-type State = Pick<
+type EngineState = Pick<
   News,
   "position" | "head" | "confirmed" | "serverPosition" | "connection" | "hasOldViews" | "hasOldSource" | "outdatedViews"
 >;
 
-interface Query {
+interface OpenQuery {
   asked: Asked;
   key: string;
   live: LiveRows<unknown>;
   /** The first rows, until the engine has taken over. */
-  first: First | undefined;
+  first: InitialRows | undefined;
   saved?: Table | undefined;
 }
 
-export class Queries {
-  #all = new Map<number, Query>();
-  #rendered: Map<string, First>;
-  #last: LastRows | undefined;
+export class LiveQueries {
+  #all = new Map<number, OpenQuery>();
+  #rendered: Map<string, InitialRows>;
+  #cache: RowCache | undefined;
   /** True if there may be first rows. The answers of an engine that still loads are then held back. */
   #holds: boolean;
   /** True if the engine has a whole log, if only that of the last visit. */
@@ -34,27 +34,27 @@ export class Queries {
   #hasFailed = false;
   #server = "";
   #follows = 0;
-  #state: State = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, connection: undefined };
+  #state: EngineState = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, connection: undefined };
   /** A page that is hidden may never run again. */
-  #leave = () => this.#last?.flush();
+  #leave = () => this.#cache?.flush();
 
-  constructor(hasViews: boolean, rendered?: Map<string, First>, last?: LastRows) {
-    this.#holds = (rendered ?? last) !== undefined;
+  constructor(hasViews: boolean, rendered?: Map<string, InitialRows>, cache?: RowCache) {
+    this.#holds = (rendered ?? cache) !== undefined;
     this.#isLoaded = hasViews && !this.#holds;
     this.#rendered = rendered ?? new Map();
-    this.#last = last;
-    if (last) globalThis.addEventListener?.("visibilitychange", this.#leave);
+    this.#cache = cache;
+    if (cache) globalThis.addEventListener?.("visibilitychange", this.#leave);
   }
 
   open<Row>(number: number, asked: Asked, dates: readonly string[], unwatch: () => void): LiveRows<Row> {
     const key = keyOf(asked);
-    const [rendered, kept] = [this.#rendered.get(key), this.#last?.found.get(key)?.first];
-    const newest = kept && kept.position >= (rendered?.position ?? 0) ? kept : rendered;
+    const [rendered, cached] = [this.#rendered.get(key), this.#cache?.found.get(key)?.first];
+    const newest = cached && cached.position >= (rendered?.position ?? 0) ? cached : rendered;
     const first = this.#wasLive || (this.#isLoaded && !this.#isBehind(newest)) ? undefined : newest;
     const close = () => {
       if (!this.#all.delete(number)) return;
       // Later, these rows could be written after the engine has removed their events.
-      this.#last?.flush();
+      this.#cache?.flush();
       unwatch();
     };
     const live = new LiveRows<Row>(dates, close, first, rendered);
@@ -63,7 +63,7 @@ export class Queries {
   }
 
   /** Takes over what the engine has told. Returns a function that tells the listeners. */
-  take(changes: readonly (readonly [number, Watch])[], state: State): () => void {
+  take(changes: readonly (readonly [number, Watch])[], state: EngineState): () => void {
     const { head, connection } = this.#state;
     this.#state = state;
     // A head start loses its rows when the user may no longer see some of them.
@@ -85,16 +85,16 @@ export class Queries {
 
   /** Notes that the storage has dropped all rows, since events were removed. */
   saveAgain(): void {
-    this.#last?.found.clear();
+    this.#cache?.found.clear();
     for (const query of this.#all.values()) query.saved = undefined;
   }
 
   /** Counts the log as incomplete until the engine follows a server. */
-  async follow(addresses: string | string[], following: Promise<void>): Promise<void> {
-    this.#server = [addresses].flat().sort().join(" ");
-    for (const [key, { first, server }] of this.#last?.found ?? []) {
+  async follow(urls: string | string[], following: Promise<void>): Promise<void> {
+    this.#server = [urls].flat().sort().join(" ");
+    for (const [key, { first, server }] of this.#cache?.found ?? []) {
       if (server === this.#server) continue;
-      this.#last?.found.delete(key);
+      this.#cache?.found.delete(key);
       for (const query of this.#all.values()) query.live.forget(first);
     }
     this.#follows += 1;
@@ -129,12 +129,12 @@ export class Queries {
 
   stopKeeping(): void {
     globalThis.removeEventListener?.("visibilitychange", this.#leave);
-    void this.#last?.flush();
-    this.#last = undefined;
+    void this.#cache?.flush();
+    this.#cache = undefined;
   }
 
   #forget(): void {
-    this.#last?.found.clear();
+    this.#cache?.found.clear();
     for (const { live, first } of this.#all.values()) if (first) live.forget(first);
     this.#refresh();
   }
@@ -151,9 +151,9 @@ export class Queries {
     this.#wasLive ||= isLive;
     const changed = Array.from(this.#all.values(), (query) => {
       const standing = this.#standing(query, isLive);
-      const tell = query.live.show(standing);
+      const notify = query.live.show(standing);
       const { answer } = query.live;
-      if (standing === "held" || !answer) return tell;
+      if (standing === "held" || !answer) return notify;
       query.first = undefined;
       if (
         answer !== query.saved &&
@@ -163,27 +163,27 @@ export class Queries {
         // Without kept events, nothing would remove these rows after an erasure.
         !connection?.past
       ) {
-        this.#last?.save(query.key, answer, serverPosition, this.#server);
+        this.#cache?.save(query.key, answer, serverPosition, this.#server);
         query.saved = answer;
       }
-      return tell;
+      return notify;
     });
     return () => {
-      for (const tell of changed) tell?.();
+      for (const notify of changed) notify?.();
     };
   }
 
-  #standing({ asked, first }: Query, isLive: boolean): Standing {
+  #standing({ asked, first }: OpenQuery, isLive: boolean): Standing {
     const { hasOldViews, hasOldSource, outdatedViews } = this.#state;
     if (isLive && hasOldSource) return "stale";
-    if (isLive) return hasOldViews || outdatedViews?.some((view) => reads(asked, view)) ? "stale" : "current";
+    if (isLive) return hasOldViews || outdatedViews?.some((view) => mayReadView(asked, view)) ? "stale" : "current";
     if (this.#hasFailed) return "stale";
     if (!this.#isLoaded) return this.#holds ? "held" : "partial";
     return this.#isBehind(first) ? "held" : "stale";
   }
 
   /** Returns true while the engine lacks events that first rows have. Without a server, the user's own steps count more. */
-  #isBehind(first: First | undefined): boolean {
+  #isBehind(first: InitialRows | undefined): boolean {
     const { position, confirmed, serverPosition = 0, connection } = this.#state;
     const isOnItsOwn = connection?.problem !== undefined && position !== confirmed;
     return first !== undefined && first.position > serverPosition && !isOnItsOwn;

@@ -4,12 +4,12 @@ import { coded } from "../border.js";
 import type { Running } from "../start.js";
 
 /** The calls for which no engine is started. A server that renders a page makes no others. */
-const IDLE = ["watch", "unwatch"];
+const PASSIVE_CALLS = ["watch", "unwatch"];
 
-interface Waiting {
+interface QueuedCall {
   name: string;
   values: unknown[];
-  resolve(answer: unknown): void;
+  resolve(result: unknown): void;
   reject(error: Error): void;
 }
 
@@ -26,8 +26,8 @@ function painted(): Promise<void> {
 }
 
 /** Returns an engine that `begin` starts, at once or with the first call that needs it. */
-export function later(begin: () => Promise<Running>, isNow: boolean, failed: (error: Error) => void): Running {
-  let waiting: Waiting[] = [];
+export function lazyEngine(begin: () => Promise<Running>, isNow: boolean, failed: (error: Error) => void): Running {
+  let waiting: QueuedCall[] = [];
   let engine: Running | undefined;
   let ended: Error | undefined;
   let isStarted = false;
@@ -60,7 +60,7 @@ export function later(begin: () => Promise<Running>, isNow: boolean, failed: (er
       aborted?.reject(coded("aborted", "the wait was aborted"));
       return Promise.resolve();
     }
-    if (!IDLE.includes(name)) start();
+    if (!PASSIVE_CALLS.includes(name)) start();
     return new Promise((resolve, reject) => waiting.push({ name, values, resolve, reject }));
   };
   if (isNow) start();

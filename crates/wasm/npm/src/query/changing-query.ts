@@ -3,7 +3,7 @@
 
 import { textOf } from "../app/condition.js";
 import type { LiveRows } from "../live.js";
-import { type LiveResult, LOADING } from "./first.js";
+import { type LiveResult, LOADING } from "./initial-rows.js";
 import { liveOf, type Source } from "./source.js";
 import type { Asked } from "./table.js";
 

@@ -5,16 +5,16 @@
 const MAX_STREAMS = 3;
 
 /** The least time between two messages of a stream, and the silence after which it counts as ended, in milliseconds. */
-const TELL_MS = 300;
+const ANNOUNCE_MS = 300;
 const SILENCE_MS = 3_000;
 
 /** One stream among those of a site's pages. */
-export class Crowd {
+export class ConnectionLimit {
   #id = Math.random();
   #used = Date.now();
-  #told = 0;
+  #announcedAt = 0;
   #channel: BroadcastChannel | undefined;
-  #others = new Map<number, { origin: string; used: number; heard: number }>();
+  #others = new Map<number, { origin: string; used: number; receivedAt: number }>();
 
   /** Puts it before the others. */
   noteUse(): void {
@@ -30,11 +30,11 @@ export class Crowd {
     this.#channel ??= this.#listen();
     let ahead = 0;
     for (const [id, other] of this.#others) {
-      if (now - other.heard > SILENCE_MS) this.#others.delete(id);
+      if (now - other.receivedAt > SILENCE_MS) this.#others.delete(id);
       else if (other.origin === origin && (other.used - this.#used || id - this.#id) > 0) ahead += 1;
     }
-    if (ahead < MAX_STREAMS && now - this.#told > TELL_MS) {
-      this.#told = now;
+    if (ahead < MAX_STREAMS && now - this.#announcedAt > ANNOUNCE_MS) {
+      this.#announcedAt = now;
       this.#channel.postMessage({ id: this.#id, origin, used: this.#used });
     }
     return ahead >= MAX_STREAMS;
@@ -49,7 +49,7 @@ export class Crowd {
 
   #listen(): BroadcastChannel {
     const channel = new BroadcastChannel("everview-streams");
-    channel.onmessage = ({ data }) => this.#others.set(data?.id, { ...data, heard: performance.now() });
+    channel.onmessage = ({ data }) => this.#others.set(data?.id, { ...data, receivedAt: performance.now() });
     return channel;
   }
 }

@@ -1,8 +1,8 @@
 // The records of commands, which a page and its engine both write. docs/formats.md describes them.
 
 import { plainType } from "../app/versions.js";
+import { type EncryptedStore, nameOf } from "./encrypted-store.js";
 import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
-import { nameOf, type Store } from "./store.js";
 
 export const COMMANDS = "commands";
 const WITHDRAWN = "withdrawn";
@@ -11,7 +11,7 @@ const WITHDRAWN = "withdrawn";
 const WITHDRAWN_MS = 30 * 86_400_000;
 
 /** A command as it is kept. */
-export interface Sent extends Submitted {
+export interface StoredCommand extends Submitted {
   /** Its place in the queue. A clock may be set back. */
   order: number;
   servers: string[];
@@ -20,10 +20,10 @@ export interface Sent extends Submitted {
   login?: string | undefined;
 }
 
-export type Failure = Pick<RejectedCommand, "code" | "reason" | "field">;
+export type CommandFailure = Pick<RejectedCommand, "code" | "reason" | "field">;
 
 /** Commands by the names of their records. Damaged ones are undefined. */
-export type Found = Map<string, (Sent & { failure?: Failure }) | undefined>;
+export type StoredCommands = Map<string, (StoredCommand & { failure?: CommandFailure }) | undefined>;
 
 /** A withdrawn command. Its time tells it from a later one with the same key. */
 export type Withdrawal = Pick<PendingCommand, "key" | "time">;
@@ -34,7 +34,7 @@ export function shownOf({
   command: { type, stream, data, key },
   time,
   version = 1,
-}: Pick<Sent, "command" | "time" | "version">) {
+}: Pick<StoredCommand, "command" | "time" | "version">) {
   return {
     type,
     stream,
@@ -51,8 +51,8 @@ export function isOutdated({ version }: Submitted, code: string | undefined): bo
 }
 
 /** Returns the address of a node without a filter, so that commands outlast a change of it. */
-export function serverOf(address: string): string {
-  return address.replace(/[?#].*/, "").replace(/(\/streams\/[^/]+)?\/events\/*$|\/+$/, "");
+export function serverOf(url: string): string {
+  return url.replace(/[?#].*/, "").replace(/(\/streams\/[^/]+)?\/events\/*$|\/+$/, "");
 }
 
 /** Returns the channel on which the tabs of a user tell each other that these records have changed. */
@@ -61,9 +61,9 @@ export async function channelOf(user: string): Promise<BroadcastChannel> {
 }
 
 /** Returns all commands, or only the one with a name. */
-export async function readCommands(store: Store, only?: string): Promise<Found> {
+export async function readCommands(store: EncryptedStore, only?: string): Promise<StoredCommands> {
   const texts = await store.read(COMMANDS, only);
-  const found: Found = new Map();
+  const found: StoredCommands = new Map();
   for (const [whole, text] of texts) {
     const [name, kind] = whole.split(".");
     if (kind !== "sent") continue;
@@ -74,19 +74,19 @@ export async function readCommands(store: Store, only?: string): Promise<Found> 
   return found;
 }
 
-export async function putCommand(store: Store, sent: Sent): Promise<void> {
+export async function putCommand(store: EncryptedStore, sent: StoredCommand): Promise<void> {
   await store.put(COMMANDS, `${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent));
 }
 
 /** Notes the failure of a command, unless it is gone because the tab that sent it has been told meanwhile. */
-export async function putFailure(store: Store, name: string, failure: Failure): Promise<void> {
+export async function putFailure(store: EncryptedStore, name: string, failure: CommandFailure): Promise<void> {
   await store.replace(
     `${COMMANDS}.${name}`,
     new Map(Object.entries({ sent: undefined, failure: JSON.stringify(failure) })),
   );
 }
 
-export function removeCommands(store: Store, names: string[]): Promise<void> {
+export function removeCommands(store: EncryptedStore, names: string[]): Promise<void> {
   return store.removeAll(
     COMMANDS,
     names.flatMap((name) => [`${name}.sent`, `${name}.failure`]),
@@ -94,7 +94,7 @@ export function removeCommands(store: Store, names: string[]): Promise<void> {
 }
 
 /** Removes a command that waits, and notes that for the tab that has sent it. Returns false if there is none. */
-export async function withdrawCommand(store: Store, key: string): Promise<boolean> {
+export async function withdrawCommand(store: EncryptedStore, key: string): Promise<boolean> {
   const name = await nameOf(key);
   const sent = (await readCommands(store, name)).get(name);
   if (!sent || sent.failure) return false;
@@ -105,7 +105,7 @@ export async function withdrawCommand(store: Store, key: string): Promise<boolea
 }
 
 /** Returns the withdrawals, and removes old ones. */
-export async function readWithdrawals(store: Store): Promise<Withdrawal[]> {
+export async function readWithdrawals(store: EncryptedStore): Promise<Withdrawal[]> {
   const withdrawals = [];
   for (const [name, text] of await store.read(WITHDRAWN)) {
     const withdrawal = parse(text);

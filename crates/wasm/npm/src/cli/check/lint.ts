@@ -1,10 +1,10 @@
 // Finds the mistakes of an application that a node would take, or would find only at its release.
 
-import { isRowEvent } from "../../app/tables.js";
-import { madeFields, plainType, takenFields } from "../../app/versions.js";
+import { isRowEvent } from "../../app/source-tables.js";
+import { plainType, removedFields, writtenFields } from "../../app/versions.js";
 import { definitionsOf, type TableView } from "../../definitions.js";
 import { Engine, init } from "../../index.js";
-import { type JsonSchema, type LoadedApp, load } from "./load.js";
+import { type JsonSchema, type LoadedApp, loadInSandbox } from "./sandbox.js";
 
 /** The calls that fail in a node. */
 const UNAVAILABLE =
@@ -17,12 +17,12 @@ const NO_CODE = /"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*'|\/\/.*|\/\*[\s\S]*?\*\//g;
  * Returns the mistakes in the text of a built module. Without `events`, all are warnings, since such modules were
  * built before there were checks. Throws if a node could not load it.
  */
-export async function mistakesOf(text: string, folder: string): Promise<{ errors: string[]; warnings: string[] }> {
-  const loaded = load(text, folder);
+export async function lintApp(text: string, folder: string): Promise<{ errors: string[]; warnings: string[] }> {
+  const loaded = loadInSandbox(text, folder);
   const mistakes = [...(await inSql(loaded)), ...inViews(loaded), ...inRules(loaded, text), ...inUpcasters(loaded)];
-  const doubts = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
-  if (loaded.app.events) return { errors: mistakes, warnings: doubts };
-  return { errors: [], warnings: [...mistakes, ...doubts, ...unmatchedEvents(loaded)] };
+  const ambiguities = loaded.ambiguities.filter(({ isLikely }) => isLikely).map(({ notice }) => notice);
+  if (loaded.app.events) return { errors: mistakes, warnings: ambiguities };
+  return { errors: [], warnings: [...mistakes, ...ambiguities, ...unmatchedEvents(loaded)] };
 }
 
 async function inSql({ app, definitions }: LoadedApp): Promise<string[]> {
@@ -122,10 +122,10 @@ function* unmatchedEvents(loaded: LoadedApp): Generator<string> {
 
 /** Yields the fields that upcasters write and `events` lacks. */
 function* inUpcasters({ app: { events = {}, upcasters = {} }, describe }: LoadedApp): Generator<string> {
-  const taken = Object.values(upcasters).flatMap(takenFields);
+  const taken = Object.values(upcasters).flatMap(removedFields);
   for (const [from, upcaster] of Object.entries(upcasters)) {
     const schema = events[plainType(upcaster.to)];
-    for (const field of schema ? madeFields(upcaster) : []) {
+    for (const field of schema ? writtenFields(upcaster) : []) {
       if (!taken.includes(field) && !hasPath(describe(schema), [field]))
         yield `upcasters.${from}: the event has no field \`${field}\``;
     }

@@ -5,23 +5,23 @@ import { coded } from "../border.js";
 import type { Command } from "../exports.js";
 import type { Submitted } from "../keep/state.js";
 import { commandChecker } from "./deciders.js";
-import type { Checked } from "./schema.js";
+import type { ValidationResult } from "./schema.js";
 import { latestVersion, versionedType } from "./versions.js";
 
 /** Returns the words with which a node begins to say that the data of a command is invalid. */
-const placeOf = (type: string, field = "") =>
+const errorPrefix = (type: string, field = "") =>
   `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}`;
 
 /** Gives a node's error for invalid data the `reason` that a form can show. */
 export function withReason(error: Error & { field?: string }, type: string): Error {
-  return Object.assign(error, { reason: error.message.split(placeOf(type, error.field)).at(-1) });
+  return Object.assign(error, { reason: error.message.split(errorPrefix(type, error.field)).at(-1) });
 }
 
 /** Returns a command in its latest version. Throws as a server does if its schema refuses the data. */
 export function submittedOf(app: App | undefined, command: Command): Submitted {
   const { type, data = "{}" } = command;
   const version = latestVersion(type, app?.conversions);
-  let checked: Checked;
+  let checked: ValidationResult;
   try {
     checked = commandChecker(app ?? {})(type, JSON.parse(data), version);
   } catch (error) {
@@ -29,7 +29,7 @@ export function submittedOf(app: App | undefined, command: Command): Submitted {
   }
   if (checked.problem !== undefined) {
     const { field, problem } = checked;
-    throw Object.assign(coded("command-invalid", placeOf(type, field) + problem), { field, reason: problem });
+    throw Object.assign(coded("command-invalid", errorPrefix(type, field) + problem), { field, reason: problem });
   }
   const isDecided = app?.deciders?.some((decider) => Object.hasOwn(decider?.decide ?? {}, type));
   return inVersion(command, isDecided ? version : undefined);
