@@ -69,7 +69,7 @@ async function buildOrTypes(): Promise<void> {
       .then(generateTypes)
       .catch((error) => {
         const message = String(error?.message ?? error);
-        // The errors of a node have its address already.
+        // The errors of a node already include its URL.
         throw new Error(message.startsWith(source) ? message : `${source}: ${message}`);
       });
     writeFileSync(out, text);

@@ -8,12 +8,12 @@ import { currentLogin, loginOf } from "./host/login.js";
 import { watchPage } from "./host/page.js";
 
 /**
- * Returns an engine that follows the server at an address such as `http://localhost:4300`, once it has every event.
+ * Returns an engine that follows the server at a URL such as `http://localhost:4300`, once it has every event.
  * It reconnects by itself, and goes on from its last event. Of a cluster, name any of the nodes: it finds the others,
  * and moves on when one is lost.
  *
  * Throws `server-unreachable`, `definitions-invalid`, `follow-failed`, `aborted` and `argument-invalid`, or the
- * code of the server's answer if it refuses.
+ * code of the server's response if it refuses.
  */
 export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live> {
   return follow(url, options, { loginOf, currentLogin, watchPage, crowd: new ConnectionLimit() }) as Promise<Live>;

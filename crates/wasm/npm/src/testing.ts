@@ -14,10 +14,10 @@ import { type Responder, TestNode, TIMEOUT_MS } from "./cli/testing/node.js";
 import { newId } from "./events.js";
 import { Everview } from "./everview.node.js";
 
-/** The most pieces of work that `work` lists for a reaction. */
+/** The maximum number of jobs that `work` lists for a reaction. */
 const MAX_WORK = 1_000;
 
-/** The rights of a user beside their name. */
+/** The permissions and claims of a user. */
 export interface TestLogin {
   /** By default `user` if the application has slices, and else `writer`. */
   role?: "user" | "viewer" | "writer" | "operator" | "admin";

@@ -26,7 +26,7 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
     "~checkEvent": events && eventChecker(events),
     "~versions": (type: string) => versionedTypes(type, conversions),
     "~writes": writes,
-    // A node tells by this that the module was not built by an earlier package: see `detectionOf`.
+    // This shows a node that no earlier package built the module: see `detectionOf`.
     "~anySource": true,
   };
   return deciders.map((decider) => {
@@ -37,7 +37,7 @@ export function decidersOf<Decider extends Record<"source" | "initial" | "evolve
   });
 }
 
-/** Returns the check for the data of a command in a version. That of a reaction's row is `Infinity`. */
+/** Returns the check for the data of a command in a version. For a reaction's row, the version is `Infinity`. */
 export function commandChecker({ commands, conversions, events }: Rules<unknown>) {
   const check = checker(commands);
   return (type: string, data: unknown, version: number): ValidationResult => {

@@ -1,4 +1,4 @@
-// Tells whether the node runs another version of something that this page uses.
+// Detects that the node runs another version of a view or command that this page has used.
 
 import type { Connection } from "../host.js";
 import type { Asked } from "../query/table.js";

@@ -196,7 +196,7 @@ type Dated<Row, Dates> = string extends Dates
   ? Row
   : Flat<{ [Column in keyof Row]: Column extends Dates ? Date | Extract<Row[Column], null> : Row[Column] }>;
 
-/** A row of an answer: of the program's own type if it names or expects one, else of the view's. */
+/** A row of a result. It has the program's own type if the program names or expects one, and else the view's. */
 export type Found<Types extends AppTypes, Row, Name, Dates> = string extends Name
   ? Row
   : string extends keyof RowOf<Types, Name>

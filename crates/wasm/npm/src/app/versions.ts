@@ -82,7 +82,7 @@ const LATER_PARTS = ["events", "conversions", "writes", "critical", "tables", "e
  */
 type VersionDetection = "never" | "cautious" | "deciders" | "all";
 
-/** Returns the way for an application. A module keeps that of the package which built it, and so its rows. */
+/** Returns how an application detects versions. A built module keeps its package's rule, and so its rows. */
 export function detectionOf(app: Upcasting<unknown>): VersionDetection {
   const { deciders = [] } = app;
   // `decidersOf` of each release has left its own properties.

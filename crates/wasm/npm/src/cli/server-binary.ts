@@ -70,7 +70,7 @@ export function runProgram(given: string[]): Promise<number> {
   const path = findProgram();
   const program = spawn(path, given, { env: { ...process.env, STARTED_BY_EVERVIEW: "1" }, stdio: "inherit" });
   if (process.platform === "win32") {
-    // The console tells the program too. `kill` would end it at once, in the middle of its own stop.
+    // The console signals the child too. `kill` would end it at once, in the middle of its shutdown.
     for (const signal of ["SIGINT", "SIGBREAK", "SIGHUP"] as const) process.on(signal, () => {});
   } else for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => program.kill(signal));
   return new Promise((done, fail) => {

@@ -22,7 +22,7 @@ export interface TypeSource {
   commands?: NodeCommand[] | string | undefined;
 }
 
-/** The longest wait for an answer of a node, in milliseconds. */
+/** The timeout of a request to a node. */
 const TIMEOUT_MS = 30_000;
 
 /** Reads a node, a module or a definitions file. `out` is the file that will have the types. */

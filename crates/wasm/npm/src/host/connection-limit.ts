@@ -1,10 +1,10 @@
 // Without HTTP/2, a browser has six connections to a host for all its tabs. So the streams that were used last stay
-// open, and the others poll. No tab depends on another: one that hears nothing keeps its stream.
+// open, and the others poll. No tab depends on another: one that receives no announcements keeps its stream.
 
-/** The most streams that stay open. The other connections are for commands, files and those who poll. */
+/** The maximum number of open streams. The other connections are for commands, files and polls. */
 const MAX_STREAMS = 3;
 
-/** The least time between two messages of a stream, and the silence after which it counts as ended, in milliseconds. */
+/** The minimum interval between a stream's announcements, and the silence after which the stream counts as ended. */
 const ANNOUNCE_MS = 300;
 const SILENCE_MS = 3_000;
 
@@ -16,12 +16,12 @@ export class ConnectionLimit {
   #channel: BroadcastChannel | undefined;
   #others = new Map<number, { origin: string; used: number; receivedAt: number }>();
 
-  /** Puts it before the others. */
+  /** Marks this stream as the most recently used. */
   noteUse(): void {
     this.#used = Date.now();
   }
 
-  /** Returns true if it has to poll. Call it whenever bytes come from a URL, since hidden tabs get few timers. */
+  /** Returns true if this stream has to poll. Call it whenever bytes come from a URL, since hidden tabs get few timers. */
   mustPoll(url: string): boolean {
     if (!url.startsWith("http:") || !("isSecureContext" in globalThis && "BroadcastChannel" in globalThis))
       return false;
@@ -40,7 +40,7 @@ export class ConnectionLimit {
     return ahead >= MAX_STREAMS;
   }
 
-  /** Ends its part until the next `mustPoll`. A message would keep its page out of the back button's cache. */
+  /** Closes the channel until the next `mustPoll`. A message would evict the page from the back/forward cache. */
   leave(): void {
     this.#channel?.postMessage({ id: this.#id });
     this.#channel?.close();

@@ -36,10 +36,10 @@ export class HeadStart {
     const found = () => {
       this.#wasShown = true;
     };
-    // The events would take the line from the snapshot.
+    // Downloading the events now would compete with the snapshot for bandwidth.
     own.__connection.hold();
     this.begun = followWith(engine, { ...options, start: "snapshot", crowd: new ConnectionLimit(), watch, found })
-      // The own engine needs none of this, and tells its own failures.
+      // The page's own engine works without a head start, and reports its own failures.
       .catch(() => this.#dropEngine())
       .then(() => own.__connection.release(this.#wasShown));
   }

@@ -1,4 +1,4 @@
-// The questions of an `Everview` beyond live rows.
+// The reads of an `Everview` other than queries: a row's history, Why, Diff, and the events of a stream.
 
 import type { AnyRow, Unknown } from "../app/typing.js";
 import { counted } from "../border.js";

@@ -1,4 +1,4 @@
-// An engine that starts behind the first rows. Calls wait for it.
+// Starts the engine only after the initial rows are painted, and queues calls until it runs.
 
 import { coded } from "../border.js";
 import type { Running } from "../start.js";
@@ -13,7 +13,7 @@ interface QueuedCall {
   reject(error: Error): void;
 }
 
-/** The longest wait for a frame, which a hidden page does not get, in milliseconds. */
+/** The timeout for an animation frame, which a hidden page never gets. */
 const FRAME_MS = 100;
 
 /** Resolves when a page has been painted, since unpacking the engine would delay that. */

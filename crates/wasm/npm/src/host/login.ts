@@ -21,7 +21,7 @@ export function loginOf(token: unknown): string | undefined {
   }
 }
 
-/** Resolves to the login of this moment, if that can be told. */
+/** Resolves to the login of the current token, or to undefined if the token is late or has no known form. */
 export function currentLogin(token: Token | undefined): Promise<string | undefined> {
   const current = async () => loginOf(typeof token === "function" ? await token() : token);
   return new Promise((resolve) => {

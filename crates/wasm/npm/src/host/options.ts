@@ -28,7 +28,7 @@ export interface OpenOptions {
    * refuses workers from a `blob:` can start one from the file `everview/worker.js`, and pass it.
    */
   worker?: boolean | PageWorker | undefined;
-  /** The user for whom the events of an Everview server and unsent commands are kept, so that the page works offline. */
+  /** The user for whom the events of an Everview server and unsent commands are stored, so that the page works offline. */
   keep?: Keep | undefined;
   /** The rows that came with the page, from `fetchRows` of `everview/rows`. They show until the engine has caught up. */
   rows?: readonly SavedRows[] | undefined;

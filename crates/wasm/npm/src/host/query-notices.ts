@@ -1,4 +1,4 @@
-// Remembers the latest queries, so that `ignored` can tell of their probable mistakes.
+// Remembers the latest queries, so that `ignored` can report their probable mistakes.
 
 import { spellingAdvice } from "../everview_bg.js";
 import type { Summary } from "../query/change.js";
@@ -11,7 +11,7 @@ const MAX_QUERIES = 100;
 export class QueryNotices {
   #queries = new Map<string, Summary & { query: Asked }>();
 
-  /** Notes the latest answer to a query. */
+  /** Records the latest result of a query. */
   note(query: Asked, { leftOut, stale }: Summary): void {
     const key = keyOf(query);
     this.#queries.delete(key);

@@ -4,7 +4,7 @@ import { createParser, type EventSourceMessage } from "eventsource-parser";
 
 import { newId } from "../events.js";
 
-/** The most characters of a message. A record of a log has at most 16 MiB. */
+/** A record of a log has at most 16 MiB. */
 const MAX_MESSAGE_CHARS = 17 << 20;
 
 /** The messages of one connection. */
@@ -13,7 +13,7 @@ export class SseReader {
   /** The last character that was read. */
   #last = "\n";
   #lines: string[] = [];
-  /** The last id, and the pause that the server asks for before another request. */
+  /** The last id, and the reconnection delay that the server asks for. */
   #id: string | undefined;
   #retry: number | undefined;
   #parser = createParser({
@@ -27,7 +27,7 @@ export class SseReader {
     },
   });
 
-  /** Returns the events that these bytes complete, the value for `Last-Event-ID`, and the pause. */
+  /** Returns the events that these bytes complete, the value for `Last-Event-ID`, and the reconnection delay. */
   read(bytes: Uint8Array): [lines: string, id: string | undefined, retry: number | undefined] {
     const text = this.#last + this.#decoder.decode(bytes, { stream: true });
     this.#last = text.slice(-1);

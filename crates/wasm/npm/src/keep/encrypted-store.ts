@@ -1,4 +1,4 @@
-// The encrypted texts that are kept for one user. It needs no engine, and works on a page, in a worker and in Node.js.
+// One user's stored texts, encrypted with AES-GCM. It needs no engine, and works on a page, in a worker and in Node.js.
 
 import { coded } from "../border.js";
 import { deleteFolder, openFolder } from "./folder.js";
@@ -49,7 +49,7 @@ export class EncryptedStore {
     return new EncryptedStore(await (folder ? openFolder(`${folder}/${name}`, end) : openDatabase(name, end)));
   }
 
-  /** Deletes all that is kept for a user, with its key. Stores that are open write nothing afterwards. */
+  /** Deletes a user's records and their key. Stores that are open write nothing afterwards. */
   static async forget(keep: Keep): Promise<void> {
     const { user, folder } = placeOf(keep);
     if (!globalThis.crypto?.subtle || !(folder || globalThis.indexedDB)) return;

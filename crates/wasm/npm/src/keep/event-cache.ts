@@ -1,4 +1,4 @@
-// The kept events of one address, in blocks. A block is named after its content, and a head lists those of the log.
+// The cached events of one server URL, in content-addressed blocks. A manifest, the head, lists the blocks in order.
 // So tabs at different cursors need no lock: each writes the blocks that are missing with its own head, and removes all
 // others.
 
@@ -9,7 +9,7 @@ import { EVENTS, type StorageQueue } from "./storage-queue.js";
 /** The number of events in each block but the last. */
 const BLOCK_EVENTS = 512;
 
-/** The pause between two writes, in milliseconds. Removals do not wait. */
+/** The delay for which new events are collected before a write. Removals do not wait. */
 const WRITE_INTERVAL_MS = 1_000;
 
 const HEAD = "head";
@@ -68,14 +68,14 @@ export class EventCache {
     return loaded;
   }
 
-  /** Notes that the client cannot use them. */
+  /** Notes that the client cannot use the cached events. */
   refuse(): void {
     [this.#head, this.#hasRemoved] = [{ client: "", count: 0, blocks: [] }, true];
     this.#storage.note(DAMAGED);
     void this.#storage.run(undefined, (store) => this.#remove(store));
   }
 
-  /** Keeps no first copy of these events, since that would lock out the user whose commands are in the storage. */
+  /** Stores no first copy of these events, since that would lock out the user whose commands are in the storage. */
   discard(): void {
     if (this.#isResumed || this.#isGivenUp) return;
     this.#isGivenUp = true;
@@ -103,7 +103,7 @@ export class EventCache {
     });
   }
 
-  /** Writes them for the last time. The engine may be freed when this returns. */
+  /** Writes the events for the last time. The engine may be freed when this returns. */
   end(): void {
     clearTimeout(this.#timer);
     const write = this.#storage.isEnded ? undefined : this.#prepare();

@@ -1,4 +1,4 @@
-// A shelf in a folder, with a file for each record.
+// A `RecordStore` in a folder, with a file for each record.
 
 import { coded } from "../border.js";
 import { retryWhileBusy } from "./file-retry.js";
@@ -109,7 +109,7 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       const found = new Set(await names(prefix));
       const missing = [...wanted.keys()].filter((name) => !wanted.get(name) && !found.has(name));
       if (missing.length > 0) return missing;
-      // A draft that is removed fails only its own writer.
+      // If another process removes a temporary file, only the write of that file fails.
       const putAll = async (records: Iterable<[string, Bytes | undefined]>) => {
         for (const [name, bytes] of records)
           if (bytes) await put(name, bytes).catch(found.has(name) ? ignoreCode("ENOENT") : undefined);
@@ -119,7 +119,7 @@ export async function openFolder(path: string, end: (error: Error) => void): Pro
       const unwritten = others.values();
       const writers = await Promise.allSettled(Array.from({ length: WRITERS }, () => putAll(unwritten)));
       for (const writer of writers) if (writer.status === "rejected") throw writer.reason;
-      // It may name the others.
+      // The last record may be a manifest that lists the others, so it is written after them.
       await putAll(last);
       for (const name of found) if (!wanted.has(name)) await remove(name);
       await syncFolder();

@@ -52,7 +52,7 @@ export class CommandHandover {
 
   keep(user: string, store: Promise<EncryptedStore>): void {
     this.#user = user;
-    // The engine tells of a storage that fails.
+    // The engine opens the same store, and reports its failure.
     this.#store = store.catch(() => undefined);
   }
 
@@ -60,7 +60,7 @@ export class CommandHandover {
     this.#servers = addresses.map(serverOf);
   }
 
-  /** Looks after a command until the engine answers, and returns that answer. */
+  /** Tracks a command until the engine has settled it, and returns the result. */
   async track<Result>(sending: SendCall, result: Promise<Result>): Promise<Result> {
     const entry = { ...sending, servers: this.#servers, isKept: false, isEarly: !this.isLoaded };
     this.#entries.add(entry);
@@ -161,7 +161,7 @@ export class CommandHandover {
     this.#nextWrite = this.#store && entries;
   }
 
-  /** Changes the records after all earlier changes, and tells the other tabs. */
+  /** Changes the records after all earlier changes, and notifies the other tabs. */
   #run<Result>(change: (store: EncryptedStore) => Promise<Result>): Promise<Result | undefined> {
     this.#nextWrite = undefined;
     const result = Promise.all([this.#store, this.#work]).then(async ([store]) => {

@@ -1,4 +1,4 @@
-// A shelf in IndexedDB.
+// A `RecordStore` in IndexedDB.
 
 import { coded } from "../border.js";
 import { type Bytes, CIPHER, FORMAT, isFull, KEY_USAGES, newerFormatError, type RecordStore } from "./record-store.js";
@@ -9,7 +9,7 @@ const KEY = "key";
 /** The time for opening or deleting a database, in milliseconds. A frozen tab can block both. */
 const BLOCKED_MS = 10_000;
 
-/** The pause after the browser has closed a database, in milliseconds. Chromium opens none while it is clearing them. */
+/** The delay before reopening a database that the browser has closed. Chromium opens none while it is clearing them. */
 const REOPEN_MS = 1_000;
 
 type Task<Value> = (records: IDBObjectStore) => Promise<Value>;
@@ -70,7 +70,7 @@ class Database {
     this.#onEnd = onEnd;
   }
 
-  /** Runs a transaction, and once more on a new connection if it fails: browsers do not always tell that one is lost. */
+  /** Runs a transaction, and once more on a new connection if it fails: browsers do not always report that one is lost. */
   async within<Value>(mode: IDBTransactionMode, run: Task<Value>, mayRetry = true): Promise<Value> {
     if (this.#ended) throw this.#ended;
     this.#connection ??= withTimeout(this.#connect());

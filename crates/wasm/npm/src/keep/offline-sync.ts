@@ -1,4 +1,4 @@
-// Joins the connection of an engine to its commands and its storage.
+// Connects an engine's connection with its outbox and its event cache.
 
 import { coded } from "../border.js";
 import type { Outcome } from "../exports.js";
@@ -51,7 +51,7 @@ export class OfflineSync {
       problem: own.problem,
       held,
     };
-    // After an eviction, the next visit tells of the commands that were only in memory.
+    // After an eviction, the next visit reports as lost the commands that were only in memory.
     const unsent = held + pending.filter(({ isKept }) => isKept || own?.isEvicted).length;
     return { pending: pending.map(withRejection), rejected, storage, unsent, removals: own?.removals ?? 0 };
   }
@@ -66,7 +66,7 @@ export class OfflineSync {
     });
   }
 
-  /** Reads what is kept of some addresses. Resolves to the option `keeping` of `live.js`; is undefined without a storage. */
+  /** Reads what is stored for these URLs. Resolves to the option `keeping` of `live.js`; is undefined without a storage. */
   load(urls: string[], user: TargetServer["user"]): Promise<object> | undefined {
     const storage = this.#storage;
     this.#servers = urls.map(serverOf);
@@ -93,7 +93,7 @@ export class OfflineSync {
     if (this.#log) this.#log.source = connection;
   }
 
-  /** Notes that there is a node at the addresses. */
+  /** Starts sending the outbox, now that a node was found at the URLs. */
   follow(connection: SyncConnection): void {
     const log = this.#log;
     const destination: ConnectedServer = {
@@ -108,7 +108,7 @@ export class OfflineSync {
     queueMicrotask(() => this.#destination === destination && this.outbox.follow(destination));
   }
 
-  /** Notes that the first load has ended. If it has failed, kept commands wait for the next one. */
+  /** Notes that the first load has ended. If it has failed, stored commands wait for the next one. */
   loaded(hasFailed: boolean): void {
     if (!this.#destination && !(hasFailed && this.#storage)) this.outbox.expect(undefined, notFollowing());
   }
@@ -119,7 +119,7 @@ export class OfflineSync {
     this.outbox.noteUser();
   }
 
-  /** Resolves when the events that have arrived are kept. */
+  /** Resolves when the events that have arrived are stored. */
   async save(): Promise<void> {
     await this.#log?.save();
   }

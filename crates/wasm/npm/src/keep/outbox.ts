@@ -24,19 +24,19 @@ import {
   withdrawCommand,
 } from "./stored-commands.js";
 
-/** The name under which the storage tells other failures than those of a new command, until a read succeeds. */
+/** The part under which failed reads and removals are reported, so that their success hides no failed write of a command. */
 const UPKEEP = "upkeep";
 
-/** The first and the longest pause before commands are written again, in milliseconds. */
+/** The exponential backoff after a failed write of commands. */
 const BACKOFF_MS = { first: 500, max: 60_000 };
 
-/** The most commands that are predicted in one task, so that a page with a long queue can draw in between. */
+/** The commands that are predicted or written in one batch, so that a page with a long queue can draw in between. */
 const BATCH_COMMANDS = 100;
 
 /** A record whose absence shows that the store is new. */
 const MARK = ["mark", "mark"] as const;
 
-/** The most commands that are listed as lost with a storage. */
+/** The maximum number of commands that are reported as lost after an eviction. */
 const MAX_LOST = 1_000;
 
 const LOST = {
@@ -69,9 +69,9 @@ export interface ConnectedServer extends TargetServer {
     options: SendControl & { written: Promise<unknown> },
     expected: string | undefined,
   ): Promise<Outcome>;
-  /** Keeps the events that have arrived. */
+  /** Stores the events that have arrived. */
   save(): Promise<void> | undefined;
-  /** Keeps none, since the storage is another user's. */
+  /** Stores no events, since the storage is another user's. */
   discard(): void;
 }
 
@@ -89,9 +89,9 @@ interface QueuedCommand extends OutboxEntry {
   isOwn: boolean;
   /** True while the storage lacks its record, or the user in that. */
   isUnwritten?: boolean;
-  /** True if only a node can tell its sender, and none has yet. */
+  /** True if only a node can identify its sender, and none has yet. */
   needsUser?: boolean;
-  /** True if another tab has told that a node has accepted it. */
+  /** True if another tab has announced that a node has accepted it. */
   isAccepted?: boolean;
 }
 
@@ -107,19 +107,19 @@ export class Outbox {
   #target: TargetServer | undefined;
   #destination: ConnectedServer | undefined;
   #entries = new Set<OutboxEntry>();
-  /** The commands that wait for a destination or their turn, with the functions that settle their `send`. */
+  /** The commands that wait for a server or for the next batch, with the functions that settle their `send`. */
   #early = new Map<QueuedCommand, { resolve(outcome: Promise<Outcome>): void; reject(error: Error): void }>();
   /** The commands and withdrawals in the storage when it was last read. */
   #found: StoredCommands = new Map();
   #withdrawals: Withdrawal[] = [];
-  /** The keys of those that are being withdrawn, or belong to another login. */
+  /** The keys of commands that are being withdrawn, or belong to another login. */
   #skipped = new Set<string>();
-  /** The keys of those that are sent or settled here. */
+  /** The keys of commands that are sent or settled here. */
   #taken = new Set<string>();
   #rejected = new Map<string, RejectedCommand>();
   /** The rejections that the storage has not taken. */
   #unwritten = new Map<string, RejectedCommand>();
-  /** The commands that have ended, until the storage is told of them together. */
+  /** The settled commands whose records are updated in the next batch. */
   #ended: { commands: Map<StoredCommand, CommandFailure | undefined>; done: Promise<void> } | undefined;
   #dispatchTimer: ReturnType<typeof setTimeout> | undefined;
   #order = 0;
@@ -164,7 +164,7 @@ export class Outbox {
       this.#channel = await channelOf(user);
       (this.#channel as { unref?(): void }).unref?.();
       this.#channel.onmessage = ({ data: accepted }) => {
-        // Its prediction stays until its events are here too, which the server's answer tells.
+        // The prediction stays until this tab has the command's events too. The server's receipt says which they are.
         for (const entry of this.#queued) if (entry.shown.key === accepted) entry.isAccepted = true;
         this.read();
       };
@@ -198,7 +198,7 @@ export class Outbox {
     if (unnamed.length > 0) void this.#flush();
   }
 
-  /** Looks for changes by other tabs. */
+  /** Reads the storage again, for the changes of other tabs. */
   read(): void {
     if (this.#isReading || !this.#storage) return;
     this.#isReading = true;
@@ -295,7 +295,7 @@ export class Outbox {
       });
   }
 
-  /** Writes the commands that are not kept yet, and tries again later if that fails. */
+  /** Writes the commands that are not stored yet, and retries with backoff if that fails. */
   async #flush(): Promise<void> {
     const storage = this.#storage;
     if (!storage) return;
@@ -306,7 +306,7 @@ export class Outbox {
     this.#backoffMs = isDone ? BACKOFF_MS.first : Math.min(2 * this.#backoffMs, BACKOFF_MS.max);
   }
 
-  /** Writes them in order, so that none outlives an earlier one. */
+  /** Writes the commands in order, so that none outlives an earlier one. */
   async #write(store: EncryptedStore): Promise<void> {
     const unwritten = this.#queued.filter(({ isUnwritten }) => isUnwritten);
     while (unwritten.length > 0) {
@@ -403,7 +403,7 @@ export class Outbox {
         return void this.#taken.delete(key);
       }
       if (!failure) this.#channel?.postMessage(key);
-      // The form that has sent it cannot mend it, but the page of the new release can.
+      // An outdated command stays in `rejected`: this page cannot correct it, but the page of the new release can.
       const stays = !isOwn || isOutdated(sent, failure?.code) || (sent.isResent && failure?.code !== "aborted");
       // Otherwise it is pending until `rejected` has it, so that no page says in between that all is saved.
       if (!failure || !stays) unlist();

@@ -1,4 +1,4 @@
-// The place of the encrypted records of one user. docs/formats.md describes it.
+// The key-value backend for one user's encrypted records. docs/formats.md describes the format.
 
 import { coded } from "../border.js";
 

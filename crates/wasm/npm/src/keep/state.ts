@@ -43,7 +43,7 @@ export interface StorageState {
   readonly status: "kept" | "memory";
   /** The cause of that, or of a reload from the server. */
   readonly problem: string | undefined;
-  /** The number of kept commands that wait for `follow` with their own server and user. */
+  /** The number of stored commands that wait for `follow` with their own server and user. */
   readonly held: number;
 }
 
@@ -54,6 +54,6 @@ export interface OfflineState {
   storage: StorageState | undefined;
   /** The number of commands that the next visit has to find in the storage. */
   unsent: number;
-  /** The number of times that the kept rows were deleted. Those of live queries have to be written again then. */
+  /** The number of times that the cached rows were deleted. Those of live queries have to be written again then. */
   removals: number;
 }

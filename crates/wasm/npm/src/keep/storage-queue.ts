@@ -1,10 +1,10 @@
-// The store of an engine, with all that has gone wrong with it.
+// Serialises an engine's access to its store, and turns failures into a status.
 
 import { EncryptedStore, ROWS } from "./encrypted-store.js";
 import type { Keep } from "./option.js";
 import { isFull } from "./record-store.js";
 
-/** The beginning of the parts with events. */
+/** The prefix of the records that hold events. */
 export const EVENTS = "events";
 
 /** Runs the tasks of one engine on its store, one after the other. */
@@ -46,7 +46,7 @@ export class StorageQueue {
     this.#changed();
   }
 
-  /** Runs a task after all earlier ones. Resolves to undefined if it fails, which is told until one for that part succeeds. */
+  /** Runs a task after all earlier ones. A failure resolves to undefined, and is reported until a task for `part` succeeds. */
   run<Result>(part: string | undefined, task: (store: EncryptedStore) => Promise<Result>): Promise<Result | undefined> {
     const result = this.#last.then(async () => {
       try {

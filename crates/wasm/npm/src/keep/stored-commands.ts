@@ -7,10 +7,10 @@ import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 export const COMMANDS = "commands";
 const WITHDRAWN = "withdrawn";
 
-/** The time for which a withdrawal is kept for tabs that sleep, in milliseconds: 30 days. */
+/** Withdrawals are retained for 30 days, for tabs that sleep. */
 const WITHDRAWN_MS = 30 * 86_400_000;
 
-/** A command as it is kept. */
+/** The record of a command. */
 export interface StoredCommand extends Submitted {
   /** Its place in the queue. A clock may be set back. */
   order: number;
@@ -50,12 +50,12 @@ export function isOutdated({ version }: Submitted, code: string | undefined): bo
   return version !== undefined && (code === "command-unknown" || code === "command-invalid");
 }
 
-/** Returns the address of a node without a filter, so that commands outlast a change of it. */
+/** Returns the URL of a node without its filter, so that commands outlast a change of the filter. */
 export function serverOf(url: string): string {
   return url.replace(/[?#].*/, "").replace(/(\/streams\/[^/]+)?\/events\/*$|\/+$/, "");
 }
 
-/** Returns the channel on which the tabs of a user tell each other that these records have changed. */
+/** Returns the channel on which a user's tabs announce changes to these records. */
 export async function channelOf(user: string): Promise<BroadcastChannel> {
   return new BroadcastChannel(`everview-${await nameOf(user)}`);
 }
@@ -68,7 +68,7 @@ export async function readCommands(store: EncryptedStore, only?: string): Promis
     const [name, kind] = whole.split(".");
     if (kind !== "sent") continue;
     const sent = parse(text);
-    // Without its failure, a command is sent again, and gets the same answer.
+    // If the record of its failure is lost, a command is sent again, and gets the same receipt.
     found.set(name, sent && { ...sent, failure: parse(texts.get(`${name}.failure`)) });
   }
   return found;
@@ -78,7 +78,7 @@ export async function putCommand(store: EncryptedStore, sent: StoredCommand): Pr
   await store.put(COMMANDS, `${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent));
 }
 
-/** Notes the failure of a command, unless it is gone because the tab that sent it has been told meanwhile. */
+/** Stores the failure of a command, unless the sending tab has received the result and removed the command meanwhile. */
 export async function putFailure(store: EncryptedStore, name: string, failure: CommandFailure): Promise<void> {
   await store.replace(
     `${COMMANDS}.${name}`,

@@ -1,12 +1,12 @@
-// The number of kept commands, in `localStorage`. A browser that evicts IndexedDB leaves no other trace of them.
+// The number of stored commands, in `localStorage`. A browser that evicts IndexedDB leaves no other trace of them.
 
 import { nameOf, placeOf } from "./encrypted-store.js";
 import type { Keep } from "./option.js";
 
-/** The latest call. Digests finish in any order, so without turns an older number could replace a newer one. */
+/** The latest call. Digests finish in any order, so without this queue an older number could replace a newer one. */
 let latest = Promise.resolve(0);
 
-/** Returns the number of a user, after setting it if one is given. It is 0 where there is no such storage. */
+/** Returns a user's count, after setting it if one is given. It is 0 where there is no such storage. */
 export function unsentCount(keep: Keep, count?: number): Promise<number> {
   latest = latest.then(() => updateCount(keep, count));
   return latest;

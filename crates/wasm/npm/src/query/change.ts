@@ -9,7 +9,7 @@ export interface LeftOut {
   readonly reason: string;
 }
 
-/** What is known of an answer beside its rows. */
+/** What is known of a result beside its rows. */
 export interface Summary {
   /** The number of all rows that match, without regard to `offset` and `limit`. Present if the query has `count: true`. */
   readonly count?: number | undefined;

@@ -1,4 +1,4 @@
-// The rows that a query shows before it has an answer.
+// The rows that a query shows before its first result: cached at the last visit, or rendered by a server.
 
 import { coded } from "../border.js";
 import { applied, type Summary, summaryOf } from "./change.js";
@@ -9,7 +9,7 @@ export interface LiveResult<Row> extends Summary {
   readonly rows: readonly Row[];
   /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
   readonly isLoading: boolean;
-  /** False for rows that were kept or came with the page, and while a followed server is not `live`. */
+  /** False for rows that were cached or came with the page, and while a followed server is not `live`. */
   readonly isCurrent: boolean;
   /** In Vue and Svelte, present if the query has failed. In React, the error is thrown. */
   readonly error?: Error & { code?: string };
@@ -17,7 +17,7 @@ export interface LiveResult<Row> extends Summary {
 
 export const LOADING: LiveResult<never> = { rows: [], isLoading: true, isCurrent: false };
 
-/** The answer to a query at a position of a server, as plain JSON. */
+/** The result of a query at a position of a server, as plain JSON. */
 export interface SavedRows extends Summary {
   readonly query: string;
   readonly position: number;

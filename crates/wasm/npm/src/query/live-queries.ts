@@ -1,4 +1,4 @@
-// The live queries of an `Everview`. It decides when the engine's answers replace their first rows.
+// The live queries of an `Everview`. It decides when the engine's results replace their initial rows.
 
 import { mayReadView } from "../app/outdated.js";
 import type { News } from "../host.js";
@@ -17,7 +17,7 @@ interface OpenQuery {
   asked: Asked;
   key: string;
   live: LiveRows<unknown>;
-  /** The first rows, until the engine has taken over. */
+  /** The initial rows, until the engine has taken over. */
   first: InitialRows | undefined;
   saved?: Table | undefined;
 }
@@ -26,7 +26,7 @@ export class LiveQueries {
   #all = new Map<number, OpenQuery>();
   #rendered: Map<string, InitialRows>;
   #cache: RowCache | undefined;
-  /** True if there may be first rows. The answers of an engine that still loads are then held back. */
+  /** True if there may be initial rows. The results of an engine that still loads are then held back. */
   #holds: boolean;
   /** True if the engine has a whole log, if only that of the last visit. */
   #isLoaded: boolean;
@@ -62,7 +62,7 @@ export class LiveQueries {
     return live;
   }
 
-  /** Takes over what the engine has told. Returns a function that tells the listeners. */
+  /** Applies an update from the engine. Returns a function that notifies the listeners. */
   take(changes: readonly (readonly [number, Watch])[], state: EngineState): () => void {
     const { head, connection } = this.#state;
     this.#state = state;
@@ -118,7 +118,7 @@ export class LiveQueries {
     this.#refresh();
   }
 
-  /** Passes on a mistake for which the engine has not started. If it only cannot be loaded, first rows stay. */
+  /** Passes on a mistake for which the engine has not started. If it only cannot be loaded, initial rows stay. */
   fail(number: number, { code, message }: Error & { code?: string }): void {
     const live = this.#all.get(number)?.live;
     if (!live || (code !== "definitions-invalid" && code !== "argument-invalid")) return;
@@ -143,7 +143,7 @@ export class LiveQueries {
     this.#show()();
   }
 
-  /** Gives all rows the same position before anybody sees them. Returns a function that tells the listeners. */
+  /** Moves all queries to the same position before any listener runs. Returns a function that notifies the listeners. */
   #show(): () => void {
     const { position, head, serverPosition, connection } = this.#state;
     const isLive =
@@ -160,7 +160,7 @@ export class LiveQueries {
         position === head &&
         serverPosition !== undefined &&
         connection?.status !== "closed" &&
-        // Without kept events, nothing would remove these rows after an erasure.
+        // Without cached events, nothing would remove these rows after an erasure.
         !connection?.past
       ) {
         this.#cache?.save(query.key, answer, serverPosition, this.#server);
@@ -182,7 +182,7 @@ export class LiveQueries {
     return this.#isBehind(first) ? "held" : "stale";
   }
 
-  /** Returns true while the engine lacks events that first rows have. Without a server, the user's own steps count more. */
+  /** Returns true while the engine lacks events that initial rows have. Offline, predictions and seeks are shown anyway. */
   #isBehind(first: InitialRows | undefined): boolean {
     const { position, confirmed, serverPosition = 0, connection } = this.#state;
     const isOnItsOwn = connection?.problem !== undefined && position !== confirmed;

@@ -14,7 +14,7 @@ export interface RowQuery<Row = Record<string, Cell>, Where = string> {
   orderBy?: string | undefined;
   /** The number of rows to leave out before the first one. */
   offset?: number | undefined;
-  /** The most rows. */
+  /** The maximum number of rows. */
   limit?: number | undefined;
   /** True to also get the number of all rows that match, as `count` of a live query. */
   count?: boolean | undefined;

@@ -1,4 +1,4 @@
-// Keeps the last rows of live queries for the next visit.
+// Caches the last rows of live queries for the next visit.
 
 import { type EncryptedStore, nameOf, ROWS } from "../keep/encrypted-store.js";
 import { InitialRows, type SavedRows } from "./initial-rows.js";
@@ -17,7 +17,7 @@ interface CacheEntry extends SavedRows {
   time: number;
 }
 
-/** The kept rows of a user. They only save time, and the engine tells of a storage that fails, so this never does. */
+/** A user's cached rows. Storage errors are ignored here: the cache only saves time, and the engine reports them. */
 export class RowCache {
   /** The rows of the last visit, by their queries. */
   readonly found = new Map<string, { first: InitialRows; server: string }>();

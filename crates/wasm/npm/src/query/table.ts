@@ -1,4 +1,4 @@
-// The answer to a query as lists of cells, and as JSON.
+// The result of a query as lists of cells, and as JSON.
 
 import { type Condition, textOf } from "../app/condition.js";
 import { type Cell, cellFromJson, cellToJson, type JsonCell } from "./cell.js";
@@ -11,7 +11,7 @@ export interface Table extends Summary {
 
 export type { JsonCell };
 
-/** The parts of a query that its answer depends on. */
+/** The parts of a query that its result depends on. */
 export interface Asked {
   view?: string | undefined;
   sql?: Condition | undefined;
@@ -24,7 +24,7 @@ export interface Asked {
 
 /** Returns a text that is equal for equal queries. */
 export function keyOf({ view, sql, where, orderBy, offset, limit, count }: Asked): string {
-  // Rows that were kept or rendered by an earlier release have only the first four.
+  // The keys of rows that an earlier release cached or rendered have only the first four parts.
   const more = sql || offset || count ? [textOf(sql), offset || 0, Boolean(count)] : [];
   return JSON.stringify([view, textOf(where), orderBy, limit, ...more]);
 }

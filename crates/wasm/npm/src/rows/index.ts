@@ -50,7 +50,7 @@ export class Rows<Types extends AppTypes = any> {
     return "Rows";
   }
 
-  /** The state of the connections: `live` only if all are. Undefined without a query, and before their first news. */
+  /** The state of the connections: `live` only if all are. Undefined without a query, and before the first update. */
   get connection(): Connection | undefined {
     return this.#connection;
   }

@@ -14,7 +14,7 @@ const TIMEOUT_MS = 5_000;
 /**
  * Returns the present rows of queries as plain JSON, for the option `rows`. Nodes are asked in turn, each once.
  *
- * Throws `server-unreachable`, `view-unknown`, `query-invalid`, `aborted`, or the code of the node's answer.
+ * Throws `server-unreachable`, `view-unknown`, `query-invalid`, `aborted`, or the code of the node's response.
  */
 export async function fetchRows<Key extends string = Called>(
   nodes: Nodes,

@@ -8,7 +8,7 @@ import type { Asked, JsonCell } from "../query/table.js";
 /** An API key or a signed token, or a function that returns the current one. */
 export type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
 
-/** The address of a node, or those of a cluster's nodes. */
+/** The URL of a node, or those of a cluster's nodes. */
 export type Nodes = string | URL | readonly (string | URL)[];
 
 /** The data of a `rows` event. With `columns`, it has all rows. */
@@ -23,21 +23,21 @@ export interface RequestFailure extends Error {
   code: string;
   /** The status of a node's own refusal. */
   status?: number | undefined;
-  /** The milliseconds for which the node does not want to be asked. */
+  /** The delay that the node's `Retry-After` asks for. */
   retryAfterMs?: number;
 }
 
 export const HEARTBEAT_MS = 1_000;
 
-/** The most characters of an event. */
+/** The limit for one server-sent event. */
 const MAX_EVENT_CHARS = 64 << 20;
 
-/** Returns absolute addresses without a last slash. Throws `argument-invalid`. */
+/** Returns absolute URLs without a trailing slash. Throws `argument-invalid`. */
 export function nodeUrls(nodes: Nodes): string[] {
   const all: unknown[] = Array.isArray(nodes) && nodes.length > 0 ? nodes : [nodes];
   return all.map((node) => {
     const here = globalThis.location?.href;
-    // A server that renders a page has no address of its own, and asks for nothing.
+    // A server that renders a page has no base URL, and makes no request.
     if (!here && typeof node === "string" && node.startsWith("/")) return node;
     const url = (typeof node === "string" || node instanceof URL) && urlOf(node, here);
     if (url && /^https?:$/.test(url.protocol) && !url.search) return url.origin + url.pathname.replace(/\/+$/, "");
@@ -81,7 +81,7 @@ interface RowsRequest {
   onSource?: (isCurrent: boolean) => void;
 }
 
-/** Yields the lists of a node, and undefined for other signs of life. Throws a `RequestFailure`. */
+/** Yields the `rows` events of a node, and undefined for other signs of life. Throws a `RequestFailure`. */
 export async function* streamRows(
   node: string,
   { view, where, orderBy, offset, limit, count }: Asked,

@@ -1,4 +1,4 @@
-// Keeps one query supplied, from whichever node answers.
+// Streams the rows of one query, with failover between nodes and exponential backoff with jitter.
 
 import { coded } from "../border.js";
 import { ConnectionLimit } from "../host/connection-limit.js";
@@ -12,10 +12,10 @@ import { currentToken, HEARTBEAT_MS, type RequestFailure, type RowsEvent, stream
 /** The silence after which rows are not current. */
 const STALE_MS = 3 * HEARTBEAT_MS;
 
-/** The first silence after which a node is left, and the first pause after all have failed. Both double. */
+/** The first timeout of a silent node, the first backoff after all nodes have failed, and the limit to which both double. */
 const [TIMEOUT_MS, BACKOFF_MS, MAX_DELAY_MS] = [5_000, 500, 30_000];
 
-/** The pause between two requests of a query that polls. */
+/** The interval between two requests of a query that polls. */
 const POLL_MS = 1_000;
 
 export interface SubscriptionOptions {
@@ -26,7 +26,7 @@ export interface SubscriptionOptions {
 }
 
 export class RowSubscription {
-  /** Undefined while the first attempt is young. */
+  /** Undefined until the first request has delivered rows, failed, or been silent for `STALE_MS`. */
   connection: Connection | undefined;
   #query: Asked;
   #options: SubscriptionOptions;
@@ -35,12 +35,12 @@ export class RowSubscription {
   /** The attempts that have failed since the rows last came steadily, and the refusals in a row. */
   #failures = 0;
   #refusals = 0;
-  /** The times before which nodes do not want to be asked. */
+  /** The time at which each node's `Retry-After` ends. */
   #retryAt = new Map<string, number>();
   #isClosed = false;
-  /** Ends the request or the pause. */
+  /** Ends the request or the sleep. */
   #interrupt: (() => void) | undefined;
-  /** Ends a pause, since the network may be back. */
+  /** Ends a backoff early, since the network may be back. */
   #wake: (() => void) | undefined;
   #isAway = false;
   #connectionLimit = new ConnectionLimit();
@@ -96,7 +96,7 @@ export class RowSubscription {
       this.#failures += 1;
       this.#refusals = mayPass ? 0 : this.#refusals + 1;
       this.#retryAt.set(node, performance.now() + Math.min(retryAfterMs, 3_600_000));
-      // It is asked again all the same, since definitions and rights change.
+      // A refused query is still retried, since definitions and permissions change.
       const watch = this.#refusals >= nodes.length ? { code, message } : undefined;
       this.#notify({ status: "reconnecting", problem: message }, watch);
       const isRound = this.#failures % nodes.length === 0;
@@ -118,7 +118,7 @@ export class RowSubscription {
     });
   }
 
-  /** Makes a request. Returns its failure, or else the pause before the next one. */
+  /** Makes a request. Returns its failure, or else the delay before the next one. */
   async #attempt(node: string): Promise<RequestFailure | number> {
     const request = new AbortController();
     const timeout = this.#doubled(TIMEOUT_MS, this.#failures);

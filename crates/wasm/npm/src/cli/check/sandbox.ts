@@ -8,7 +8,7 @@ import { createContext, runInContext } from "node:vm";
 import type { VersionAmbiguity } from "../../app/version-ambiguities.js";
 import type { App } from "../../app.js";
 
-/** The longest time for the module's own code, in milliseconds. */
+/** The timeout for the module's top-level code. */
 const TIMEOUT_MS = 10_000;
 
 const URL_PARTS = "href origin protocol username password host hostname port pathname search hash".split(" ");

@@ -1,4 +1,4 @@
-// Tells the requests of the developer from those of other machines and websites.
+// Distinguishes the developer's requests from those of other machines and websites.
 
 import type { IncomingMessage } from "node:http";
 

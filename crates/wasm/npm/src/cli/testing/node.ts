@@ -16,7 +16,7 @@ import { spawnNode } from "../dev/process.js";
 import { TokenIssuer } from "../dev/token-issuer.js";
 import { findProgram } from "../server-binary.js";
 
-/** The longest wait for the node, in milliseconds. */
+/** The timeout of each wait for the node. */
 export const TIMEOUT_MS = 30_000;
 
 /** Returns the response of a receiver to a row. The status is 200 by default. */
