@@ -2,7 +2,7 @@
 
 mod connection;
 mod focus;
-mod futures;
+mod forks;
 mod keys;
 mod login;
 mod markers;
@@ -29,7 +29,7 @@ use crate::component::notice::Notice;
 use crate::component::opener::Opener;
 use crate::component::progress::Progress;
 use crate::dom::{focus, on_window};
-use crate::model::address::Page;
+use crate::model::route::Page;
 use crate::page::application::ApplicationPage;
 use crate::page::board::{BoardPage, FigureDrawer};
 use crate::page::build::BuildPage;
@@ -46,7 +46,7 @@ use crate::reactive::{When, part, react};
 use crate::store::Store;
 use crate::zone::Zone;
 use connection::ConnectionBar;
-use futures::WhatIfBar;
+use forks::WhatIfBar;
 use login::LoginMenu;
 use origin::{NothingOpen, PresentNote, SimulationFrame};
 use row::RowDrawer;

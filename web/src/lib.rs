@@ -20,13 +20,13 @@ mod model;
 #[cfg(target_family = "wasm")]
 mod page;
 #[cfg(target_family = "wasm")]
+mod preference;
+#[cfg(target_family = "wasm")]
 mod reactive;
 #[cfg(target_family = "wasm")]
 mod store;
 #[cfg(target_family = "wasm")]
 mod theme;
-#[cfg(target_family = "wasm")]
-mod wish;
 mod worker;
 #[cfg(target_family = "wasm")]
 mod zone;

@@ -1,6 +1,5 @@
 //! The logic of the page, without side effects and tested without a browser.
 
-pub(crate) mod address;
 pub(crate) mod axis;
 pub(crate) mod board;
 pub(crate) mod breakpoint;
@@ -14,7 +13,7 @@ pub(crate) mod format;
 pub(crate) mod health;
 pub(crate) mod hour;
 pub(crate) mod incident;
-pub(crate) mod key;
+pub(crate) mod json_tree;
 pub(crate) mod line;
 pub(crate) mod map;
 pub(crate) mod marker;
@@ -24,16 +23,17 @@ pub(crate) mod quorum;
 pub(crate) mod real_incident;
 pub(crate) mod regions;
 pub(crate) mod release;
+pub(crate) mod route;
 pub(crate) mod scenario;
 pub(crate) mod seek;
 pub(crate) mod share;
 pub(crate) mod sheet;
+pub(crate) mod shortcut;
 pub(crate) mod term;
 pub(crate) mod tick;
 pub(crate) mod tour;
 pub(crate) mod track;
-pub(crate) mod tree;
 pub(crate) mod unit;
 pub(crate) mod uptime;
+pub(crate) mod virtual_list;
 pub(crate) mod why;
-pub(crate) mod window;

@@ -4,7 +4,7 @@ mod boards;
 mod commands;
 mod definitions;
 mod find;
-mod futures;
+mod forks;
 mod line;
 mod markers;
 mod navigation;
@@ -30,12 +30,12 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use crate::backend::Backend;
-use crate::model::address::{Address, SourceLink};
 use crate::model::line::Stretch;
 use crate::model::playback::FIRST_PACE;
+use crate::model::route::{Address, SourceLink};
 use crate::model::seek::SeekQueue;
 use crate::model::tour::Door;
-use crate::wish::Wish;
+use crate::preference::Wish;
 
 pub(crate) use boards::{AskedFigure, Saving};
 pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use crate::model::date::{Date, readable_time};
 use crate::model::format;
-use crate::wish::Wish;
+use crate::preference::Wish;
 
 const KEY: &str = "everview-local-time";
 

@@ -4,9 +4,9 @@ use everview_protocol::session::{Absence, CaughtUp, Condition, ConnectionState};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::address::{Address, Page, Section};
 use crate::model::format::{counted, duration, host, position};
 use crate::model::health::Contact;
+use crate::model::route::{Address, Page, Section};
 use crate::reactive::{When, part};
 use crate::store::{Login, Store};
 use crate::zone::Zone;

@@ -6,10 +6,10 @@ use web_sys::{Element, KeyboardEvent};
 
 use crate::component::grid::is_grid;
 use crate::dom::{focus, on_window};
-use crate::model::address::Mark;
-use crate::model::key::{Action, Focus, action};
 use crate::model::line::{CLOSER, Look, PANNED};
 use crate::model::playback::other_pace;
+use crate::model::route::Mark;
+use crate::model::shortcut::{Action, Focus, action};
 use crate::store::Store;
 use crate::zone::Zone;
 

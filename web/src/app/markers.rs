@@ -6,12 +6,12 @@ use leptos::prelude::*;
 use super::range::Range;
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
-use crate::model::address::{Bookmark, Breakpoint, Mark};
 use crate::model::breakpoint::Scan;
 use crate::model::format::{counted, percent, position};
+use crate::model::route::{Bookmark, Breakpoint, Mark};
+use crate::preference::Wish;
 use crate::reactive::{When, part};
 use crate::store::{Stop, Store, Watched, words};
-use crate::wish::Wish;
 
 /// The id of the panel, by which it is opened.
 pub(super) const MARKERS: &str = "markers";

@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::model::address::{Page, Section, SourceLink};
+use crate::model::route::{Page, Section, SourceLink};
 use crate::reactive::{When, part};
 use crate::store::Store;
 

@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use crate::component::history::RowHistory;
 use crate::component::icon::Icon;
 use crate::component::why::Why;
-use crate::model::address::{Page, Pane};
+use crate::model::route::{Page, Pane};
 use crate::page::view::OpenView;
 use crate::reactive::{When, part, react};
 use crate::store::Store;

@@ -5,7 +5,7 @@ use everview_protocol::session::{
 };
 use leptos::prelude::*;
 
-use super::futures::FuturePanel;
+use super::forks::FuturePanel;
 use super::markers::{MARKERS, MarkerPanel};
 use crate::component::badge::Tone;
 use crate::component::icon::Icon;

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::component::icon::Icon;
-use crate::model::address::Page;
+use crate::model::route::Page;
 use crate::model::tour::Door;
 use crate::reactive::{part, react};
 use crate::store::Store;

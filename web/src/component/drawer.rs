@@ -9,7 +9,7 @@ use crate::component::icon::Icon;
 use crate::component::json_tree::JsonTree;
 use crate::component::what_if::WhatIfForms;
 use crate::model::format::{bytes, gap, grouped, position};
-use crate::model::tree::indented;
+use crate::model::json_tree::indented;
 use crate::reactive::{When, part};
 use crate::zone::Zone;
 

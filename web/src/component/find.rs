@@ -6,8 +6,8 @@ use web_sys::KeyboardEvent;
 
 use crate::component::dialog::Dialog;
 use crate::dom::focus_beside;
-use crate::model::address::{Address, Page, Section};
 use crate::model::format::position;
+use crate::model::route::{Address, Page, Section};
 use crate::reactive::{part, react};
 use crate::store::Store;
 

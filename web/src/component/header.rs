@@ -5,8 +5,8 @@ use leptos::prelude::*;
 
 use crate::component::health::HealthMark;
 use crate::component::icon::Icon;
-use crate::model::address::{Address, Page, Section};
 use crate::model::format::host;
+use crate::model::route::{Address, Page, Section};
 use crate::store::FIRST_SEED;
 use crate::theme::Theme;
 

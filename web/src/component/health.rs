@@ -3,8 +3,8 @@
 use leptos::prelude::*;
 
 use crate::component::badge::Tone;
-use crate::model::address::{Page, Section};
 use crate::model::health::{Clause, Health, Level, Subject};
+use crate::model::route::{Page, Section};
 use crate::reactive::{When, part};
 use crate::store::Store;
 

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::component::dialog::Dialog;
-use crate::model::key::KEYS;
+use crate::model::shortcut::KEYS;
 
 /// A table of all keys.
 #[component]

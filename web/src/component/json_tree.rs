@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::model::tree::{MEMBERS_AT_ONCE, Node, members, node};
+use crate::model::json_tree::{MEMBERS_AT_ONCE, Node, members, node};
 use crate::reactive::{When, part};
 
 /// A JSON text as a tree whose first level is open.

@@ -3,7 +3,7 @@
 use everview_protocol::session::{EventDetail, WhatIf};
 use leptos::prelude::*;
 
-use crate::model::tree::indented;
+use crate::model::json_tree::indented;
 use crate::store::CommandKind;
 
 /// The ways to change the log at an event.

@@ -6,13 +6,13 @@ use everview_protocol::session::{CauseRow, ContributionRow, SourceRow, WhyPage};
 use leptos::prelude::*;
 
 use crate::dom::copy;
-use crate::model::address::Selected;
 use crate::model::axis::float;
 use crate::model::chart::curve;
 use crate::model::column::{aligned, common_decimals};
 use crate::model::date::Date;
 use crate::model::figure::padded;
 use crate::model::format::{counted, grouped, pasteable, position};
+use crate::model::route::Selected;
 use crate::model::unit::{cell, cell_change, rounded};
 use crate::model::why::{computation, has_all_events};
 use crate::reactive::part;

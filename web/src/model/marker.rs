@@ -1,7 +1,7 @@
 //! The markers on the line of the log.
 
-use super::address::{Address, Mark};
 use super::line::Line;
+use super::route::{Address, Mark};
 
 #[cfg(test)]
 mod tests;

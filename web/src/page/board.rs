@@ -18,8 +18,8 @@ use wasm_bindgen::JsCast as _;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
 
 use crate::dom::{focus, on_window};
-use crate::model::address::BoardChoice;
 use crate::model::board::layout::{TileArea, arrange};
+use crate::model::route::BoardChoice;
 use crate::page::overview::Summary;
 use crate::reactive::{part, react};
 use crate::store::Store;

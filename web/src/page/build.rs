@@ -11,12 +11,12 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use crate::component::editor::Editor;
-use crate::model::address::{Address, Page};
 use crate::model::date::Date;
 use crate::model::figure::places;
 use crate::model::format::{counted, grouped};
+use crate::model::json_tree::indented;
+use crate::model::route::{Address, Page};
 use crate::model::sheet::upper;
-use crate::model::tree::indented;
 use crate::model::unit::in_column;
 use crate::page::view::chart::{ChartPane, drawn};
 use crate::reactive::{When, part, react};

@@ -20,9 +20,9 @@ use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::component::icon::Icon;
-use crate::model::address::{Page, Section};
 use crate::model::format::position;
 use crate::model::regions::{accepting, agreement, conflicts};
+use crate::model::route::{Page, Section};
 use crate::reactive::{When, part};
 use crate::store::Store;
 use conflicts::Conflicts;

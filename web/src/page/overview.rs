@@ -1,6 +1,6 @@
 //! The first page: the board of a server or file, and in the simulation three ways to begin.
 
-mod doors;
+mod entry_points;
 mod running;
 
 use everview_protocol::session::{SessionState, Source};
@@ -10,16 +10,16 @@ use crate::component::badge::{Badge, Tone};
 use crate::component::header::name;
 use crate::component::health::HealthLine;
 use crate::component::noticed::NoticedButton;
-use crate::model::address::Page;
 use crate::model::format::{counted, grouped};
 use crate::model::health::{Contact, Level};
+use crate::model::route::Page;
 use crate::page::board::BoardPage;
 use crate::page::settings::keeping_badge;
 use crate::page::streams::Refused;
 use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
-use doors::Doors;
+use entry_points::Doors;
 use running::Running;
 
 #[component]

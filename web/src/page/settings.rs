@@ -6,8 +6,8 @@ use everview_protocol::session::{Keeping, KeptSession, KeptSessions, MemoryState
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::address::{Address, SourceLink};
 use crate::model::format::{bytes, counted, grouped, percent};
+use crate::model::route::{Address, SourceLink};
 use crate::reactive::{part, react};
 use crate::store::Store;
 use crate::zone::Zone;

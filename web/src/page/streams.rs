@@ -8,9 +8,9 @@ use leptos::prelude::*;
 
 use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, RowMark, Sorting};
 use crate::component::noticed::NoticedButton;
-use crate::model::address::Page;
 use crate::model::axis::AxisKind;
 use crate::model::format::{counted, gap, grouped, position};
+use crate::model::route::Page;
 use crate::reactive::{When, part, react};
 use crate::store::{Store, Turn};
 use crate::zone::Zone;

@@ -23,10 +23,10 @@ use selection::{VisibleRows, cursor};
 
 use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
 use crate::dom::media;
-use crate::model::address::ViewForm;
 use crate::model::chart::unit_name;
 use crate::model::column::{ColumnFormat, KeyedCell};
 use crate::model::format::{counted, grouped, position};
+use crate::model::route::ViewForm;
 use crate::reactive::{When, react};
 use crate::store::{Store, Turn};
 use crate::zone::Zone;

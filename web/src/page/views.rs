@@ -4,8 +4,8 @@ use everview_protocol::session::ViewSummary;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::address::Page;
 use crate::model::format::{grouped, position};
+use crate::model::route::Page;
 use crate::reactive::{When, part};
 use crate::store::Store;
 

@@ -14,8 +14,8 @@ use wasm_bindgen_futures::spawn_local;
 use super::Store;
 use super::node::{Login, NodeError, json};
 use crate::backend::TakeAnswer;
-use crate::model::address::Page;
 use crate::model::board::merge;
+use crate::model::route::Page;
 use crate::reactive::react;
 
 /// The time between two looks at the server's boards.

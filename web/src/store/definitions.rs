@@ -8,8 +8,8 @@ use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
 use super::publishing::{InUse, editable};
-use crate::model::address::SourceLink;
 use crate::model::release::line_of_view;
+use crate::model::route::SourceLink;
 
 /// Definitions that are not in use.
 #[derive(Debug, Clone, PartialEq, Eq)]

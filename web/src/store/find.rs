@@ -4,8 +4,8 @@ use everview_protocol::session::{FindQuery, Goal, Reply, Request};
 use leptos::prelude::*;
 
 use super::Store;
-use crate::model::address::Page;
 use crate::model::format::{percent, position};
+use crate::model::route::Page;
 
 /// A search that is under way.
 #[derive(Debug, Clone, PartialEq, Eq)]

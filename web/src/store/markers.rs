@@ -5,10 +5,10 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::focus_later;
-use crate::model::address::{Breakpoint, Page};
 use crate::model::breakpoint::Scan;
 use crate::model::format::position;
 use crate::model::marker::{Marker, MarkerKind, beside, markers};
+use crate::model::route::{Breakpoint, Page};
 use crate::reactive::react;
 
 /// Something at which playing can stop.

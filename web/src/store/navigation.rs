@@ -9,7 +9,7 @@ use wasm_bindgen::JsValue;
 use super::Store;
 use super::origin::own_server;
 use crate::dom::on_window;
-use crate::model::address::{Address, SourceLink};
+use crate::model::route::{Address, SourceLink};
 
 /// The time between two changes of the address bar, since browsers refuse more frequent ones.
 const LAG: Duration = Duration::from_millis(250);

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::server_of_page;
-use crate::model::address::{Address, Page, SourceLink};
+use crate::model::route::{Address, Page, SourceLink};
 
 fn key(server: &str) -> String {
     format!("everview-nodes {server}")

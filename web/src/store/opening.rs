@@ -4,7 +4,7 @@ use everview_protocol::session::{Reply, Request, Source, StepState};
 use leptos::prelude::*;
 
 use super::Store;
-use crate::model::address::{Address, SourceLink};
+use crate::model::route::{Address, SourceLink};
 use crate::model::tour::Door;
 
 impl Store {

@@ -6,8 +6,8 @@ use leptos::prelude::*;
 use super::{FIRST_SEED, Store};
 use crate::component::header::name;
 use crate::dom::server_of_page;
-use crate::model::address::{Address, SourceLink};
 use crate::model::format::host;
+use crate::model::route::{Address, SourceLink};
 
 /// The key of the way back in the tab's storage, where it outlives a reload.
 const LEFT: &str = "everview-left";

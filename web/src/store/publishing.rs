@@ -6,7 +6,7 @@ use web_sys::AbortSignal;
 
 use super::Store;
 use super::node::{NodeAnswer, NodeError};
-use crate::model::tree::indented;
+use crate::model::json_tree::indented;
 
 /// Definitions that are in use.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -6,8 +6,8 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::save_texts;
-use crate::model::address::{Marks, Page};
 use crate::model::format::{counted, position};
+use crate::model::route::{Marks, Page};
 
 impl Store {
     /// Marks two positions.

@@ -4,7 +4,7 @@ use everview_protocol::session::{OpenedCapsule, Request, SharedPlace};
 use leptos::prelude::*;
 
 use super::Store;
-use crate::model::address::{Bookmark, Breakpoint, Marks, SourceLink};
+use crate::model::route::{Bookmark, Breakpoint, Marks, SourceLink};
 use crate::model::share::bytes_from_text;
 
 impl Store {

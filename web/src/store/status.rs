@@ -13,9 +13,9 @@ use wasm_bindgen_futures::spawn_local;
 use super::Store;
 use super::node::{NodeAnswer, NodeError};
 use crate::dom::now_ms;
-use crate::model::address::Page;
 use crate::model::format::host;
 use crate::model::health::{Contact, Health};
+use crate::model::route::Page;
 use crate::reactive::react;
 
 /// The time between two requests for the status, in milliseconds.

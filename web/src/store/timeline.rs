@@ -8,7 +8,7 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::{focus_later, now_ms};
-use crate::model::address::{Mark, Page, Pane};
+use crate::model::route::{Mark, Page, Pane};
 
 /// The time between two movements of a playing playhead: about one frame.
 const TICK: Duration = Duration::from_millis(16);

@@ -4,7 +4,7 @@ use everview_core::{Diff, Position};
 use everview_protocol::inquiry::diff::diff_page;
 use everview_protocol::session::{DiffPage, DiffQuery};
 
-use super::futures::Futures;
+use super::fork_set::Futures;
 
 /// The last difference, so that scrolling does not compute it again.
 #[derive(Debug, Default)]

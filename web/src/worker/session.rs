@@ -1,6 +1,5 @@
 //! The open log with its views and its playhead. [`Session::answer`] answers the page's requests.
 
-mod answer;
 mod arriving;
 mod boards;
 mod defining;
@@ -8,9 +7,10 @@ mod drafting;
 mod followed;
 mod forks;
 mod mode;
-mod noticed;
+mod notices;
 mod playhead;
 mod remote;
+mod requests;
 mod simulated;
 
 use everview_core::{ColdStorage, Command, Position, Progress};
@@ -24,20 +24,20 @@ use everview_protocol::session::{
 use super::budget::Budget;
 use super::cluster::News;
 use super::diff::DiffCache;
-use super::futures::Futures;
+use super::fork_set::Futures;
 use super::grid::Grid;
-use super::kept::{Parcel, TooLarge, capsule};
 use super::list::EventList;
 use super::opening::Opened;
 use super::row::history;
 use super::rows::definition;
+use super::saved_session::{Parcel, TooLarge, capsule};
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
-use answer::Job;
 use mode::Mode;
 use remote::Remote;
 pub(super) use remote::{Inquiry, InquiryError};
+use requests::Job;
 use simulated::RegionsPage;
 
 /// The reason why a capsule cannot be made.
@@ -290,7 +290,7 @@ impl Session {
                 "a capsule cannot hold the Rust code of the view `{view}`"
             ));
         }
-        place.breakpoints.extend(super::kept::entry_of(&self.boards.text));
+        place.breakpoints.extend(super::saved_session::entry_of(&self.boards.text));
         match capsule(&self.source, &self.definitions, &mut self.futures, place) {
             Some(capsule) => Reply::Capsule(capsule),
             None => Reply::Impossible(TOO_MANY.into()),

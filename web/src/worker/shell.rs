@@ -3,9 +3,9 @@
 mod cipher;
 mod inquiry;
 mod port;
-mod scratch;
+mod record_store;
 mod server;
-mod shelf;
+mod spill_file;
 mod stream;
 
 use std::cell::RefCell;
@@ -22,8 +22,8 @@ use wasm_bindgen_futures::spawn_local;
 use web_sys::{Blob, File};
 
 use super::example::{EXAMPLE, example};
-use super::kept::{self, ReopenError};
 use super::opening::{Opened, Opening, Step};
+use super::saved_session::{self, ReopenError};
 use super::session::Session;
 use port::{Attached, Port};
 use server::Connection;
@@ -100,7 +100,7 @@ pub(crate) fn start() {
     port.tell(&Told::Update(Update::Ready));
     spawn_local(async move {
         // Without a file to spill to, everything stays in memory.
-        if let Ok(storage) = scratch::open().await {
+        if let Ok(storage) = spill_file::open().await {
             with(&shell, |session| session.spill_to(storage));
         }
     });
@@ -191,14 +191,14 @@ fn keep(shell: &Rc<Shell>) {
             let outdated = shell.session.borrow_mut().outdated_log();
             if let Some(name) = outdated {
                 // A browser that refuses this keeps no files either.
-                let _ = shelf::forget(&name).await;
+                let _ = record_store::forget(&name).await;
                 continue;
             }
             let parcel = shell.session.borrow_mut().parcel();
             let Some(parcel) = parcel else { break };
-            let keeping = match shelf::keep(&parcel).await {
+            let keeping = match record_store::keep(&parcel).await {
                 Ok(()) => Keeping::Kept,
-                Err(shelf::ShelfError::Unknown) if parcel.is_renewal => Keeping::Deleted,
+                Err(record_store::ShelfError::Unknown) if parcel.is_renewal => Keeping::Deleted,
                 Err(error) => Keeping::Failed { reason: error.to_string() },
             };
             with(&shell, |session| session.note_keeping(&parcel.name, keeping));
@@ -212,7 +212,7 @@ fn keep(shell: &Rc<Shell>) {
 pub(super) fn tell_kept(shell: &Rc<Shell>, id: u32) {
     let shell = Rc::clone(shell);
     spawn_local(async move {
-        let kept = shelf::list().await;
+        let kept = record_store::list().await;
         let reply = kept.map_or_else(|error| Reply::Impossible(error.to_string()), Reply::Kept);
         shell.port.tell(&Told::Reply { id, reply });
     });
@@ -226,7 +226,7 @@ pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
         while *shell.is_keeping.borrow() {
             TimeoutFuture::new(10).await;
         }
-        let reply = match shelf::forget(&name).await {
+        let reply = match record_store::forget(&name).await {
             Ok(()) => {
                 with(&shell, |session| session.note_keeping(&name, Keeping::Deleted));
                 flush(&shell);
@@ -240,7 +240,7 @@ pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
 
 /// Opens a session that the browser keeps.
 pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
-    if kept::is_log(&name) {
+    if saved_session::is_log(&name) {
         return connect(shell, name, Vec::new());
     }
     let shell = Rc::clone(shell);
@@ -248,9 +248,9 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
         let number = begin(&shell);
         let state = OpeningState { name: name.clone(), ..OpeningState::default() };
         shell.port.tell(&Told::Update(Update::Opening(Some(state))));
-        match shelf::read(&name).await {
+        match record_store::read(&name).await {
             _ if *shell.opening.borrow() != number => {}
-            Ok((about, events)) => match kept::reopen(&about, &events) {
+            Ok((about, events)) => match saved_session::reopen(&about, &events) {
                 Ok(opened) => place(&shell, opened),
                 Err(error) => fail(&shell, &name, &error),
             },
@@ -268,7 +268,7 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         let capsule = match Capsule::from_bytes(&bytes, CAPSULE_BYTES) {
             Ok(mut capsule) => match capsule.events.take() {
                 Some(events) => Ok((capsule, events)),
-                None => match shelf::read(&capsule.name).await {
+                None => match record_store::read(&capsule.name).await {
                     Ok((_, events)) => Ok((capsule, events)),
                     Err(_) => Err(CapsuleReason::Elsewhere { name: capsule.name }),
                 },
@@ -278,7 +278,8 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         if *shell.opening.borrow() != number {
             return;
         }
-        let opened = capsule.and_then(|(capsule, events)| Ok(kept::uncapsule(capsule, &events)?));
+        let opened =
+            capsule.and_then(|(capsule, events)| Ok(saved_session::uncapsule(capsule, &events)?));
         match opened {
             Ok((opened, told)) => {
                 place(&shell, opened);

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use web_sys::HtmlElement;
 
 use crate::dom::{media, on_resize};
-use crate::model::window::Window;
+use crate::model::virtual_list::Window;
 use crate::reactive::react;
 
 /// The height of a row in pixels, as in the style sheet: with a mouse, and on a touch screen.

@@ -9,8 +9,8 @@ use super::Desk;
 use super::range::{FilterChips, RangeChooser};
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
-use crate::model::address::{Page, RangeChoice};
 use crate::model::board::free_name;
+use crate::model::route::{Page, RangeChoice};
 use crate::reactive::{When, part};
 use crate::store::Saving;
 

@@ -8,8 +8,8 @@ use super::content::label;
 use super::menu::choice;
 use crate::component::icon::Icon;
 use crate::dom::focus;
-use crate::model::address::{BoardChoice, RangeChoice};
 use crate::model::board::{days_name, period_name, rolling_name};
+use crate::model::route::{BoardChoice, RangeChoice};
 use crate::model::unit::{capital, words};
 use crate::reactive::part;
 

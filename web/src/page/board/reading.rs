@@ -10,7 +10,7 @@ use leptos::prelude::*;
 
 use super::Desk;
 use crate::dom::now_ms;
-use crate::model::address::{BoardChoice, RangeChoice};
+use crate::model::route::{BoardChoice, RangeChoice};
 use crate::reactive::react;
 use crate::store::Turn;
 

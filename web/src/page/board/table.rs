@@ -8,8 +8,8 @@ use leptos::prelude::*;
 use super::content::{label, no_rows};
 use super::reading::Shown;
 use super::tile::Slot;
-use crate::model::address::Page;
 use crate::model::format::{counted, grouped};
+use crate::model::route::Page;
 use crate::model::unit::{capital, change, rounded_column, words};
 
 /// A column for which a tile has room.

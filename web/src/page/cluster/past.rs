@@ -3,8 +3,8 @@
 use everview_protocol::session::PastCluster;
 use leptos::prelude::*;
 
-use crate::model::address::Section;
 use crate::model::format::{duration, position};
+use crate::model::route::Section;
 use crate::reactive::{When, part};
 use crate::store::Store;
 

@@ -3,7 +3,7 @@
 use everview_protocol::session::Request;
 use leptos::prelude::*;
 
-use crate::model::address::{Address, Page, Section, SourceLink};
+use crate::model::route::{Address, Page, Section, SourceLink};
 use crate::reactive::When;
 use crate::store::{FIRST_SEED, Store};
 

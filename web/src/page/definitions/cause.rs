@@ -61,8 +61,7 @@ pub(super) fn refused_event(drafting: Drafting) -> AnyView {
             })
         });
         let there = button(quiet, "Go there", move || {
-            let mut address =
-                store.address.get_untracked().on(crate::model::address::Page::Streams);
+            let mut address = store.address.get_untracked().on(crate::model::route::Page::Streams);
             (address.at, address.event) = (Some(at), Some(at));
             store.go(&address);
         });

@@ -6,12 +6,12 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::address::{Page, Section};
 use crate::model::chart::name;
 use crate::model::column::common_decimals;
 use crate::model::format::{counted, duration, grouped};
 use crate::model::quorum::Quorum;
 use crate::model::regions::{accepting, agreement, conflicts};
+use crate::model::route::{Page, Section};
 use crate::model::unit::in_column;
 use crate::reactive::{part, react};
 use crate::store::{Store, Turn};

@@ -8,10 +8,10 @@ use web_sys::PointerEvent;
 
 use crate::component::chart::{NamedBar, draw, named_bars};
 use crate::component::track::share_at;
-use crate::model::address::{Page, Pane, Selected, ViewForm};
 use crate::model::chart::{Chart, sentence};
 use crate::model::column::{aligned, common_decimals};
 use crate::model::format::grouped;
+use crate::model::route::{Page, Pane, Selected, ViewForm};
 use crate::reactive::{When, part, react};
 use crate::store::{Store, Turn};
 

@@ -4,8 +4,8 @@ use everview_protocol::session::{CellKind, ViewPage as Page};
 use leptos::html;
 use leptos::prelude::*;
 
-use crate::model::address::{self, Breakpoint};
 use crate::model::breakpoint::{ConditionCell, condition};
+use crate::model::route::{self, Breakpoint};
 use crate::reactive::react;
 use crate::store::{Reach, Store};
 
@@ -79,7 +79,7 @@ pub(super) fn Finder(name: StoredValue<String>, known: RwSignal<Option<Page>>) -
 }
 
 /// Returns a condition that holds for the row and value of the selected cell only.
-fn of_cell(page: &Page, selected: &address::Selected) -> Option<String> {
+fn of_cell(page: &Page, selected: &route::Selected) -> Option<String> {
     let row = page.keys.iter().position(|key| *key == selected.key)?;
     let cells = page.rows.get(row)?.iter().zip(&page.columns).map(|(text, column)| ConditionCell {
         column: &column.name,

@@ -9,9 +9,9 @@ use leptos::prelude::*;
 use crate::component::icon::Icon;
 use crate::component::noticed::NoticedButton;
 use crate::dom::{close_elsewhere, copy, save};
-use crate::model::address::{self, ViewForm};
 use crate::model::chart::sentence;
 use crate::model::format::{counted, position};
+use crate::model::route::{self, ViewForm};
 use crate::model::sheet::upper;
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -29,7 +29,7 @@ pub(super) fn ViewHead(
     has_chart: Signal<bool>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let link = move |page: address::Page| {
+    let link = move |page: route::Page| {
         Signal::derive(move || store.address.with(|address| address.on(page.clone()).to_string()))
     };
     let tab = move |(form, _, word): (ViewForm, &'static str, &'static str)| {
@@ -59,7 +59,7 @@ pub(super) fn ViewHead(
     view! {
         <div class="page-head">
             <h1>
-                <a href=link(address::Page::Views)>"Views"</a>
+                <a href=link(route::Page::Views)>"Views"</a>
                 <span aria-hidden="true">" / "</span>
                 {upper(&name.get_value().replace('_', " "))}
             </h1>

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::component::grid::Cursor;
-use crate::model::address::{Pane, Selected};
+use crate::model::route::{Pane, Selected};
 use crate::reactive::react;
 use crate::store::Store;
 

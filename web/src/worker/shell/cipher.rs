@@ -10,7 +10,7 @@ use web_sys::{
     WorkerGlobalScope,
 };
 
-use super::shelf::ShelfError;
+use super::record_store::ShelfError;
 
 /// The beginning of an encrypted file, with the version of its format. The nonce follows.
 const MAGIC: &[u8] = b"EVSEALED\x01";

@@ -13,7 +13,7 @@ use js_sys::{Math, Reflect};
 use wasm_bindgen_futures::spawn_local;
 
 use super::inquiry::inquire;
-use super::{Shell, begin, fail, flush, shelf, with};
+use super::{Shell, begin, fail, flush, record_store, with};
 use crate::worker::session::InquiryError;
 
 /// The pause before a node is asked again for its head, in milliseconds.
@@ -145,7 +145,7 @@ pub(in crate::worker) fn restore(shell: &Rc<Shell>, opening: u32) {
     let found = shell.connections.borrow().iter().find(|it| it.opening == opening).cloned();
     let (shell, Some(connection)) = (Rc::clone(shell), found) else { return };
     spawn_local(async move {
-        let kept = shelf::read_log(&connection.url).await.ok();
+        let kept = record_store::read_log(&connection.url).await.ok();
         if shell.session.borrow().is_following_server(opening) {
             with(&shell, |session| session.restore_log(&mut connection.driver.client(), kept));
             super::tick(&shell);

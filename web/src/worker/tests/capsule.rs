@@ -6,7 +6,7 @@ use everview_protocol::session::{
 };
 
 use super::{file, orders, page, reply, simulated};
-use crate::worker::kept::uncapsule;
+use crate::worker::saved_session::uncapsule;
 use crate::worker::session::Session;
 
 fn made(session: &mut Session, place: SharedPlace) -> SharedCapsule {
@@ -29,7 +29,8 @@ fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
     let events = session.parcel().unwrap().events.unwrap();
     reply(&mut session, Request::Board(BoardRequest::Keep(boards.into())));
 
-    let kept = crate::worker::kept::reopen(&session.parcel().unwrap().about, &events).unwrap();
+    let kept =
+        crate::worker::saved_session::reopen(&session.parcel().unwrap().about, &events).unwrap();
     let (capsule, events) = read(&made(&mut session, SharedPlace::default()));
     let (shared, told) = uncapsule(capsule, &events).unwrap();
 

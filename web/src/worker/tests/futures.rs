@@ -5,7 +5,7 @@ use everview_protocol::session::{
 };
 
 use super::{file, orders, page, reply, simulated};
-use crate::worker::kept::reopen;
+use crate::worker::saved_session::reopen;
 use crate::worker::session::Session;
 
 fn fork(session: &mut Session, what: WhatIf) -> SessionState {

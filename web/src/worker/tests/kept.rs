@@ -3,7 +3,7 @@
 use everview_protocol::session::{Keeping, Reply, Request, Source};
 
 use super::{file, orders, page, reply, simulated};
-use crate::worker::kept::reopen;
+use crate::worker::saved_session::reopen;
 use crate::worker::session::Session;
 
 fn keeping(session: &mut Session) -> Keeping {

@@ -7,10 +7,10 @@ use super::link;
 use crate::component::badge::Tone;
 use crate::component::health::mark;
 use crate::component::sentence::sentence;
-use crate::model::address::Section;
 use crate::model::format::grouped;
 use crate::model::health::{is_behind, lag_text};
 use crate::model::nodes::affected;
+use crate::model::route::Section;
 use crate::reactive::part;
 use crate::store::{Login, Store};
 

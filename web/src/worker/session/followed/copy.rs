@@ -5,8 +5,8 @@ use everview_protocol::client::{Client, Phase, Status};
 use everview_protocol::session::{Absence, Keeping, Source, Told, Update};
 
 use super::{Session, blank_engine};
-use crate::worker::futures::Futures;
-use crate::worker::kept::{Parcel, TooLarge, log_in};
+use crate::worker::fork_set::Futures;
+use crate::worker::saved_session::{Parcel, TooLarge, log_in};
 use crate::worker::session::remote::Remote;
 use crate::worker::shell;
 

@@ -4,7 +4,7 @@ use everview_protocol::session::{Leadership, Request};
 use leptos::prelude::*;
 use web_sys::HtmlInputElement;
 
-use crate::model::address::{Page, Section};
+use crate::model::route::{Page, Section};
 use crate::model::tour::Door;
 use crate::reactive::part;
 use crate::store::Store;

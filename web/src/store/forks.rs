@@ -4,7 +4,7 @@ use everview_protocol::session::{ForkState, Reply, Request, WhatIf};
 use leptos::prelude::*;
 
 use super::Store;
-use crate::model::address::{Marks, Page};
+use crate::model::route::{Marks, Page};
 
 impl Store {
     /// Returns the fork that is shown, unless it is the log itself.

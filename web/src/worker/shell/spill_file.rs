@@ -14,7 +14,7 @@ use wasm_bindgen_futures::JsFuture;
 use web_sys::{FileSystemReadWriteOptions, FileSystemSyncAccessHandle};
 
 use super::cipher::random;
-use super::shelf::{ShelfError, folder, names, open_to_write, root, whole};
+use super::record_store::{ShelfError, folder, names, open_to_write, root, whole};
 use super::stream::message;
 
 /// The folder of these files.

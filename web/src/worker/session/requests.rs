@@ -9,7 +9,7 @@ use everview_protocol::proposal::fields;
 use everview_protocol::session::{Reply, Request, StudyQuery, Told};
 
 use super::Session;
-use super::noticed::{misspelt, noticed};
+use super::notices::{misspelt, noticed};
 use crate::worker::chart::chart;
 use crate::worker::cluster::Cluster;
 use crate::worker::density::density;

@@ -16,7 +16,7 @@ use web_sys::{
 
 use super::cipher::Cipher;
 use super::stream::message;
-use crate::worker::kept::{MOST_KEPT, Parcel, TooLarge, is_log};
+use crate::worker::saved_session::{MOST_KEPT, Parcel, TooLarge, is_log};
 
 /// The folder of all sessions.
 const FOLDER: &str = "sessions";

@@ -9,7 +9,7 @@ use everview_core::{
 use everview_protocol::definitions;
 use everview_protocol::session::{OpenedCapsule, SharedCapsule, SharedPlace, Source, Verdict};
 
-use super::futures::Futures;
+use super::fork_set::Futures;
 use super::opening::{LIMITS, Opened};
 use crate::model::format::host;
 
