@@ -28,8 +28,8 @@ use crate::encoding::json::JsonError;
 use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Position, Timestamp};
 
-use crate::log::receipt::Receipts;
-use dispatcher::Desk;
+use crate::log::receipt::ReceiptCache;
+use dispatcher::Dispatcher;
 
 pub use crate::engine::query::lookup_result::{FoundRow, LookupError, RowAnswer};
 pub use crate::engine::query::row_range::RowRange;
@@ -203,7 +203,7 @@ pub struct RegisterError {
 }
 
 /// The decider of each command type.
-type Deciders = BTreeMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
+type DeciderRegistry = BTreeMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
 
 /// Passes commands to the deciders of their types, and appends the resulting events to a log.
 ///
@@ -211,10 +211,10 @@ type Deciders = BTreeMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
 /// This also holds on another node, because the ids of a command's events are derived from its key.
 #[derive(Default)]
 pub struct CommandBus {
-    deciders: Deciders,
+    deciders: DeciderRegistry,
     middleware: Vec<Box<dyn Middleware>>,
     /// The receipts that the logs do not keep.
-    receipts: Receipts,
+    receipts: ReceiptCache,
 }
 
 impl CommandBus {
@@ -318,7 +318,8 @@ impl CommandBus {
         let Self { deciders, middleware, receipts } = self;
         let mut decide = |command: &Command| {
             let receipts = Some(&mut *receipts);
-            Desk { log: &mut *log, epoch, now, metadata, receipts }.dispatch(deciders, command)
+            Dispatcher { log: &mut *log, epoch, now, metadata, receipts }
+                .dispatch(deciders, command)
         };
         Next { rest: middleware, now, decide: &mut decide }.run_catching(command)
     }
@@ -368,7 +369,7 @@ impl CommandBus {
         let mut passed = None;
         let mut decide = |command: &Command| {
             passed = Some(command.clone());
-            Desk { log: &mut *log, epoch, now, metadata, receipts: None }
+            Dispatcher { log: &mut *log, epoch, now, metadata, receipts: None }
                 .dispatch(deciders, command)
         };
         let outcome = Next { rest: middleware, now, decide: &mut decide }.run_catching(command);
@@ -383,7 +384,7 @@ impl CommandBus {
         now: Timestamp,
         (command, metadata): (&Command, &[(String, String)]),
     ) -> Result<Outcome, DispatchError> {
-        Desk { log, epoch, now, metadata, receipts: None }.follow(&self.deciders, command)
+        Dispatcher { log, epoch, now, metadata, receipts: None }.follow(&self.deciders, command)
     }
 }
 

@@ -24,20 +24,20 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use crate::sql::{EvaluateError, Expr, Nesting, Scope};
+use crate::sql::{EvalScope, EvaluateError, Expr, JsonNesting};
 use crate::table::{ChangedRow, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Key, OverBudget};
 pub(crate) use bind::{SourceShape, bind, sources};
-use budget_meter::Meter;
-use delta_batch::{Stream, StreamChange};
-pub(crate) use explain::{Origin, OriginRow};
-use group::{Group, GroupState};
-use join::{Join, JoinState};
-pub(crate) use moves::Moves;
-use result::{Items, ResultRows, ResultState};
+use budget_meter::BudgetMeter;
+use delta_batch::{DeltaBatch, StreamChange};
+pub(crate) use explain::{CellOrigin, OriginRow};
+use group::{GroupOperator, GroupState};
+use join::{JoinOperator, JoinState};
+pub(crate) use moves::MovedRows;
+use result::{ResultItems, ResultRows, ResultState};
 pub(crate) use stale::QueryView;
-pub(crate) use top_k::Term;
+pub(crate) use top_k::TopKSortKey;
 use unnest::Unnest;
 
 /// The source of a value in an expression of a query.
@@ -50,17 +50,17 @@ pub(crate) enum Operand {
 
 /// The state of a derived view's query.
 #[derive(Debug, Clone)]
-pub(crate) struct Query {
+pub(crate) struct Dataflow {
     /// The parts of a UNION ALL, or a single one.
-    branches: Vec<Branch>,
+    branches: Vec<SelectBranch>,
     /// For each source, the branch that reads it, and its number in that branch.
     inputs: Vec<(usize, usize)>,
     /// The extent to which each column is JSON.
-    pub(crate) nesting: Vec<Nesting>,
+    pub(crate) nesting: Vec<JsonNesting>,
     /// See [`SourceShape::identity`].
     pub(crate) identity: u64,
     result: ResultRows,
-    errors: Rc<Errors>,
+    errors: Rc<RowErrors>,
     /// True until it has read the rows of its sources.
     is_new: bool,
     /// The bytes that it has added to the dictionary.
@@ -77,15 +77,15 @@ pub(crate) struct QueryOutput<'a> {
 
 /// A `SELECT … FROM … WHERE … GROUP BY …`.
 #[derive(Debug, Clone)]
-struct Branch {
+struct SelectBranch {
     /// For each source, the columns that are used.
     reads: Vec<Vec<usize>>,
     /// For each source, its place in the order in which they are joined.
     places: Vec<usize>,
     /// The first join combines the first two sources. Each further one adds the next source.
-    joins: Vec<Join>,
+    joins: Vec<JoinOperator>,
     plan: ResultPlan,
-    items: Items,
+    items: ResultItems,
     /// The keys and aggregates of the group that is being computed.
     group_row: Vec<Cell>,
     prefix: Vec<Cell>,
@@ -99,7 +99,7 @@ enum ResultPlan {
     /// A result row for each source row, with the key of the source row.
     Each(Option<Expr<Operand>>),
     /// A result row for each group, with the group's values as its key.
-    Group(Box<Group>),
+    Group(Box<GroupOperator>),
     Unnest(Unnest),
 }
 
@@ -108,15 +108,15 @@ enum ResultPlan {
 pub(crate) struct QueryState {
     branches: Vec<(Vec<JoinState>, Option<GroupState>)>,
     result: ResultState,
-    errors: Rc<Errors>,
+    errors: Rc<RowErrors>,
 }
 
 /// The rows that could not be computed, by stage and key.
-type Errors = BTreeMap<(u16, Key), Failed>;
+type RowErrors = BTreeMap<(u16, Key), FailedRow>;
 
 /// An error, and the row that came to its stage. The key of a group says all that is known of it.
 #[derive(Debug, Clone)]
-struct Failed {
+struct FailedRow {
     error: EvaluateError,
     row: Vec<Cell>,
 }
@@ -126,7 +126,7 @@ struct QueryContext<'a> {
     /// The table of the result.
     table: &'a mut Table,
     dictionary: &'a mut Dictionary,
-    errors: &'a mut Errors,
+    errors: &'a mut RowErrors,
     /// The work done in this context. A compared pair of rows counts as 1.
     work: u64,
 }
@@ -160,7 +160,7 @@ impl QueryContext<'_> {
         match error {
             Some(error) => {
                 let row = row.iter().flat_map(|part| part.unwrap_or_default()).copied().collect();
-                self.errors.insert(place, Failed { error, row });
+                self.errors.insert(place, FailedRow { error, row });
             }
             None => drop(self.errors.remove(&place)),
         }
@@ -181,7 +181,7 @@ const CHECKED_AFTER: usize = 64;
 /// The work of a change that reaches the result.
 const CHANGE_WORK: u64 = 8;
 
-impl Query {
+impl Dataflow {
     pub(crate) fn key_width(&self) -> usize {
         self.branches.first().map_or(0, |branch| branch.key_width)
     }
@@ -192,7 +192,7 @@ impl Query {
     }
 
     /// Returns the moves of its rows, if it sorts them by something else than its columns.
-    pub(crate) const fn moves(&self) -> &Moves {
+    pub(crate) const fn moves(&self) -> &MovedRows {
         &self.result.moves
     }
 
@@ -201,8 +201,8 @@ impl Query {
         self.result.cells(slot)
     }
 
-    /// Returns those of the [`Query::sorted_cells`] that it sorts by.
-    pub(crate) fn all_terms(&self) -> &[Term] {
+    /// Returns those of the [`Dataflow::sorted_cells`] that it sorts by.
+    pub(crate) fn all_terms(&self) -> &[TopKSortKey] {
         self.result.all_terms()
     }
 
@@ -214,18 +214,18 @@ impl Query {
 
     /// Returns true if it needs neither the rows of a source nor their keys after it has taken them in.
     pub(crate) fn only_groups(&self, input: usize) -> bool {
-        let Branch { joins, plan, .. } = &self.branches[self.inputs[input].0];
+        let SelectBranch { joins, plan, .. } = &self.branches[self.inputs[input].0];
         joins.is_empty() && matches!(plan, ResultPlan::Group(it) if !it.aggregates.reads_keys())
     }
 
     /// Returns the columns that it sorts by. Returns none if it does not sort, or not by its
     /// columns alone.
-    pub(crate) fn terms(&self) -> Option<&[Term]> {
+    pub(crate) fn terms(&self) -> Option<&[TopKSortKey]> {
         self.result.terms()
     }
 
     /// Does the same, but returns no columns if it does not sort.
-    pub(crate) fn order(&self) -> Option<&[Term]> {
+    pub(crate) fn order(&self) -> Option<&[TopKSortKey]> {
         if self.ordered().is_some() { self.terms() } else { Some(&[]) }
     }
 
@@ -260,7 +260,7 @@ impl Query {
     /// Returns the current state. Copies share what neither of them changes.
     pub(crate) fn checkpoint(&self) -> QueryState {
         QueryState {
-            branches: self.branches.iter().map(Branch::checkpoint).collect(),
+            branches: self.branches.iter().map(SelectBranch::checkpoint).collect(),
             result: self.result.checkpoint(),
             errors: Rc::clone(&self.errors),
         }
@@ -275,7 +275,7 @@ impl Query {
         self.errors.clone_from(&kept.errors);
     }
 
-    /// Returns true if the source with the number `input` has rows or changes for [`Query::take`].
+    /// Returns true if the source with the number `input` has rows or changes for [`Dataflow::take`].
     pub(crate) fn waits_for(&self, input: usize, source: &Table) -> bool {
         self.is_new || source.changes().any(|change| affects(self.columns_of(input), change))
     }
@@ -323,7 +323,7 @@ impl Query {
             }
         } else {
             let mark = branch.mark(input);
-            let mut stream = Stream::new(source.key_width() + mark.len(), reads.len());
+            let mut stream = DeltaBatch::new(source.key_width() + mark.len(), reads.len());
             let mut rows = [Vec::new(), Vec::new()];
             for (slot, before, after) in changes {
                 for (row, from) in rows.iter_mut().zip([before, after]) {
@@ -379,7 +379,7 @@ impl QueryState {
     }
 }
 
-impl Branch {
+impl SelectBranch {
     /// Returns the cells that follow the key of a source in the key of a joined row.
     fn mark(&self, input: usize) -> &'static [Cell] {
         self.places[input].checked_sub(1).map_or(&[], |join| self.joins[join].mark())
@@ -390,7 +390,7 @@ impl Branch {
             ResultPlan::Group(group) => Some(group.checkpoint()),
             ResultPlan::Each(_) | ResultPlan::Unnest(_) => None,
         };
-        (self.joins.iter().map(Join::checkpoint).collect(), group)
+        (self.joins.iter().map(JoinOperator::checkpoint).collect(), group)
     }
 
     fn restore(&mut self, (joins, group): &(Vec<JoinState>, Option<GroupState>)) {
@@ -406,15 +406,15 @@ impl Branch {
     /// batches, since there may be far more of them than memory.
     fn join(
         &mut self,
-        (input, changes): (usize, &Stream),
+        (input, changes): (usize, &DeltaBatch),
         result: &mut ResultRows,
-        meter: Meter,
+        meter: BudgetMeter,
         context: &mut QueryContext<'_>,
     ) -> Result<(), OverBudget> {
         let input = self.places[input];
         let (first, mut next_change) = (input.saturating_sub(1), 0);
         // The pairs that wait for the joins after the first, each with the index of the next one.
-        let mut waiting: Vec<(Stream, usize)> = Vec::new();
+        let mut waiting: Vec<(DeltaBatch, usize)> = Vec::new();
         loop {
             let number = first + waiting.len();
             let (stream, next) = match waiting.last_mut() {
@@ -517,7 +517,7 @@ pub(crate) struct RowScope<'a> {
     pub(crate) dictionary: &'a mut Dictionary,
 }
 
-impl Scope<Operand> for RowScope<'_> {
+impl EvalScope<Operand> for RowScope<'_> {
     fn leaf(&mut self, operand: &Operand) -> Result<Cell, EvaluateError> {
         Ok(match *operand {
             Operand::Column(index) => self.row[index],

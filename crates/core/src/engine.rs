@@ -15,30 +15,31 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::budget::ViewBudget;
-use crate::dataflow::Query;
+use crate::dataflow::Dataflow;
 use crate::projection::{
-    AnyProjector, BatchProjector, Declared, EventBatch, Paths, Scratch, StreamCells,
+    AnyProjector, BatchProjector, DeclaredProjection, EventBatch, PathTree, ScratchBuffers,
+    StreamCells,
 };
-use crate::query::{Index, ReferenceCache};
+use crate::query::{ReferenceCache, SecondaryIndex};
 use crate::table::{CellChange, Table};
-use crate::upcast::{Coded, Upcasters};
+use crate::upcast::{RustUpcaster, Upcasters};
 use crate::value::cell::Dictionary;
 use crate::{
     DefineError, Definitions, Digest, IndexDefinition, Limits, Log, Notice, OverBudget, Position,
     Projector,
 };
-use define::build::Build;
+use define::build::ViewBuild;
 pub use define::build::{Progress, Rehearsal};
 pub use define::dependencies::Basis;
 pub use diagnostics::doubt::Doubt;
 pub use diagnostics::stale::StreamReader;
 pub use diagnostics::unmatched_names::Unmatched;
 pub use diagnostics::warning::{Concern, Warning};
-use fold::event_types::Kinds;
-use fold::interpreter::{INTERPRETER, Interpreter};
+use fold::event_types::EventTypes;
+use fold::interpreter::{INTERPRETER, SqlInterpreter};
 use fold::quarantine::Quarantine;
 pub use fold::quarantine::Quarantined;
-use fold::retention::Retaining;
+use fold::retention::RetentionSweep;
 pub use fold::trial::{Breakage, Trial};
 pub use ingest::counters::Intake;
 pub use ingest::late_events::{InsertError, Inserted};
@@ -120,17 +121,17 @@ pub struct Engine {
     intake: Intake,
     notices: Vec<Notice>,
     definitions: Definitions,
-    program: Program,
-    views: Views,
+    program: RustCode,
+    views: ViewSet,
     timeline: Timeline,
     /// The views that are being built, if there are any.
-    building: Option<Box<Build>>,
-    awaited: Option<Box<memory::successor::Awaited>>,
+    building: Option<Box<ViewBuild>>,
+    awaited: Option<Box<memory::successor::PendingRebuild>>,
     /// The reason why the last build was given up, if it was.
     build_error: Option<DefineError>,
     /// The previous definition of the views, with the tables that the current views did not take
     /// over.
-    previous: Option<Box<Build>>,
+    previous: Option<Box<ViewBuild>>,
     /// The indexes that were added with [`Engine::add_index`].
     indexes: Vec<IndexDefinition>,
     subscriptions: Subscriptions,
@@ -138,9 +139,9 @@ pub struct Engine {
 
 /// The views and upcasters that are written in Rust.
 #[derive(Debug, Clone, Default)]
-struct Program {
-    projectors: Vec<(String, Registered)>,
-    upcasters: Vec<Coded>,
+struct RustCode {
+    projectors: Vec<(String, RegisteredProjector)>,
+    upcasters: Vec<RustUpcaster>,
     /// The beginning of the names of streams that a window does not forget.
     kept_streams: Option<String>,
     streams: Option<Rc<dyn StreamReader>>,
@@ -149,12 +150,12 @@ struct Program {
     /// True if the log is a slice or a filtered part of another one.
     is_partial: bool,
     /// None until the engine is given definitions.
-    interpreter: Option<&'static Interpreter>,
+    interpreter: Option<&'static SqlInterpreter>,
 }
 
 /// The views of one set of definitions.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Views {
+pub(crate) struct ViewSet {
     /// Tells these views from others, whose cells and slots mean something else.
     identity: Rc<()>,
     all: Vec<ViewState>,
@@ -163,20 +164,20 @@ pub(crate) struct Views {
     /// The views that are left out, because they need a view that only the server has.
     absent: Vec<String>,
     /// None if all views are written in Rust.
-    interpreter: Option<&'static Interpreter>,
+    interpreter: Option<&'static SqlInterpreter>,
     /// The paths in the data that the declared views use.
-    paths: Paths,
+    paths: PathTree,
     /// The batch of events that is being folded.
     batch: EventBatch,
     /// The values of the cells in all tables.
     dictionary: Dictionary,
     streams: StreamCells,
-    scratch: Scratch,
+    scratch: ScratchBuffers,
     /// The changes by the current event to the view that is being folded.
     changes: Vec<CellChange>,
-    kinds: Kinds,
+    kinds: EventTypes,
     upcasters: Upcasters,
-    retaining: Retaining,
+    retaining: RetentionSweep,
     checkpoints: Checkpoints,
     /// The events of a long load that have no history yet, if there are any.
     deferred: Option<Box<DeferredPast>>,
@@ -197,9 +198,9 @@ pub(crate) struct ViewState {
     name: String,
     key_columns: usize,
     table: Table,
-    fold: Fold,
+    fold: FoldStrategy,
     /// The indexes of the view. The first one is that of the key.
-    indexes: Vec<Index>,
+    indexes: Vec<SecondaryIndex>,
     references: ReferenceCache,
     quarantine: Quarantine,
     /// True if the current views have its table, while this view belongs to those being built.
@@ -216,29 +217,29 @@ pub(crate) struct ViewState {
 
 /// A view that is written in Rust.
 #[derive(Debug, Clone)]
-enum Registered {
+enum RegisteredProjector {
     Each(Rc<dyn AnyProjector>),
     Batched(Rc<dyn BatchProjector>),
 }
 
 /// The way in which a view is computed from the log.
 #[derive(Debug, Clone)]
-enum Fold {
-    Declared(Declared),
+enum FoldStrategy {
+    Declared(DeclaredProjection),
     Projector(Rc<dyn AnyProjector>),
     Batched(Rc<dyn BatchProjector>),
     /// A derived view, with the indexes of the views that it reads.
     Query {
         sources: Vec<usize>,
-        query: Box<Query>,
-        interpreter: &'static Interpreter,
+        query: Box<Dataflow>,
+        interpreter: &'static SqlInterpreter,
     },
     /// The copy of a view that a `SELECT` outside of the definitions reads.
     Copied(Rc<CopiedShape>),
 }
 
-impl Fold {
-    fn query(&self) -> Option<&Query> {
+impl FoldStrategy {
+    fn query(&self) -> Option<&Dataflow> {
         if let Self::Query { query, .. } = self { Some(query) } else { None }
     }
 }
@@ -258,8 +259,8 @@ impl Engine {
             intake: Intake::default(),
             notices: Vec::new(),
             definitions: Definitions::default(),
-            program: Program::default(),
-            views: Views::new(limits),
+            program: RustCode::default(),
+            views: ViewSet::new(limits),
             timeline: Timeline::default(),
             building: None,
             awaited: None,
@@ -362,7 +363,7 @@ impl Engine {
 
     /// Returns the views in the order of their definitions. Those written in Rust come first.
     pub fn views(&self) -> impl Iterator<Item = View<'_>> {
-        let Views { all, dictionary, .. } = &self.views;
+        let ViewSet { all, dictionary, .. } = &self.views;
         let defined = all.iter().filter(|view| view.outer_view.is_none());
         defined.map(move |state| View { state, all, dictionary })
     }
@@ -378,7 +379,7 @@ impl Engine {
     ///
     /// Returns an error that lists the views if there is none of this name, and one if it has failed.
     pub fn readable_view(&self, name: &str) -> Result<View<'_>, crate::ReadError> {
-        let Views { all, dictionary, .. } = &self.views;
+        let ViewSet { all, dictionary, .. } = &self.views;
         Ok(View { state: &all[self.views.number(name)?], all, dictionary })
     }
 
@@ -409,7 +410,7 @@ impl Engine {
     }
 }
 
-impl Views {
+impl ViewSet {
     fn new(limits: Limits) -> Self {
         let checkpoints = Checkpoints::new(limits.checkpoint_events);
         Self { kept: limits.kept, checkpoints, ..Self::default() }

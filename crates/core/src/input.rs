@@ -1,6 +1,6 @@
 //! Reads events from bytes: NDJSON, a JSON array or CSV, in chunks of any size.
 //!
-//! A [`Reader`] detects the input's [`Form`] from its first bytes, cuts the input into records and
+//! A [`Reader`] detects the input's [`InputForm`] from its first bytes, cuts the input into records and
 //! reads each record's envelope through a [`Mapping`]. A record that cannot be read is refused with
 //! its line, its offset and the reason, and reading goes on with the next one. Nothing here opens a
 //! file: callers pass in the bytes, already unpacked.
@@ -32,20 +32,20 @@ use alloc::vec::Vec;
 
 use crate::Limits;
 use crate::encoding::json::Json;
-use crate::log::{EnvelopePaths, Record, input_with};
-use csv_table::{CsvTable, Line};
-use detect::Form;
+use crate::log::{EnvelopePaths, ParsedRecord, input_with};
+use csv_table::{CsvLine, CsvTable};
+use detect::InputForm;
 use embedded_json::RECORD_SEPARATOR;
 pub use encoding::text_of;
 use event_stream::PendingMessage;
-use framing::{Framer, InputPiece, PieceSink};
-use mapping::Roles;
+use framing::{ChunkSink, Framer, InputChunk};
+use mapping::CompiledMapping;
 pub use mapping::{EventParser, Mapping, MappingError};
 pub(crate) use notice::note;
 pub use notice::{Notice, Remark};
 pub(crate) use refusal::excerpt;
 pub use refusal::{RefuseReason, Refused};
-use sampled::Sampled;
+use sampled::SampleSink;
 pub use sampled::sample;
 
 /// The format of an input.
@@ -67,10 +67,10 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 #[derive(Debug, Clone)]
 pub struct Reader {
     format: Format,
-    stage: Stage,
+    stage: DetectionStage,
     framer: Framer,
     limits: Limits,
-    roles: Roles,
+    roles: CompiledMapping,
     /// The input's name, which is the source of records that have no source field.
     source: String,
     /// The number of records so far. Refused records count, the header of a CSV file does not.
@@ -85,10 +85,10 @@ pub struct Reader {
 
 /// The progress of detecting an input's form.
 #[derive(Debug, Clone)]
-enum Stage {
+enum DetectionStage {
     /// The first bytes, which do not show the form yet.
     Detecting(Vec<u8>),
-    Reading(Form),
+    Reading(InputForm),
     /// The input holds no events, so the rest of it is skipped.
     NoEvents,
 }
@@ -123,7 +123,7 @@ impl Reader {
     ) -> Result<Self, MappingError> {
         Ok(Self {
             format,
-            stage: Stage::Detecting(Vec::new()),
+            stage: DetectionStage::Detecting(Vec::new()),
             framer: Framer::new(format, limits.record_bytes),
             limits,
             roles: mapping.compile()?,
@@ -165,7 +165,7 @@ impl Reader {
     }
 
     /// Reads a chunk and gives each record that is complete to `sink`.
-    pub(crate) fn feed(&mut self, chunk: &[u8], sink: &mut impl Sink) {
+    pub(crate) fn feed(&mut self, chunk: &[u8], sink: &mut impl InputSink) {
         if self.is_full {
             return;
         }
@@ -180,25 +180,25 @@ impl Reader {
         }
     }
 
-    fn take(&mut self, chunk: &[u8], sink: &mut impl Sink) {
+    fn take(&mut self, chunk: &[u8], sink: &mut impl InputSink) {
         match &mut self.stage {
-            Stage::Reading(Form { utf16: None, is_return_only: false, .. }) => {
+            DetectionStage::Reading(InputForm { utf16: None, is_return_only: false, .. }) => {
                 self.cut(chunk, sink);
             }
-            Stage::Reading(form) => {
+            DetectionStage::Reading(form) => {
                 let text = form.text(chunk);
                 let more = (chunk.len() as u64).wrapping_sub(text.len() as u64);
                 self.extra_bytes = self.extra_bytes.wrapping_add(more);
                 self.cut(&text, sink);
             }
-            Stage::NoEvents => self.extra_bytes += chunk.len() as u64,
-            Stage::Detecting(start) if start.is_empty() => {
+            DetectionStage::NoEvents => self.extra_bytes += chunk.len() as u64,
+            DetectionStage::Detecting(start) if start.is_empty() => {
                 if !self.start(chunk, false, sink) {
                     self.extra_bytes += chunk.len() as u64;
-                    self.stage = Stage::Detecting(chunk.to_vec());
+                    self.stage = DetectionStage::Detecting(chunk.to_vec());
                 }
             }
-            Stage::Detecting(start) => {
+            DetectionStage::Detecting(start) => {
                 start.extend_from_slice(chunk);
                 self.extra_bytes += chunk.len() as u64;
                 let start = core::mem::take(start);
@@ -209,27 +209,27 @@ impl Reader {
 
     /// Tries again to detect the form, now from all first bytes. `extra_bytes` already counts them,
     /// so they are subtracted in case they are read now.
-    fn retry_start(&mut self, start: Vec<u8>, is_all: bool, sink: &mut impl Sink) {
+    fn retry_start(&mut self, start: Vec<u8>, is_all: bool, sink: &mut impl InputSink) {
         let counted = self.extra_bytes;
         self.extra_bytes = counted.wrapping_sub(start.len() as u64);
         if !self.start(&start, is_all, sink) {
             self.extra_bytes = counted;
-            self.stage = Stage::Detecting(start);
+            self.stage = DetectionStage::Detecting(start);
         }
     }
 
     /// Reads the first bytes if they show the input's form. Returns false if more bytes are needed.
-    fn start(&mut self, start: &[u8], is_all: bool, sink: &mut impl Sink) -> bool {
-        match Form::of(self.format, start, is_all) {
+    fn start(&mut self, start: &[u8], is_all: bool, sink: &mut impl InputSink) -> bool {
+        match InputForm::of(self.format, start, is_all) {
             None => return false,
             Some(Ok(form)) => {
                 if form.is_multiline {
                     self.framer.expect_values();
                 }
-                self.stage = Stage::Reading(form);
+                self.stage = DetectionStage::Reading(form);
             }
             Some(Err(reason)) => {
-                self.stage = Stage::NoEvents;
+                self.stage = DetectionStage::NoEvents;
                 sink.refuse(self.framer.place(), reason, &[]);
             }
         }
@@ -238,8 +238,8 @@ impl Reader {
     }
 
     /// Reads the first bytes that were held back, now that no more follow.
-    fn read_held_back(&mut self, sink: &mut impl Sink) {
-        if let Stage::Detecting(start) = &mut self.stage
+    fn read_held_back(&mut self, sink: &mut impl InputSink) {
+        if let DetectionStage::Detecting(start) = &mut self.stage
             && !start.is_empty()
         {
             let start = core::mem::take(start);
@@ -247,16 +247,16 @@ impl Reader {
         }
     }
 
-    fn cut(&mut self, chunk: &[u8], sink: &mut impl Sink) {
+    fn cut(&mut self, chunk: &[u8], sink: &mut impl InputSink) {
         let mut framer = core::mem::take(&mut self.framer);
         framer.feed(chunk, &mut ReaderAndSink { reader: self, sink });
         self.framer = framer;
     }
 
     /// Ends the input. The bytes that are left are read as a record or refused.
-    pub(crate) fn finish(&mut self, sink: &mut impl Sink) {
+    pub(crate) fn finish(&mut self, sink: &mut impl InputSink) {
         self.read_held_back(sink);
-        if let Stage::Reading(Form { utf16: Some(utf16), .. }) = &mut self.stage {
+        if let DetectionStage::Reading(InputForm { utf16: Some(utf16), .. }) = &mut self.stage {
             let rest = utf16.finish();
             self.cut(rest, sink);
         }
@@ -280,12 +280,12 @@ impl Reader {
         }
     }
 
-    fn record(&mut self, place: InputPlace, piece: InputPiece<'_>, sink: &mut impl Sink) {
+    fn record(&mut self, place: InputPlace, piece: InputChunk<'_>, sink: &mut impl InputSink) {
         let (bytes, text) = match piece {
-            InputPiece::Record(bytes) => {
+            InputChunk::Record(bytes) => {
                 (bytes, encoding::text(bytes).map_err(|offset| RefuseReason::Utf8 { offset }))
             }
-            InputPiece::Refused(bytes, reason) => (bytes, Err(reason)),
+            InputChunk::Refused(bytes, reason) => (bytes, Err(reason)),
         };
         let text = match text {
             Ok(text) => text,
@@ -307,16 +307,16 @@ impl Reader {
     }
 
     /// Reads a record of a CSV file. It has several lines if a quoted field does.
-    fn row(&mut self, place: InputPlace, line: &str, sink: &mut impl Sink) {
+    fn row(&mut self, place: InputPlace, line: &str, sink: &mut impl InputSink) {
         match self.table.take(line) {
-            Ok(Line::Row(object)) => {
+            Ok(CsvLine::Row(object)) => {
                 for remark in self.table.remarks() {
                     sink.remark(place, remark);
                 }
                 self.object(place, &object, sink);
             }
-            Ok(Line::HeaderBelow) => sink.remark(place, Remark::Title),
-            Ok(Line::NoRow) => {}
+            Ok(CsvLine::HeaderBelow) => sink.remark(place, Remark::Title),
+            Ok(CsvLine::NoRow) => {}
             // A quote that is not closed in its own line has swallowed the lines after it. With any
             // other error, the quotes are closed, so the lines are one record.
             Err(RefuseReason::Quote { .. }) if line.contains('\n') => {
@@ -338,7 +338,7 @@ impl Reader {
 
     /// Reads the JSON of a record, maybe after other text in its line: an object or an array of
     /// objects.
-    fn json(&mut self, place: InputPlace, text: &str, sink: &mut impl Sink) {
+    fn json(&mut self, place: InputPlace, text: &str, sink: &mut impl InputSink) {
         let is_around =
             |byte: char| byte.is_ascii_whitespace() || byte == char::from(RECORD_SEPARATOR);
         let json = text.trim_matches(is_around);
@@ -356,7 +356,7 @@ impl Reader {
     }
 
     /// Reads each element of `list`, which is a part of `text`. `place` is where `text` begins.
-    fn list(&mut self, place: InputPlace, text: &str, list: Json<'_>, sink: &mut impl Sink) {
+    fn list(&mut self, place: InputPlace, text: &str, list: Json<'_>, sink: &mut impl InputSink) {
         let (mut place, mut at) = (place, 0);
         for element in list.elements() {
             let start = element.text().as_ptr().addr() - text.as_ptr().addr();
@@ -367,7 +367,7 @@ impl Reader {
     }
 
     /// Reads an object, which is an event or contains a list of events.
-    fn object(&mut self, place: InputPlace, json: &str, sink: &mut impl Sink) {
+    fn object(&mut self, place: InputPlace, json: &str, sink: &mut impl InputSink) {
         let number = self.records + 1;
         if sink.known_record(place, json.as_bytes(), number) {
             self.records = number;
@@ -415,7 +415,7 @@ impl Reader {
     }
 
     /// Reads objects that follow each other without a line end.
-    fn concatenated(&mut self, mut place: InputPlace, mut text: &str, sink: &mut impl Sink) {
+    fn concatenated(&mut self, mut place: InputPlace, mut text: &str, sink: &mut impl InputSink) {
         while let Some((object, rest)) = embedded_json::split_concatenated(text) {
             self.object(place, object.trim_ascii_end(), sink);
             place = place.after(object);
@@ -426,7 +426,7 @@ impl Reader {
 
     /// Reads a record after a string in it was replaced by the JSON that the string holds. More
     /// strings may be JSON too.
-    fn unpacked_object(&mut self, place: InputPlace, mut json: String, sink: &mut impl Sink) {
+    fn unpacked_object(&mut self, place: InputPlace, mut json: String, sink: &mut impl InputSink) {
         loop {
             let read = self.roles.read(&json, &self.source, self.records);
             let Some(opened) = self.with_unpacked_json(&json, &read) else {
@@ -441,7 +441,7 @@ impl Reader {
     fn with_unpacked_json(
         &self,
         json: &str,
-        read: &Result<Record<'_>, RefuseReason>,
+        read: &Result<ParsedRecord<'_>, RefuseReason>,
     ) -> Option<String> {
         let (record, data) = match read {
             Ok(record) => (record.raw, Some(&record.data)),
@@ -455,7 +455,7 @@ impl Reader {
 
     /// Splits a text of several objects before each line that begins with `{`, and reads them one
     /// by one. They were cut out as one text because the first object lacks a closing bracket.
-    fn split_objects(&mut self, place: InputPlace, json: &str, sink: &mut impl Sink) {
+    fn split_objects(&mut self, place: InputPlace, json: &str, sink: &mut impl InputSink) {
         let (mut place, mut rest) = (place, json);
         while !rest.is_empty() {
             let end = rest.find("\n{").map_or(rest.len(), |end| end + 1);
@@ -469,9 +469,9 @@ impl Reader {
 
 fn send(
     place: InputPlace,
-    read: Result<Record<'_>, RefuseReason>,
+    read: Result<ParsedRecord<'_>, RefuseReason>,
     json: &str,
-    sink: &mut impl Sink,
+    sink: &mut impl InputSink,
 ) {
     match read {
         Ok(record) => sink.record(place, &record),
@@ -480,7 +480,7 @@ fn send(
 }
 
 /// Receives the records of an input.
-pub(crate) trait Sink {
+pub(crate) trait InputSink {
     /// Takes lines at the start of `bytes` that need no parsing, and about which there is nothing to report. The
     /// first one has this number in its input. Returns the number of the lines and of their bytes.
     fn known_lines(&mut self, bytes: &[u8], number: u64, max_line: usize) -> (u64, usize);
@@ -489,7 +489,7 @@ pub(crate) trait Sink {
     fn known_record(&mut self, place: InputPlace, record: &[u8], number: u64) -> bool;
 
     /// Takes a record.
-    fn record(&mut self, place: InputPlace, record: &Record<'_>);
+    fn record(&mut self, place: InputPlace, record: &ParsedRecord<'_>);
 
     /// Takes a record that cannot be read, with the reason.
     fn refuse(&mut self, place: InputPlace, reason: RefuseReason, bytes: &[u8]);
@@ -504,7 +504,7 @@ struct ReaderAndSink<'a, S> {
     sink: &'a mut S,
 }
 
-impl<S: Sink> PieceSink for ReaderAndSink<'_, S> {
+impl<S: InputSink> ChunkSink for ReaderAndSink<'_, S> {
     fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)> {
         let Reader { records, limits, .. } = self.reader;
         let (lines, taken) = self.sink.known_lines(rest, *records + 1, limits.record_bytes);
@@ -512,7 +512,7 @@ impl<S: Sink> PieceSink for ReaderAndSink<'_, S> {
         (0 < lines).then_some((lines, taken))
     }
 
-    fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>) {
+    fn piece(&mut self, place: InputPlace, piece: InputChunk<'_>) {
         self.reader.record(place, piece, self.sink);
     }
 }

@@ -75,7 +75,7 @@ pub use stale::{Stale, StaleRow};
 pub use table::Delta;
 pub use upcast::{UpcastError, UpcastProblem};
 pub use value::decimal::{Decimal, DecimalError};
-pub(crate) use value::time::Civil;
+pub(crate) use value::time::CivilTime;
 pub use value::time::zone::TimeZone;
 #[expect(deprecated, reason = "a release offered it")]
 pub use value::time::zone::missing_zones;

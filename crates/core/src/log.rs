@@ -44,37 +44,37 @@ use alloc::vec::Vec;
 use core::num::NonZeroU32;
 use core::ops::Range;
 
-use crate::collections::paged::List;
+use crate::collections::paged::PagedList;
 use crate::encoding::json::JsonError;
 use crate::spill::{ColdError, ColdStorage};
 use crate::{Epoch, Event, Position, Timestamp};
-pub(crate) use append::Unnamed;
-pub(crate) use automaton::{Automaton, EdgeId};
+pub(crate) use append::GeneratedId;
+pub(crate) use automaton::{EdgeId, FieldAutomaton};
 #[cfg(feature = "serde")]
 pub(crate) use block::text;
-pub(crate) use block::{Block, FieldValue, PackedValue, TextMemo, json};
-use block::{BlockWriter, Layout};
-use chronology::Chronology;
+use block::{BlockWriter, EventLayout};
+pub(crate) use block::{EventBlock, FieldValue, PackedValue, TextLookupCache, json};
 pub use chronology::OutOfOrder;
-pub(crate) use dedup_window::{EventKey, Seen};
+use chronology::TimeOrderCheck;
+pub(crate) use dedup_window::{DedupWindow, EventKey};
 pub(crate) use eviction::LogImage;
-use fields::Example;
-use ingest::Staging;
-pub(crate) use ingest::{Ingested, RecordOrigin};
+use fields::ExampleRecord;
+use ingest::StagingBuffer;
+pub(crate) use ingest::{IngestOutcome, RecordOrigin};
 use kinds::RecordKinds;
-pub(crate) use kinds::{EnvelopePaths, KindCode, Role, input_with};
+pub(crate) use kinds::{EnvelopePaths, EnvelopeRole, KindCode, input_with};
 pub(crate) use names::NameTable;
 pub(crate) use read::EventText;
-use receipt::Receipts;
+use receipt::ReceiptCache;
 pub(crate) use reorder::EventRun;
-use segment::Entry;
 pub(crate) use segment::Segment;
+use segment::StreamEntry;
 use segment_list::LogPart;
 pub use stored::StoredError;
 use time_search::TimeBlocks;
 pub use time_search::{AtTime, Disorder};
 pub use transfer::Stretch;
-pub(crate) use transfer::{LogRemains, Transferred};
+pub(crate) use transfer::{LogRemains, TransferProgress};
 
 /// The beginning of the name that a node gives an erased stream.
 pub(crate) const ERASED_STREAM: &str = "$erased-";
@@ -113,7 +113,7 @@ pub struct Log {
     /// True if it has forgotten the streams of the events before `base`.
     is_window: bool,
     /// Examples of the events that a window has forgotten.
-    forgotten: Vec<Example>,
+    forgotten: Vec<ExampleRecord>,
     /// True for the code of each type of which a window has forgotten an event without an example.
     forgot_unknown: Vec<bool>,
     /// The events before `base`, if the snapshot had them.
@@ -128,30 +128,30 @@ pub struct Log {
     /// The number of events in all segments.
     len: usize,
     /// Copies of the log share it until one of them learns an edge.
-    automaton: Arc<Automaton>,
+    automaton: Arc<FieldAutomaton>,
     kinds: RecordKinds,
     /// The caches for the last segment.
     writer: BlockWriter,
-    staging: Staging,
+    staging: StagingBuffer,
     types: NameTable,
     subjects: NameTable,
     sources: NameTable,
     /// The last event of each stream.
-    latest: List<Option<EventIndex>>,
+    latest: PagedList<Option<EventIndex>>,
     /// The last sequence number of each source.
     sequences: Vec<Option<u64>>,
     /// The events that have a sequence number: the index, the source and the previous number of the
     /// source.
     sequenced: Vec<(usize, u32, Option<u64>)>,
     /// The hashes of the latest events that it has, and the keys of those before `base`.
-    seen: Seen<u64>,
-    seen_earlier: Seen,
+    seen: DedupWindow<u64>,
+    seen_earlier: DedupWindow,
     /// The seed for the event keys of each source.
     seeds: Vec<u64>,
-    chronology: Chronology,
+    chronology: TimeOrderCheck,
     time_blocks: TimeBlocks,
     /// The receipts of the latest commands.
-    receipts: Rc<Receipts>,
+    receipts: Rc<ReceiptCache>,
 }
 
 /// Returns the smallest sequence number that may follow another.
@@ -184,7 +184,7 @@ const fn version_bits(version: u64) -> u32 {
 
 /// The parts of a record, borrowed from its text.
 #[derive(Debug, Clone)]
-pub(crate) struct Record<'a> {
+pub(crate) struct ParsedRecord<'a> {
     pub(crate) id: Cow<'a, str>,
     pub(crate) source: Cow<'a, str>,
     pub(crate) event_type: Cow<'a, str>,
@@ -267,14 +267,18 @@ impl Log {
 
     /// Creates an empty log that recognises repeated events among the latest `window` ones.
     pub(crate) fn with_window(window: usize) -> Self {
-        Self { seen: Seen::new(window), seen_earlier: Seen::new(window), ..Self::default() }
+        Self {
+            seen: DedupWindow::new(window),
+            seen_earlier: DedupWindow::new(window),
+            ..Self::default()
+        }
     }
 
     /// Creates a log that continues after the events of a snapshot, which it does not hold.
     pub(crate) fn resumed(
         base: Position,
         epoch: Epoch,
-        seen: Seen,
+        seen: DedupWindow,
         streams: impl IntoIterator<Item = (String, u64)>,
         sequences: impl IntoIterator<Item = (String, Option<u64>)>,
     ) -> Self {
@@ -326,7 +330,7 @@ impl Log {
 
     /// Returns the version that an event gave its stream. Only 32 bits of it are stored. The rest
     /// follows from the length of the stream, because the log itself holds fewer than 2^32 events.
-    fn version_of(&self, entry: Entry) -> u64 {
+    fn version_of(&self, entry: StreamEntry) -> u64 {
         let count = self.subjects.count(entry.subject);
         count - u64::from(version_bits(count).wrapping_sub(entry.version))
     }
@@ -336,7 +340,7 @@ impl Log {
         (index < self.len).then_some(index)
     }
 
-    fn entry(&self, index: usize) -> Option<Entry> {
+    fn entry(&self, index: usize) -> Option<StreamEntry> {
         let (segment, within) = self.segment_at(index)?;
         segment.entries.get(within).copied()
     }

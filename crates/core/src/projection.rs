@@ -17,13 +17,13 @@ use alloc::string::String;
 
 use crate::log::message::MessageError;
 use crate::sql::EvaluateError;
-use crate::unwind::Panicked;
+use crate::unwind::CaughtPanic;
 use crate::{Position, UpcastError};
 pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, BatchValues, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
-pub(crate) use batched::{Batched, PendingEvent};
-pub(crate) use declared::{Declared, FlatData, HeldEvent, Scratch, Traced};
-pub(crate) use field::Paths;
+pub(crate) use batched::{BatchedProjection, PendingEvent};
+pub(crate) use declared::{DeclaredProjection, FlatData, HeldEvent, ScratchBuffers, TracedCell};
+pub(crate) use field::PathTree;
 pub(crate) use input::ProjectorInput;
 pub(crate) use projector::{AnyProjector, DirectProjector};
 pub use projector::{Projector, Rows};
@@ -102,8 +102,8 @@ impl From<&str> for ProjectError {
     }
 }
 
-impl From<Panicked> for ProjectError {
-    fn from(Panicked(message): Panicked) -> Self {
+impl From<CaughtPanic> for ProjectError {
+    fn from(CaughtPanic(message): CaughtPanic) -> Self {
         Self::Panicked(message)
     }
 }

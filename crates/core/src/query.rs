@@ -29,12 +29,12 @@ pub use cursor::CursorError;
 pub(crate) use cursor::{RowReference, RowValues};
 pub use filter::contains_in_any_case;
 pub use found::{Found, LeftOut};
-pub(crate) use index::Index;
+pub(crate) use index::SecondaryIndex;
 pub use index::Violation;
 pub(crate) use live_list::{ListState, SlotEdit};
 pub use plan::{Access, Explain};
 pub(crate) use run::{
-    Compiled, FoundRows, ReadSource, ReferenceCache, ScanState, TrackedQuery, find,
+    CompiledQuery, FoundRows, ReadSource, ReferenceCache, ScanState, TrackedQuery, find,
 };
 pub use selection::Selection;
 pub use serialize::{Columns, is_safe_integer, write_csv};

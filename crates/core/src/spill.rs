@@ -78,9 +78,9 @@ pub trait ColdFile {
 /// assert_eq!((storage.bytes(), engine.failure()), (0, None));
 /// ```
 #[derive(Clone)]
-pub struct ColdStorage(Rc<Shared>);
+pub struct ColdStorage(Rc<SpillState>);
 
-struct Shared {
+struct SpillState {
     state: RefCell<FileState>,
     /// The first error while reading.
     failure: OnceCell<ColdError>,
@@ -95,10 +95,10 @@ struct FileState {
     end: u64,
     bytes: u64,
     /// The parts that were read back, the latest last.
-    loaded: Vec<Loaded>,
+    loaded: Vec<LoadedExtent>,
 }
 
-struct Loaded {
+struct LoadedExtent {
     at: u64,
     bytes: u64,
     part: Rc<dyn Any>,
@@ -160,7 +160,7 @@ impl ColdStorage {
             loaded: Vec::new(),
         };
         let state = RefCell::new(state);
-        Self(Rc::new(Shared { state, failure: OnceCell::new(), full: OnceCell::new() }))
+        Self(Rc::new(SpillState { state, failure: OnceCell::new(), full: OnceCell::new() }))
     }
 
     /// Returns the number of bytes in use.
@@ -286,7 +286,7 @@ impl Extent {
         if loaded.len() == LOADED {
             loaded.remove(0);
         }
-        loaded.push(Loaded { at, bytes, part: Rc::clone(&part) as Rc<dyn Any> });
+        loaded.push(LoadedExtent { at, bytes, part: Rc::clone(&part) as Rc<dyn Any> });
         Ok(part)
     }
 }

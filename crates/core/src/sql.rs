@@ -9,21 +9,23 @@ mod error;
 mod eval;
 mod parser;
 
-pub(crate) use ast::aggregate::{Choice, ListAggregate, ListForm, Percentile, Spread};
-pub(crate) use ast::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, SortTerm};
+pub(crate) use ast::aggregate::{
+    ListAggregate, ListForm, Percentile, PercentileChoice, VarianceKind,
+};
+pub(crate) use ast::expr::{Aggregation, Expr, Leaf, Operator, PathStep, QualifiedName, SortTerm};
 pub(crate) use ast::function::{CastType, Function};
 pub(crate) use ast::json::JsonFunction;
-pub(crate) use ast::nesting::{Nesting, OF_EACH, VALUE_AS_JSON};
+pub(crate) use ast::nesting::{JsonNesting, OF_EACH, VALUE_AS_JSON};
 pub(crate) use ast::select::{
-    FromItem, HIDDEN, Inner, JoinConstraint, MAX_COLUMNS, Reads, Select, SelectItem, Statement,
-    too_many_columns,
+    FromItem, HIDDEN, InnerSelect, JoinConstraint, MAX_COLUMNS, Select, SelectItem, SourceKind,
+    Statement, too_many_columns,
 };
-pub(crate) use ast::window_fn::{Frame, OverCall, OverFunction, first_over};
+pub(crate) use ast::window_fn::{OverCall, OverFunction, WindowFrame, first_over};
 pub(crate) use ast::zone::ZoneStep;
 pub use error::{SqlError, SqlProblem};
 pub use eval::error::EvaluateError;
 pub(crate) use eval::error::fits;
-pub(crate) use eval::expr::Scope;
+pub(crate) use eval::expr::EvalScope;
 pub(crate) use eval::operator::binary;
 pub(crate) use eval::time_step::StepTime;
 pub(crate) use parser::expression::parse_expr;

@@ -42,7 +42,7 @@ impl fmt::Display for Stale {
 }
 
 /// Values of which some are unknown. An unknown one stands for any value.
-pub(crate) type Pattern = Vec<Option<Value>>;
+pub(crate) type ValuePattern = Vec<Option<Value>>;
 
 /// A row that a view may have wrongly, or may lack. With unknown values, it stands for all rows that
 /// have the known ones.
@@ -66,7 +66,7 @@ impl StaleRow {
     }
 
     /// Returns another row that is stale in the same way.
-    pub(crate) fn with(&self, key: Pattern, cells: Pattern) -> Self {
+    pub(crate) fn with(&self, key: ValuePattern, cells: ValuePattern) -> Self {
         Self { key, cells, is_missing: self.is_missing, cause: Arc::clone(&self.cause) }
     }
 
@@ -81,11 +81,11 @@ impl StaleRow {
     }
 }
 
-pub(crate) fn unknown(width: usize) -> Pattern {
+pub(crate) fn unknown(width: usize) -> ValuePattern {
     vec![None; width]
 }
 
-pub(crate) fn exactly(values: &[Value]) -> Pattern {
+pub(crate) fn exactly(values: &[Value]) -> ValuePattern {
     values.iter().cloned().map(Some).collect()
 }
 
@@ -95,8 +95,8 @@ pub(crate) fn known(pattern: &[Option<Value>]) -> Option<Vec<Value>> {
 
 /// The rows of a view that a search is about.
 pub(crate) struct WantedRows {
-    pub(crate) key: Pattern,
-    pub(crate) cells: Pattern,
+    pub(crate) key: ValuePattern,
+    pub(crate) cells: ValuePattern,
     /// For each column, true if a difference in it matters.
     pub(crate) is_read: Vec<bool>,
 }
@@ -126,7 +126,7 @@ impl StaleSearch<'_> {
         (cell != Cell::UNREADABLE).then(|| self.dictionary.value(cell))
     }
 
-    pub(crate) fn pattern(&self, cells: &[Cell]) -> Pattern {
+    pub(crate) fn pattern(&self, cells: &[Cell]) -> ValuePattern {
         cells.iter().map(|cell| self.value(*cell)).collect()
     }
 

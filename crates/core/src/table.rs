@@ -18,19 +18,21 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::ops::Range;
 
-use crate::collections::paged::{List, Pages};
+use crate::collections::paged::{PagedList, PagedRows};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Key, Position, Row, Value};
-use blocked_keys::Aside;
-use changes::Changes;
+use blocked_keys::BlockedKeys;
+use changes::ChangedRows;
 pub(crate) use cursor::{EventCursor, RowCursor};
 use digest::RowsDigest;
-pub(crate) use history::{CellChange, History};
+pub(crate) use history::{CellChange, UndoHistory};
 use key_order::KeyOrder;
-pub(crate) use quarantine_effects::{Candidates, FROZEN, Held, HeldEffect, HeldKey, LOOSE};
-pub(crate) use recorder::Recorder;
-pub(crate) use retention::{Clock, Moment, Retention};
-use slots::Slots;
+pub(crate) use quarantine_effects::{
+    CandidateRows, FROZEN, HeldEffect, HeldKey, LOOSE, QuarantineEffects,
+};
+pub(crate) use recorder::ChangeRecorder;
+pub(crate) use retention::{EventTimeClock, RetentionMoment, RetentionQueue};
+use slots::KeySlots;
 
 /// The net change of one row. A row that does not exist is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,31 +78,31 @@ pub(crate) type Slot = u32;
 pub(crate) struct Table {
     pub(crate) columns: Arc<[String]>,
     key_width: usize,
-    slots: Slots,
-    keys: Pages<Cell>,
-    pub(crate) history: History,
+    slots: KeySlots,
+    keys: PagedRows<Cell>,
+    pub(crate) history: UndoHistory,
     /// The rows one after the other, each after a cell that is TRUE while the row exists. All cells
     /// of a missing row are NULL.
-    cells: Pages<Cell>,
+    cells: PagedRows<Cell>,
     /// The rows that changed since the last settling, as they were then.
-    touched: Changes,
+    touched: ChangedRows,
     /// The net changes that the last settling found.
-    settled: Changes,
-    is_touched: List<bool>,
+    settled: ChangedRows,
+    is_touched: PagedList<bool>,
     /// The number of rows at the last settling.
     len: usize,
     order: KeyOrder,
     digest: RefCell<RowsDigest>,
-    pub(crate) aside: Aside,
-    pub(crate) held: Held,
+    pub(crate) aside: BlockedKeys,
+    pub(crate) held: QuarantineEffects,
     /// The rule by which old rows are removed, if there is one.
-    pub(crate) retention: Option<Retention>,
+    pub(crate) retention: Option<RetentionQueue>,
 }
 
 /// A table as it was at a settling.
 #[derive(Debug, Clone)]
 pub(crate) struct TableState {
-    cells: Pages<Cell>,
+    cells: PagedRows<Cell>,
     len: usize,
     digest: Option<Digest>,
     /// The number of changes in the history that it includes.
@@ -110,10 +112,10 @@ pub(crate) struct TableState {
 /// All that folding writes to a table beside its rows and keys. A checkpoint does not have it.
 #[derive(Debug, Clone)]
 pub(crate) struct TableJournal {
-    pub(crate) history: History,
-    aside: Aside,
-    held: Held,
-    retention: Option<Retention>,
+    pub(crate) history: UndoHistory,
+    aside: BlockedKeys,
+    held: QuarantineEffects,
+    retention: Option<RetentionQueue>,
 }
 
 impl TableState {
@@ -141,7 +143,7 @@ pub(crate) type ChangedRow<'a> = (Slot, Option<&'a [Cell]>, Option<&'a [Cell]>);
 /// The rows that a table had at some time.
 #[derive(Debug, Clone)]
 pub(crate) struct FrozenRows {
-    cells: Pages<Cell>,
+    cells: PagedRows<Cell>,
     slots: Slot,
 }
 
@@ -174,20 +176,20 @@ const fn is_bulk(changes: usize, rows: usize) -> bool {
 impl Table {
     pub(crate) fn new(columns: Vec<String>, key_width: usize) -> Self {
         Self {
-            cells: Pages::new(columns.len() + 1),
+            cells: PagedRows::new(columns.len() + 1),
             columns: columns.into(),
             key_width,
-            slots: Slots::default(),
-            keys: Pages::new(key_width),
-            history: History::default(),
-            touched: Changes::default(),
-            settled: Changes::default(),
-            is_touched: List::default(),
+            slots: KeySlots::default(),
+            keys: PagedRows::new(key_width),
+            history: UndoHistory::default(),
+            touched: ChangedRows::default(),
+            settled: ChangedRows::default(),
+            is_touched: PagedList::default(),
             len: 0,
             order: KeyOrder::default(),
             digest: RefCell::default(),
-            aside: Aside::default(),
-            held: Held::default(),
+            aside: BlockedKeys::default(),
+            held: QuarantineEffects::default(),
             retention: None,
         }
     }
@@ -443,7 +445,7 @@ impl Table {
     }
 
     /// Returns the keys by slot. The copy shares them with the table.
-    pub(crate) fn frozen_keys(&self) -> Pages<Cell> {
+    pub(crate) fn frozen_keys(&self) -> PagedRows<Cell> {
         self.keys.clone()
     }
 

@@ -5,7 +5,7 @@ use alloc::string::String;
 /// A function of the program has panicked with this message.
 #[derive(Debug, thiserror::Error)]
 #[error("panicked: {0}")]
-pub(crate) struct Panicked(pub(crate) String);
+pub(crate) struct CaughtPanic(pub(crate) String);
 
 /// Runs a function of the program, and returns its panic as an error.
 ///
@@ -13,13 +13,13 @@ pub(crate) struct Panicked(pub(crate) String);
 /// nothing half done.
 #[cfg(all(feature = "std", panic = "unwind"))]
 #[inline]
-pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, Panicked> {
+pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
     extern crate std;
 
     std::panic::catch_unwind(core::panic::AssertUnwindSafe(run)).map_err(|payload| {
         let formatted = payload.downcast_ref::<String>().map(String::as_str);
         let message = formatted.or_else(|| payload.downcast_ref::<&str>().copied());
-        Panicked(message.unwrap_or("no message").into())
+        CaughtPanic(message.unwrap_or("no message").into())
     })
 }
 
@@ -27,6 +27,6 @@ pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, Panicked> {
 #[cfg(not(all(feature = "std", panic = "unwind")))]
 #[expect(clippy::unnecessary_wraps, reason = "the other form returns errors")]
 #[inline]
-pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, Panicked> {
+pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
     Ok(run())
 }

@@ -17,23 +17,25 @@ use core::fmt;
 use crate::collections::sort;
 use crate::encoding::json::{Json, JsonError};
 use crate::log::event::{EventField, whole};
-use crate::sql::{EvaluateError, Expr, Leaf, Name, PathStep, Scope, SqlError, parse_expr};
+use crate::sql::{
+    EvalScope, EvaluateError, Expr, Leaf, PathStep, QualifiedName, SqlError, parse_expr,
+};
 use crate::unwind::catch_panic;
 use crate::value::cell::{Cell, Dictionary};
 use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value};
-use recipe::Recipe;
+use recipe::UpcastRecipe;
 pub(crate) use recipe::is_corrected;
 
 /// An upcaster that cannot be used: the version that it starts from, and what is wrong.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Unusable {
+pub(crate) struct InvalidUpcaster {
     pub(crate) from: String,
-    pub(crate) wrong: Wrong,
+    pub(crate) wrong: InvalidPart,
 }
 
 /// The part of an upcaster that is wrong, such as `.compute.total`, and the problem. The part is
 /// empty if it is the whole upcaster.
-pub(crate) type Wrong = (String, DefineProblem);
+pub(crate) type InvalidPart = (String, DefineProblem);
 
 /// An event that could not be converted to the version that projectors read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -79,17 +81,17 @@ pub enum UpcastProblem {
 }
 
 /// Returns an event's data in the next version, as JSON text.
-pub(crate) type Code = Rc<dyn Fn(&Event<'_>) -> Result<String, String>>;
+pub(crate) type UpcastFn = Rc<dyn Fn(&Event<'_>) -> Result<String, String>>;
 
 /// An upcaster written in Rust.
 #[derive(Clone)]
-pub(crate) struct Coded {
+pub(crate) struct RustUpcaster {
     pub(crate) from: String,
     pub(crate) to: String,
-    pub(crate) code: Code,
+    pub(crate) code: UpcastFn,
 }
 
-impl fmt::Debug for Coded {
+impl fmt::Debug for RustUpcaster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} → {}", self.from, self.to)
     }
@@ -98,7 +100,7 @@ impl fmt::Debug for Coded {
 /// All upcasters of an engine, compiled.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Upcasters {
-    steps: Vec<Lift>,
+    steps: Vec<CompiledUpcaster>,
     /// For each event type that may be converted, the possible first upcasters. Those that read the
     /// version from the event come first.
     first: BTreeMap<String, Vec<usize>>,
@@ -106,19 +108,19 @@ pub(crate) struct Upcasters {
 
 /// A compiled upcaster.
 #[derive(Clone)]
-struct Lift {
+struct CompiledUpcaster {
     from: String,
     to: String,
     /// The field with an event's version, and the number that it must have.
     version: Option<HasVersion>,
-    convert: Convert,
+    convert: Conversion,
 }
 
 // These are functions, so that a program without declared upcasters links no SQL.
 type HasVersion = Rc<dyn Fn(&Event<'_>) -> bool>;
-type Convert = Rc<dyn Fn(&Event<'_>) -> Result<String, UpcastProblem>>;
+type Conversion = Rc<dyn Fn(&Event<'_>) -> Result<String, UpcastProblem>>;
 
-impl fmt::Debug for Lift {
+impl fmt::Debug for CompiledUpcaster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} → {}", self.from, self.to)
     }
@@ -126,7 +128,7 @@ impl fmt::Debug for Lift {
 
 /// An event after its conversion.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Lifted {
+pub(crate) struct UpcastEvent {
     pub(crate) event_type: String,
     /// The data, as valid JSON text.
     pub(crate) data: String,
@@ -134,12 +136,12 @@ pub(crate) struct Lifted {
 
 /// A value that an expression looks up in an event.
 #[derive(Debug, Clone, PartialEq)]
-enum Lookup {
+enum EventLookup {
     Event(EventField),
-    Data(Name),
+    Data(QualifiedName),
 }
 
-impl Lifted {
+impl UpcastEvent {
     /// Returns the event after its conversion.
     pub(crate) fn event<'a>(&'a self, recorded: &Event<'a>) -> Event<'a> {
         let (event_type, data) = (&*self.event_type, (&*self.data).into());
@@ -151,15 +153,15 @@ impl Upcasters {
     /// Compiles declared upcasters and those written in Rust.
     pub(crate) fn compile(
         declared: &[(String, Upcaster)],
-        coded: &[Coded],
-    ) -> Result<Self, Unusable> {
+        coded: &[RustUpcaster],
+    ) -> Result<Self, InvalidUpcaster> {
         let mut steps = Vec::new();
         for (from, definition) in declared {
-            let error = |wrong| Unusable { from: from.clone(), wrong };
+            let error = |wrong| InvalidUpcaster { from: from.clone(), wrong };
             let version = definition.version.as_ref().map(|text| version(from, text)).transpose();
             let version = version.map_err(error)?;
-            let recipe = Recipe::compile(definition).map_err(error)?;
-            steps.push(Lift {
+            let recipe = UpcastRecipe::compile(definition).map_err(error)?;
+            steps.push(CompiledUpcaster {
                 from: from.clone(),
                 to: definition.to.clone(),
                 version,
@@ -171,20 +173,25 @@ impl Upcasters {
     }
 
     /// Does the same if all upcasters are written in Rust.
-    pub(crate) fn of_code(coded: &[Coded]) -> Result<Self, Unusable> {
+    pub(crate) fn of_code(coded: &[RustUpcaster]) -> Result<Self, InvalidUpcaster> {
         Self::chained(Vec::new(), coded)
     }
 
-    fn chained(mut steps: Vec<Lift>, coded: &[Coded]) -> Result<Self, Unusable> {
-        steps.extend(coded.iter().cloned().map(|Coded { from, to, code }| Lift {
-            from,
-            to,
-            version: None,
-            convert: Rc::new(move |event| by_code(&code, event)),
+    fn chained(
+        mut steps: Vec<CompiledUpcaster>,
+        coded: &[RustUpcaster],
+    ) -> Result<Self, InvalidUpcaster> {
+        steps.extend(coded.iter().cloned().map(|RustUpcaster { from, to, code }| {
+            CompiledUpcaster {
+                from,
+                to,
+                version: None,
+                convert: Rc::new(move |event| by_code(&code, event)),
+            }
         }));
         chain::check(&steps)?;
         let mut first: BTreeMap<String, Vec<usize>> = BTreeMap::new();
-        let numbered = |(_, step): &(usize, &Lift)| step.version.is_some();
+        let numbered = |(_, step): &(usize, &CompiledUpcaster)| step.version.is_some();
         for (index, step) in steps.iter().enumerate().filter(numbered) {
             let (name, _) = chain::numbered(&step.from).unwrap_or((&step.from, 0));
             first.entry(name.to_string()).or_default().push(index);
@@ -229,12 +236,12 @@ impl Upcasters {
     }
 
     /// Converts an event as far as upcasters lead. Returns none if no upcaster applies.
-    pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<Lifted>, UpcastError> {
+    pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<UpcastEvent>, UpcastError> {
         let Some(mut step) = self.begin(event) else { return Ok(None) };
-        let mut lifted: Option<Lifted> = None;
+        let mut lifted: Option<UpcastEvent> = None;
         // The chain was checked to have an end.
         loop {
-            let Lift { from, to, convert, .. } = &self.steps[step];
+            let CompiledUpcaster { from, to, convert, .. } = &self.steps[step];
             let now = match &lifted {
                 None => event.clone(),
                 Some(lifted) => lifted.event(event),
@@ -244,7 +251,7 @@ impl Upcasters {
                 to: to.clone(),
                 problem: Box::new(problem),
             })?;
-            lifted = Some(Lifted { event_type: to.clone(), data });
+            lifted = Some(UpcastEvent { event_type: to.clone(), data });
             match self.steps.iter().position(|next| next.from == *to) {
                 Some(next) => step = next,
                 None => return Ok(lifted),
@@ -263,7 +270,7 @@ impl Upcasters {
 }
 
 /// Runs an upcaster that is written in Rust. Its panic refuses the event.
-pub(crate) fn run_code(code: &Code, event: &Event<'_>) -> Result<String, String> {
+pub(crate) fn run_code(code: &UpcastFn, event: &Event<'_>) -> Result<String, String> {
     catch_panic(|| code(event)).map_err(|panic| panic.to_string())?
 }
 
@@ -277,13 +284,13 @@ pub(crate) fn version_among<'a>(event_type: &str, types: &[&'a str]) -> Option<&
     types.iter().copied().find(|known| unversioned(known) == unversioned(event_type))
 }
 
-fn by_code(code: &Code, event: &Event<'_>) -> Result<String, UpcastProblem> {
+fn by_code(code: &UpcastFn, event: &Event<'_>) -> Result<String, UpcastProblem> {
     let data = run_code(code, event).map_err(UpcastProblem::Refused)?;
     let checked = Json::parse(&data).map_err(UpcastProblem::NotJson)?;
     Ok(checked.text().to_string())
 }
 
-fn version(from: &str, text: &str) -> Result<HasVersion, Wrong> {
+fn version(from: &str, text: &str) -> Result<HasVersion, InvalidPart> {
     let (_, number) = chain::numbered(from).ok_or_else(|| wrong(UpcasterProblem::NoNumber))?;
     let version = compile(".version", text)?;
     Ok(Rc::new(move |event| {
@@ -294,12 +301,12 @@ fn version(from: &str, text: &str) -> Result<HasVersion, Wrong> {
 }
 
 /// Returns a problem with an upcaster as a whole.
-fn wrong(problem: UpcasterProblem) -> Wrong {
+fn wrong(problem: UpcasterProblem) -> InvalidPart {
     (String::new(), problem.into())
 }
 
 /// Compiles an expression over an event.
-fn compile(place: &str, text: &str) -> Result<Expr<Lookup>, Wrong> {
+fn compile(place: &str, text: &str) -> Result<Expr<EventLookup>, InvalidPart> {
     let bind = |expr: &Expr<Leaf>| {
         expr.try_map(&mut |node| match node {
             Expr::Leaf(Leaf::Name(name)) => source(name).map(|source| Some(Expr::Leaf(source))),
@@ -313,12 +320,12 @@ fn compile(place: &str, text: &str) -> Result<Expr<Lookup>, Wrong> {
     bound.map_err(|error| (place.to_string(), error.into()))
 }
 
-fn source(name: &Name) -> Result<Lookup, SqlError> {
+fn source(name: &QualifiedName) -> Result<EventLookup, SqlError> {
     match name.steps.as_slice() {
         [PathStep::Field(first), ..] if first.eq_ignore_ascii_case("data") => {
-            Some(Lookup::Data(name.clone()))
+            Some(EventLookup::Data(name.clone()))
         }
-        [PathStep::Field(first)] => EventField::find(first).map(Lookup::Event),
+        [PathStep::Field(first)] => EventField::find(first).map(EventLookup::Event),
         _ => None,
     }
     .ok_or_else(|| SqlError::unknown_column(name, &EventField::names()))
@@ -330,19 +337,25 @@ struct UpcastScope<'a> {
     dictionary: &'a mut Dictionary,
 }
 
-impl Scope<Lookup> for UpcastScope<'_> {
-    fn leaf(&mut self, source: &Lookup) -> Result<Cell, EvaluateError> {
+impl EvalScope<EventLookup> for UpcastScope<'_> {
+    fn leaf(&mut self, source: &EventLookup) -> Result<Cell, EvaluateError> {
         let Self { event, dictionary } = self;
         Ok(match source {
-            Lookup::Event(EventField::Id) => dictionary.text(&event.id),
-            Lookup::Event(EventField::Source) => dictionary.text(event.source),
-            Lookup::Event(EventField::Subject) => dictionary.text(event.subject),
-            Lookup::Event(EventField::Type) => dictionary.text(event.event_type),
-            Lookup::Event(EventField::Time) => event.time.map_or(Cell::NULL, Dictionary::moment),
-            Lookup::Event(EventField::Position) => dictionary.integer(whole(event.position.get())),
-            Lookup::Event(EventField::Epoch) => dictionary.integer(whole(event.epoch.get())),
-            Lookup::Event(EventField::StreamVersion) => dictionary.integer(whole(event.version)),
-            Lookup::Data(name) => {
+            EventLookup::Event(EventField::Id) => dictionary.text(&event.id),
+            EventLookup::Event(EventField::Source) => dictionary.text(event.source),
+            EventLookup::Event(EventField::Subject) => dictionary.text(event.subject),
+            EventLookup::Event(EventField::Type) => dictionary.text(event.event_type),
+            EventLookup::Event(EventField::Time) => {
+                event.time.map_or(Cell::NULL, Dictionary::moment)
+            }
+            EventLookup::Event(EventField::Position) => {
+                dictionary.integer(whole(event.position.get()))
+            }
+            EventLookup::Event(EventField::Epoch) => dictionary.integer(whole(event.epoch.get())),
+            EventLookup::Event(EventField::StreamVersion) => {
+                dictionary.integer(whole(event.version))
+            }
+            EventLookup::Data(name) => {
                 let Some(json) = part(event, name) else { return Ok(Cell::NULL) };
                 let value = Value::from_json(json).ok_or_else(|| EvaluateError::Number {
                     path: name.to_string(),
@@ -359,7 +372,7 @@ impl Scope<Lookup> for UpcastScope<'_> {
 }
 
 /// Returns the value at a path in an event's data.
-fn part<'e>(event: &'e Event<'_>, name: &Name) -> Option<Json<'e>> {
+fn part<'e>(event: &'e Event<'_>, name: &QualifiedName) -> Option<Json<'e>> {
     name.steps[1..].iter().try_fold(Json::from_checked(&event.data), |json, step| match step {
         PathStep::Field(field) => json.get(field),
         PathStep::Element(index) => json.elements().nth(*index),

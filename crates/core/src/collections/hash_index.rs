@@ -9,22 +9,22 @@ use super::paged::narrow;
 /// The numbers of items by their hashes, in slots of four bytes.
 ///
 /// A slot also holds some bits of the hash, so an item is hardly ever compared with a wrong one. It
-/// holds nothing else: a lookup ahead of time ([`Hashed::touch`]) makes the processor fetch all
+/// holds nothing else: a lookup ahead of time ([`HashIndex::touch`]) makes the processor fetch all
 /// that is read later, and written if the item is new.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Hashed {
+pub(crate) struct HashIndex {
     /// The number of slots is 0 or a power of two. An empty slot is 0. In others, the low bits, as
     /// many as an index has, are the item's number plus 1. The high bits are those of the hash.
     slots: Vec<u32>,
     len: usize,
 }
 
-/// The number of slots that are fetched at once, see [`Hashed::touch`].
+/// The number of slots that are fetched at once, see [`HashIndex::touch`].
 pub(crate) const TOUCHED_TOGETHER: usize = 64;
 
 const FEWEST_SLOTS: usize = 8;
 
-impl Hashed {
+impl HashIndex {
     pub(crate) const fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -194,7 +194,7 @@ const fn room(slots: usize) -> usize {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::Hashed;
+    use super::HashIndex;
     use crate::Rng;
 
     /// Hashes of which many are equal or lie next to each other.
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn numbers_are_found_whatever_was_added_and_forgotten() {
-        let mut hashed = Hashed::default();
+        let mut hashed = HashIndex::default();
         let mut things: Vec<u64> = Vec::new();
         let mut rng = Rng::new(7);
         for _ in 0..20_000 {

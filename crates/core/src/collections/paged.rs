@@ -14,14 +14,14 @@ const ROWS: usize = 64;
 
 /// Rows of the same width, by number.
 #[derive(Debug, Clone)]
-pub(crate) struct Pages<T> {
+pub(crate) struct PagedRows<T> {
     width: usize,
     all: Vec<Rc<[T]>>,
     /// A page that was never written to.
     blank: Option<Rc<[T]>>,
 }
 
-impl<T: Copy + Default> Pages<T> {
+impl<T: Copy + Default> PagedRows<T> {
     pub(crate) const fn new(width: usize) -> Self {
         Self { width, all: Vec::new(), blank: None }
     }
@@ -103,18 +103,18 @@ const FIRST: usize = 1 << 4;
 /// A long list, such as one with an item for each row or stream. At most one page is unused; in a
 /// `Vec`, up to half of the memory is.
 #[derive(Debug, Clone)]
-pub(crate) struct List<T> {
+pub(crate) struct PagedList<T> {
     pages: Vec<Rc<[T]>>,
     len: usize,
 }
 
-impl<T> Default for List<T> {
+impl<T> Default for PagedList<T> {
     fn default() -> Self {
         Self { pages: Vec::new(), len: 0 }
     }
 }
 
-impl<T: Copy + Default> List<T> {
+impl<T: Copy + Default> PagedList<T> {
     pub(crate) const fn len(&self) -> usize {
         self.len
     }
@@ -199,7 +199,7 @@ impl<T: Copy + Default> List<T> {
     }
 }
 
-impl<T> Index<usize> for List<T> {
+impl<T> Index<usize> for PagedList<T> {
     type Output = T;
 
     #[inline]
@@ -208,7 +208,7 @@ impl<T> Index<usize> for List<T> {
     }
 }
 
-impl<T: Copy> IndexMut<usize> for List<T> {
+impl<T: Copy> IndexMut<usize> for PagedList<T> {
     #[inline]
     fn index_mut(&mut self, index: usize) -> &mut T {
         &mut own(&mut self.pages[index / PAGE])[index % PAGE]
@@ -264,11 +264,11 @@ mod tests {
     use alloc::rc::Rc;
     use alloc::vec::Vec;
 
-    use super::{List, PAGE, Pages, ROWS};
+    use super::{PAGE, PagedList, PagedRows, ROWS};
 
     #[test]
     fn a_copy_keeps_its_rows_and_shares_the_pages_without_writes() {
-        let mut pages = Pages::new(2);
+        let mut pages = PagedRows::new(2);
         for row in 0..3 * ROWS {
             pages.get_mut(row).copy_from_slice(&[row, row * 2]);
         }
@@ -283,7 +283,7 @@ mod tests {
 
     #[test]
     fn rows_that_nobody_wrote_to_are_blank() {
-        let mut pages = Pages::<u8>::new(3);
+        let mut pages = PagedRows::<u8>::new(3);
         assert_eq!(pages.get(0), None);
         pages.cover(ROWS + 1);
         assert_eq!(pages.get(2 * ROWS - 1), Some(&[0, 0, 0][..]));
@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn a_copy_keeps_its_items_and_shares_equal_pages() {
-        let mut list = List::default();
+        let mut list = PagedList::default();
         (0..3 * PAGE).for_each(|number| list.push(number));
         let copy = list.clone();
         list[PAGE + 3] = 0;
@@ -311,7 +311,7 @@ mod tests {
 
     #[test]
     fn popped_items_do_not_come_back() {
-        let mut list: List<u32> = List::default();
+        let mut list: PagedList<u32> = PagedList::default();
         let mut model = Vec::new();
         for len in [1, PAGE - 1, PAGE, PAGE + 1, 2 * PAGE + 5] {
             while list.len() < len {
@@ -325,6 +325,6 @@ mod tests {
             model.resize(len + 2, 0);
             assert!(list.iter().eq(model.iter().copied()));
         }
-        assert_eq!(List::<u32>::default().pop(), None);
+        assert_eq!(PagedList::<u32>::default().pop(), None);
     }
 }

@@ -13,7 +13,7 @@ const BLOCK: usize = 256;
 /// Small items in order, in blocks that copies share until one of them writes. Each call brings the
 /// comparison, because it may depend on data elsewhere.
 #[derive(Debug, Clone)]
-pub(crate) struct Sorted<T> {
+pub(crate) struct SortedList<T> {
     /// No block is empty.
     blocks: Vec<Rc<Vec<T>>>,
     len: usize,
@@ -26,13 +26,13 @@ pub(crate) struct SortedPlace {
     index: usize,
 }
 
-impl<T> Default for Sorted<T> {
+impl<T> Default for SortedList<T> {
     fn default() -> Self {
         Self { blocks: Vec::new(), len: 0 }
     }
 }
 
-impl<T: Copy> FromIterator<T> for Sorted<T> {
+impl<T: Copy> FromIterator<T> for SortedList<T> {
     /// Takes items that are already in order.
     fn from_iter<I: IntoIterator<Item = T>>(things: I) -> Self {
         let mut sorted = Self::default();
@@ -51,7 +51,7 @@ impl<T: Copy> FromIterator<T> for Sorted<T> {
     }
 }
 
-impl<T: Copy> Sorted<T> {
+impl<T: Copy> SortedList<T> {
     pub(crate) fn share(&mut self, other: &Self)
     where
         T: PartialEq,
@@ -80,7 +80,7 @@ impl<T: Copy> Sorted<T> {
         }
     }
 
-    /// Inserts an item at the place that [`Sorted::find`] returned.
+    /// Inserts an item at the place that [`SortedList::find`] returned.
     pub(crate) fn insert(&mut self, place: SortedPlace, thing: T) {
         if self.blocks.is_empty() {
             self.blocks.push(Rc::default());
@@ -129,7 +129,7 @@ impl<T: Copy> Sorted<T> {
         self.get(SortedPlace { index: place.index + 1, ..place })
     }
 
-    /// Returns the place of the item that [`Sorted::get`] returns.
+    /// Returns the place of the item that [`SortedList::get`] returns.
     pub(crate) fn place_at(&self, place: SortedPlace) -> SortedPlace {
         match self.blocks.get(place.block) {
             Some(block) if place.index < block.len() => place,
@@ -137,12 +137,12 @@ impl<T: Copy> Sorted<T> {
         }
     }
 
-    /// Returns the place of the item that [`Sorted::after`] returns.
+    /// Returns the place of the item that [`SortedList::after`] returns.
     pub(crate) fn place_after(&self, place: SortedPlace) -> SortedPlace {
         self.place_at(SortedPlace { index: place.index + 1, ..place })
     }
 
-    /// Returns the place of the item that [`Sorted::before`] returns.
+    /// Returns the place of the item that [`SortedList::before`] returns.
     pub(crate) fn place_before(&self, place: SortedPlace) -> Option<SortedPlace> {
         if let Some(index) = place.index.checked_sub(1) {
             return Some(SortedPlace { index, ..place });
@@ -188,7 +188,7 @@ impl<T: Copy> Sorted<T> {
 
 #[cfg(test)]
 mod tests {
-    use super::Sorted;
+    use super::SortedList;
     use crate::Rng;
     use alloc::collections::BTreeSet;
     use alloc::vec::Vec;
@@ -196,7 +196,7 @@ mod tests {
     #[test]
     fn items_are_found_in_order_after_any_inserts_and_removals() {
         let mut rng = Rng::new(7);
-        let (mut sorted, mut expected) = (Sorted::default(), BTreeSet::new());
+        let (mut sorted, mut expected) = (SortedList::default(), BTreeSet::new());
         for round in 0..20_000 {
             let number = rng.below(if round < 10_000 { 3_000 } else { 300 });
             match sorted.find(|other: u64| other.cmp(&number)) {

@@ -9,7 +9,7 @@ use core::sync::atomic::{AtomicBool, Ordering};
 
 use everview_thread::LocalRef;
 
-use super::row_reads::{OTHER_THREAD, Questions};
+use super::row_reads::{OTHER_THREAD, RowReads};
 use super::{Command, DispatchError, Draft, EventStore, FoundRow, RowRange};
 use crate::encoding::json::Json;
 use crate::{Engine, Event, Timestamp, UpcastError, Value};
@@ -33,7 +33,7 @@ pub struct Context<'a> {
     pub(super) metadata: &'a [(String, String)],
     pub(super) log: Option<LocalRef<'a, dyn EventStore + 'a>>,
     /// None outside a bus.
-    pub(super) questions: Option<LocalRef<'a, Questions>>,
+    pub(super) questions: Option<LocalRef<'a, RowReads>>,
     /// The part of `questions` that other threads can reach.
     pub(super) is_off_thread: Option<&'a AtomicBool>,
 }
@@ -123,14 +123,14 @@ impl<'a> Context<'a> {
     /// assert!(!may_comment(&Context::new("issue-1", Timestamp::from_millis(0)), "web"));
     /// ```
     pub fn row(&self, view: &str, key: &[Value]) -> Option<FoundRow> {
-        self.questions().unwrap_or(&Questions::default()).row(self.log()?, view, key)
+        self.questions().unwrap_or(&RowReads::default()).row(self.log()?, view, key)
     }
 
     /// Returns the rows of a range, with the guarantees of [`Context::row`]. If there are more than
     /// 1,000, this returns none of them, and the command is undecided.
     pub fn rows(&self, range: &RowRange) -> Vec<FoundRow> {
         let Some(log) = self.log() else { return Vec::new() };
-        self.questions().unwrap_or(&Questions::default()).rows(log, range)
+        self.questions().unwrap_or(&RowReads::default()).rows(log, range)
     }
 
     /// Returns the rows for a question of rules in TypeScript: a key as a JSON list, or a
@@ -196,7 +196,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    pub(super) fn questions(&self) -> Option<&'a Questions> {
+    pub(super) fn questions(&self) -> Option<&'a RowReads> {
         self.questions?.get()
     }
 

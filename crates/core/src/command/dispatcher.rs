@@ -12,26 +12,26 @@ use alloc::vec::Vec;
 use everview_thread::{CurrentThread, LocalRef};
 
 use super::fingerprint::fingerprint;
-use super::row_reads::Questions;
+use super::row_reads::RowReads;
 use super::store::{EventStore, StoreError};
 use super::{
-    AnyDecider, Command, Context, Deciders, DecisionAcross, DispatchError, LONGEST_KEY, Outcome,
-    Receipt, RejectionReason, StreamDraft, is_event_of,
+    AnyDecider, Command, Context, DeciderRegistry, DecisionAcross, DispatchError, LONGEST_KEY,
+    Outcome, Receipt, RejectionReason, StreamDraft, is_event_of,
 };
 use crate::encoding::json::Json;
-use crate::log::receipt::{Receipts, identity};
+use crate::log::receipt::{ReceiptCache, identity};
 use crate::unwind::catch_panic;
 use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
 
 /// Everything that is needed to decide one command.
-pub(super) struct Desk<'a> {
+pub(super) struct Dispatcher<'a> {
     pub(super) log: &'a mut dyn EventStore,
     pub(crate) epoch: Epoch,
     pub(super) now: Timestamp,
     pub(super) metadata: &'a [(String, String)],
     /// The receipts that the log does not keep. None if the command is decided ahead of the server,
     /// which leaves no receipt.
-    pub(crate) receipts: Option<&'a mut Receipts>,
+    pub(crate) receipts: Option<&'a mut ReceiptCache>,
 }
 
 /// The known use of an idempotency key.
@@ -43,10 +43,10 @@ enum KeyUse {
     Events,
 }
 
-impl Desk<'_> {
+impl Dispatcher<'_> {
     pub(super) fn dispatch(
         &mut self,
-        deciders: &Deciders,
+        deciders: &DeciderRegistry,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
         let key = command.idempotency_key.as_deref();
@@ -64,7 +64,7 @@ impl Desk<'_> {
             return Ok(receipt.outcome.clone());
         }
         let (skipped, stream) = self.events(decider, command, &known);
-        let questions = Questions::default();
+        let questions = RowReads::default();
         let thread = CurrentThread::default();
         let context = Context {
             stream: &command.stream,
@@ -130,7 +130,7 @@ impl Desk<'_> {
     /// whatever the server decided.
     pub(super) fn follow(
         &mut self,
-        deciders: &Deciders,
+        deciders: &DeciderRegistry,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
         let decider = decider_of(deciders, command)?;
@@ -145,7 +145,7 @@ impl Desk<'_> {
     /// Looks up the receipt of a key or, without one, any event that is named after the key.
     fn known(
         &mut self,
-        deciders: &Deciders,
+        deciders: &DeciderRegistry,
         key: &str,
         command: &Command,
     ) -> Result<KeyUse, DispatchError> {
@@ -266,7 +266,7 @@ fn append_error(error: AppendError, key: Option<&str>) -> DispatchError {
 }
 
 fn decider_of<'a>(
-    deciders: &'a Deciders,
+    deciders: &'a DeciderRegistry,
     command: &Command,
 ) -> Result<&'a dyn AnyDecider, DispatchError> {
     let decider = deciders.get(command.command_type.as_str()).map(|decider| &**decider);

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use super::store::UserStore;
 use super::{Command, CommandBus, DispatchError, Outcome};
 use crate::{Engine, Position, Timestamp, Upcaster};
-use read_set::{Grounds, RecordingStore, StreamSummary};
+use read_set::{ReadSet, RecordingStore, StreamSummary};
 
 /// The commands that a client has sent and that the server has not decided yet. They are also
 /// decided here, ahead of the server, and their events are shown at once: they stand at the end of
@@ -108,7 +108,7 @@ pub struct Outbox {
 struct PendingEntry {
     pending: Pending,
     /// None if it has to be decided again.
-    grounds: Option<Grounds>,
+    grounds: Option<ReadSet>,
 }
 
 /// A command that the server has not decided yet.

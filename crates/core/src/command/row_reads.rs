@@ -14,7 +14,7 @@ pub(super) const OTHER_THREAD: &str =
 
 /// The questions of one decision to the views.
 #[derive(Default)]
-pub(super) struct Questions {
+pub(super) struct RowReads {
     pub(super) has_read: Cell<bool>,
     /// The first reason why a row could not be read.
     pub(super) failure: OnceCell<String>,
@@ -25,7 +25,7 @@ fn with_rows(log: &dyn EventStore) -> &dyn EventStore {
     log.views().map_or(log, |engine| engine)
 }
 
-impl Questions {
+impl RowReads {
     pub(crate) fn row(&self, log: &dyn EventStore, view: &str, key: &[Value]) -> Option<FoundRow> {
         self.has_read.set(true);
         with_rows(log).row(view, key).map_err(|problem| self.failure.set(problem)).ok()?

@@ -13,32 +13,32 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
 use super::{Operand, RowScope};
-use crate::collections::paged::Pages;
+use crate::collections::paged::PagedRows;
 use crate::sql::{Aggregation, EvaluateError, Expr};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Decimal, Value};
-use collector::{Collected, Collector};
-use multiset::{Bag, CountedValue};
+use collector::{Collector, CollectorState};
+use multiset::{CountedValue, Multiset};
 
 /// The aggregates of a query and their state for each group. Aggregates over the same expression
 /// share their state.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Aggregates {
-    measures: Vec<Measure>,
+pub(super) struct AggregateStates {
+    measures: Vec<AggregateFunction>,
     /// The arguments of SUM, AVG and COUNT. The flag is true if the values must be numbers.
     summed: Vec<(Expr<Operand>, bool)>,
     /// The arguments of MIN and MAX.
     bagged: Vec<Expr<Operand>>,
     /// The arguments of aggregates with DISTINCT.
-    counted: Vec<Counted>,
+    counted: Vec<CountedAggregate>,
     collectors: Vec<Collector>,
     held: AggregateState,
     parts: AggregateInput,
 }
 
 #[derive(Debug, Clone)]
-struct Counted {
+struct CountedAggregate {
     expr: Expr<Operand>,
     numbers: ValueNumbers,
     /// True if the values are summed too, and so must be numbers.
@@ -51,10 +51,10 @@ type ValueNumbers = HashMap<(Slot, Cell), usize, FixedState>;
 /// The state of all groups.
 #[derive(Debug, Clone)]
 pub(super) struct AggregateState {
-    sums: Sums,
-    bags: Vec<Bag>,
-    sets: Vec<Set>,
-    collected: Vec<Collected>,
+    sums: GroupSums,
+    bags: Vec<Multiset>,
+    sets: Vec<DistinctCounts>,
+    collected: Vec<CollectorState>,
 }
 
 impl AggregateState {
@@ -78,12 +78,12 @@ impl AggregateState {
 
 impl Default for AggregateState {
     fn default() -> Self {
-        Self { sums: Sums::new(0), bags: Vec::new(), sets: Vec::new(), collected: Vec::new() }
+        Self { sums: GroupSums::new(0), bags: Vec::new(), sets: Vec::new(), collected: Vec::new() }
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Measure {
+enum AggregateFunction {
     Rows,
     Sum(usize, Aggregation),
     Least(usize),
@@ -97,7 +97,7 @@ enum Measure {
 /// The contribution of one row to the aggregates. The allocation is reused for each row.
 #[derive(Debug, Clone, Default)]
 struct AggregateInput {
-    sums: Vec<Sum>,
+    sums: Vec<ExactSum>,
     /// The values for the bags, followed by those for the sets.
     cells: Vec<Cell>,
 }
@@ -107,7 +107,7 @@ struct AggregateInput {
 /// Whole and fractional parts are summed separately, each with room for 2^32 rows. So no
 /// intermediate sum can overflow if the result fits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Sum {
+pub(super) struct ExactSum {
     /// The number of values that are not NULL.
     values: i64,
     /// The number of decimals among them. The result is a decimal if there is one.
@@ -120,12 +120,12 @@ pub(super) struct Sum {
 /// The sums of all groups. Whole numbers have no fraction, and then no page of `fractions` is
 /// written.
 #[derive(Debug, Clone)]
-struct Sums {
-    wholes: Pages<WholePart>,
-    fractions: Pages<Fraction>,
+struct GroupSums {
+    wholes: PagedRows<WholePart>,
+    fractions: PagedRows<SumFraction>,
 }
 
-/// Half of a [`Sum`]. It is packed because alignment would leave a gap.
+/// Half of a [`ExactSum`]. It is packed because alignment would leave a gap.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[repr(C, packed(8))]
 struct WholePart {
@@ -133,9 +133,9 @@ struct WholePart {
     whole: i128,
 }
 
-/// The other half of a [`Sum`].
+/// The other half of a [`ExactSum`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Fraction {
+struct SumFraction {
     decimals: i64,
     fraction: i128,
 }
@@ -143,11 +143,11 @@ struct Fraction {
 /// The number of times that each value is in its group, by the number of the value, and the number
 /// of distinct values in each group.
 #[derive(Debug, Clone)]
-struct Set {
-    times: Pages<u32>,
-    sizes: Pages<u32>,
+struct DistinctCounts {
+    times: PagedRows<u32>,
+    sizes: PagedRows<u32>,
     /// The sums of the distinct values, if they are summed.
-    sums: Sums,
+    sums: GroupSums,
 }
 
 const FRACTION_DIGITS: u32 = 18;
@@ -156,7 +156,7 @@ const FRACTION_UNIT: i128 = 10_i128.pow(FRACTION_DIGITS);
 /// The limit for the whole part of a summed value, about 10^28.
 const MOST_WHOLE: u128 = 1 << 94;
 
-impl Aggregates {
+impl AggregateStates {
     /// Returns true if the keys of the rows decide the order in a list.
     pub(super) fn reads_keys(&self) -> bool {
         self.collectors.iter().any(|it| matches!(it.aggregate, Aggregation::List(_)))
@@ -169,26 +169,28 @@ impl Aggregates {
         argument: Option<Expr<Operand>>,
     ) -> usize {
         let measure = match (aggregate, argument) {
-            (_, None) => Measure::Rows,
-            (Aggregation::Min, Some(expr)) => Measure::Least(self.bag(expr)),
-            (Aggregation::Max, Some(expr)) => Measure::Greatest(self.bag(expr)),
-            (Aggregation::CountDistinct, Some(expr)) => Measure::Distinct(self.set(expr, false)),
+            (_, None) => AggregateFunction::Rows,
+            (Aggregation::Min, Some(expr)) => AggregateFunction::Least(self.bag(expr)),
+            (Aggregation::Max, Some(expr)) => AggregateFunction::Greatest(self.bag(expr)),
+            (Aggregation::CountDistinct, Some(expr)) => {
+                AggregateFunction::Distinct(self.set(expr, false))
+            }
             (Aggregation::SumDistinct | Aggregation::AverageDistinct, Some(expr)) => {
-                Measure::SumOfDistinct(self.set(expr, true), aggregate)
+                AggregateFunction::SumOfDistinct(self.set(expr, true), aggregate)
             }
             (
                 Aggregation::List(_) | Aggregation::Percentile(_) | Aggregation::Spread(_),
                 Some(expr),
-            ) => Measure::Collected(self.collector(aggregate, expr)),
+            ) => AggregateFunction::Collected(self.collector(aggregate, expr)),
             (aggregate, Some(expr)) => {
                 let summed = (expr, aggregate != Aggregation::Count);
                 let known = self.summed.iter().position(|known| *known == summed);
                 let index = known.unwrap_or(self.summed.len());
                 if known.is_none() {
                     self.summed.push(summed);
-                    self.held.sums = Sums::new(self.summed.len());
+                    self.held.sums = GroupSums::new(self.summed.len());
                 }
-                Measure::Sum(index, aggregate)
+                AggregateFunction::Sum(index, aggregate)
             }
         };
         let known = self.measures.iter().position(|known| *known == measure);
@@ -202,18 +204,18 @@ impl Aggregates {
         let known = self.bagged.iter().position(|known| *known == expr);
         known.unwrap_or_else(|| {
             self.bagged.push(expr);
-            self.held.bags.push(Bag::default());
+            self.held.bags.push(Multiset::default());
             self.bagged.len() - 1
         })
     }
 
     fn set(&mut self, expr: Expr<Operand>, is_summed: bool) -> usize {
-        let is_it = |known: &Counted| known.expr == expr && known.is_summed == is_summed;
+        let is_it = |known: &CountedAggregate| known.expr == expr && known.is_summed == is_summed;
         let known = self.counted.iter().position(is_it);
         known.unwrap_or_else(|| {
-            self.counted.push(Counted { expr, numbers: HashMap::default(), is_summed });
-            let (times, sizes) = (Pages::new(1), Pages::new(1));
-            self.held.sets.push(Set { times, sizes, sums: Sums::new(1) });
+            self.counted.push(CountedAggregate { expr, numbers: HashMap::default(), is_summed });
+            let (times, sizes) = (PagedRows::new(1), PagedRows::new(1));
+            self.held.sets.push(DistinctCounts { times, sizes, sums: GroupSums::new(1) });
             self.counted.len() - 1
         })
     }
@@ -222,7 +224,7 @@ impl Aggregates {
         let is_it = |known: &Collector| known.aggregate == aggregate && known.argument == expr;
         self.collectors.iter().position(is_it).unwrap_or_else(|| {
             self.collectors.push(Collector::new(aggregate, expr));
-            self.held.collected.push(Collected::new(aggregate));
+            self.held.collected.push(CollectorState::new(aggregate));
             self.collectors.len() - 1
         })
     }
@@ -264,18 +266,20 @@ impl Aggregates {
     /// Returns the argument of a measure, or `None` for `COUNT(*)`.
     pub(super) fn argument(&self, measure: usize) -> Option<&Expr<Operand>> {
         Some(match self.measures[measure] {
-            Measure::Rows => return None,
-            Measure::Sum(index, _) => &self.summed[index].0,
-            Measure::Least(index) | Measure::Greatest(index) => &self.bagged[index],
-            Measure::Distinct(index) | Measure::SumOfDistinct(index, _) => {
+            AggregateFunction::Rows => return None,
+            AggregateFunction::Sum(index, _) => &self.summed[index].0,
+            AggregateFunction::Least(index) | AggregateFunction::Greatest(index) => {
+                &self.bagged[index]
+            }
+            AggregateFunction::Distinct(index) | AggregateFunction::SumOfDistinct(index, _) => {
                 &self.counted[index].expr
             }
-            Measure::Collected(index) => &self.collectors[index].argument,
+            AggregateFunction::Collected(index) => &self.collectors[index].argument,
         })
     }
 
     pub(super) fn is_least(&self, measure: usize) -> bool {
-        matches!(self.measures[measure], Measure::Least(_))
+        matches!(self.measures[measure], AggregateFunction::Least(_))
     }
 
     /// Returns the contribution of a row to a measure: 1 to a count and the value to others. NULL
@@ -285,18 +289,20 @@ impl Aggregates {
         measure: usize,
         scope: &mut RowScope<'_>,
     ) -> Result<Option<Cell>, EvaluateError> {
-        if let Measure::Collected(index) = self.measures[measure] {
+        if let AggregateFunction::Collected(index) = self.measures[measure] {
             return Ok(self.collectors[index].value());
         }
         let argument = self.argument(measure);
         let cell = argument.map_or(Ok(Cell::TRUE), |argument| argument.evaluate(scope))?;
-        let counts =
-            matches!(self.measures[measure], Measure::Rows | Measure::Sum(_, Aggregation::Count));
+        let counts = matches!(
+            self.measures[measure],
+            AggregateFunction::Rows | AggregateFunction::Sum(_, Aggregation::Count)
+        );
         let amount = if counts { scope.dictionary.integer(1) } else { cell };
         Ok((!cell.is_null()).then_some(amount))
     }
 
-    /// Computes the contribution of a row, for [`Aggregates::add`].
+    /// Computes the contribution of a row, for [`AggregateStates::add`].
     pub(super) fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<(), EvaluateError> {
         let sums = &mut self.parts.sums;
         sums.clear();
@@ -320,7 +326,7 @@ impl Aggregates {
         for argument in &self.bagged {
             cells.push(argument.evaluate(scope)?);
         }
-        for Counted { expr, is_summed, .. } in &self.counted {
+        for CountedAggregate { expr, is_summed, .. } in &self.counted {
             let cell = expr.evaluate(scope)?;
             let cell = scope.dictionary.canonical(cell);
             if *is_summed {
@@ -378,28 +384,30 @@ impl Aggregates {
         let AggregateState { sums, bags, sets, collected } = &self.held;
         for measure in &self.measures {
             row.push(match *measure {
-                Measure::Rows => dictionary.integer(i64::try_from(rows).unwrap_or(i64::MAX)),
-                Measure::Sum(index, aggregate) => {
+                AggregateFunction::Rows => {
+                    dictionary.integer(i64::try_from(rows).unwrap_or(i64::MAX))
+                }
+                AggregateFunction::Sum(index, aggregate) => {
                     sums.get(group, index).result(aggregate, dictionary)?
                 }
-                Measure::Least(index) => {
+                AggregateFunction::Least(index) => {
                     let bag = &bags[index];
                     let held = bag.get(bag.edge(group, Ordering::Greater));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
-                Measure::Greatest(index) => {
+                AggregateFunction::Greatest(index) => {
                     let bag = &bags[index];
                     let held = bag.before(bag.edge(group, Ordering::Less));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
-                Measure::Distinct(index) => {
+                AggregateFunction::Distinct(index) => {
                     let size = sets[index].sizes.get(group as usize).map(|size| size[0]);
                     dictionary.integer(size.unwrap_or_default().into())
                 }
-                Measure::SumOfDistinct(index, aggregate) => {
+                AggregateFunction::SumOfDistinct(index, aggregate) => {
                     sets[index].sums.get(group, 0).result(aggregate, dictionary)?
                 }
-                Measure::Collected(index) => {
+                AggregateFunction::Collected(index) => {
                     self.collectors[index].result(&collected[index], group, dictionary)?
                 }
             });
@@ -408,7 +416,7 @@ impl Aggregates {
     }
 }
 
-impl Set {
+impl DistinctCounts {
     /// Adds or removes one occurrence of a value. Returns true if the set of distinct values
     /// changed.
     fn add(&mut self, group: Slot, number: usize, sign: i64) -> bool {
@@ -429,16 +437,16 @@ pub(super) fn part(
     cell: Cell,
     is_number: bool,
     dictionary: &Dictionary,
-) -> Result<Sum, EvaluateError> {
+) -> Result<ExactSum, EvaluateError> {
     if cell.is_null() {
-        return Ok(Sum::default());
+        return Ok(ExactSum::default());
     }
-    let counted = Sum { values: 1, ..Sum::default() };
+    let counted = ExactSum { values: 1, ..ExactSum::default() };
     if !is_number {
         return Ok(counted);
     }
     if let Some(number) = cell.small_integer() {
-        return Ok(Sum { whole: number.into(), ..counted });
+        return Ok(ExactSum { whole: number.into(), ..counted });
     }
     let value = dictionary.value(cell);
     let Some(number) = value.as_decimal() else {
@@ -450,7 +458,7 @@ pub(super) fn part(
     if number.exponent() > 0 || whole.unsigned_abs() >= MOST_WHOLE {
         return Err(EvaluateError::Overflow { operation: "SUM" });
     }
-    Ok(Sum {
+    Ok(ExactSum {
         decimals: i64::from(matches!(value, Value::Decimal(_))),
         whole,
         fraction: number.mantissa() % unit * (FRACTION_UNIT / unit),
@@ -458,21 +466,21 @@ pub(super) fn part(
     })
 }
 
-impl Sums {
+impl GroupSums {
     const fn new(width: usize) -> Self {
-        Self { wholes: Pages::new(width), fractions: Pages::new(width) }
+        Self { wholes: PagedRows::new(width), fractions: PagedRows::new(width) }
     }
 
-    fn get(&self, group: Slot, index: usize) -> Sum {
+    fn get(&self, group: Slot, index: usize) -> ExactSum {
         let group = group as usize;
         let WholePart { values, whole } =
             self.wholes.get(group).map_or_else(WholePart::default, |sums| sums[index]);
-        let Fraction { decimals, fraction } =
-            self.fractions.get(group).map_or_else(Fraction::default, |sums| sums[index]);
-        Sum { values, decimals, whole, fraction }
+        let SumFraction { decimals, fraction } =
+            self.fractions.get(group).map_or_else(SumFraction::default, |sums| sums[index]);
+        ExactSum { values, decimals, whole, fraction }
     }
 
-    fn add(&mut self, group: Slot, sign: i64, parts: &[Sum]) {
+    fn add(&mut self, group: Slot, sign: i64, parts: &[ExactSum]) {
         let group = group as usize;
         for (sum, part) in self.wholes.get_mut(group).iter_mut().zip(parts) {
             sum.values += sign * part.values;
@@ -489,7 +497,7 @@ impl Sums {
     }
 }
 
-impl Sum {
+impl ExactSum {
     /// Adds the contribution of a row. With a sign of -1, removes it.
     pub(super) fn add(&mut self, sign: i64, part: Self) {
         self.values += sign * part.values;

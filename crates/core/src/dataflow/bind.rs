@@ -1,4 +1,4 @@
-//! Turns a parsed `SELECT` into a [`Query`] over the columns of its sources.
+//! Turns a parsed `SELECT` into a [`Dataflow`] over the columns of its sources.
 
 mod conditions;
 mod identity;
@@ -15,19 +15,19 @@ use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::group::Group;
-use super::result::{Items, ResultRows};
-use super::top_k::{Term, Top};
-use super::window_fn::Overs;
-use super::{Branch, Operand, Query, ResultPlan, Unnest};
+use super::group::GroupOperator;
+use super::result::{ResultItems, ResultRows};
+use super::top_k::{TopK, TopKSortKey};
+use super::window_fn::WindowFunctions;
+use super::{Dataflow, Operand, ResultPlan, SelectBranch, Unnest};
 use crate::Value;
 use crate::sql::{
-    Expr, FromItem, Leaf, Nesting, PathStep, Reads, Select, SortTerm, SqlError, SqlProblem,
-    Statement, first_over,
+    Expr, FromItem, JsonNesting, Leaf, PathStep, Select, SortTerm, SourceKind, SqlError,
+    SqlProblem, Statement, first_over,
 };
 use crate::value::cell::Dictionary;
-use join::Joins;
-use names::{Input, SelectNames};
+use join::WrittenJoins;
+use names::{SelectInput, SelectNames};
 
 /// The most sources of a statement. Each of them takes up to three stages, and their numbers have
 /// 16 bits.
@@ -43,14 +43,14 @@ pub(crate) struct SourceShape<'a> {
     /// A bit for each of the columns that together identify a row, or 0 if none are known.
     pub(crate) identity: u64,
     /// The extent to which the first columns are JSON. The others are plain.
-    pub(crate) nesting: &'a [Nesting],
+    pub(crate) nesting: &'a [JsonNesting],
     /// The columns that it is sorted by before its keys, or none if it is sorted by more.
-    pub(crate) order: Option<&'a [Term]>,
+    pub(crate) order: Option<&'a [TopKSortKey]>,
 }
 
 /// Returns the sources of a statement with their positions in the text. A view that is read twice
 /// is listed twice.
-pub(crate) fn sources(statement: &Statement) -> impl Iterator<Item = (&Reads, usize)> {
+pub(crate) fn sources(statement: &Statement) -> impl Iterator<Item = (&SourceKind, usize)> {
     let sources = statement.selects.iter().flat_map(Select::sources);
     sources.map(|source| (&source.reads, source.offset))
 }
@@ -61,7 +61,7 @@ pub(crate) fn bind(
     statement: &Statement,
     shapes: &[SourceShape<'_>],
     dictionary: &mut Dictionary,
-) -> Result<(Query, Vec<String>), SqlError> {
+) -> Result<(Dataflow, Vec<String>), SqlError> {
     if let Some((_, offset)) = sources(statement).nth(MAX_SOURCES) {
         let problem = SqlProblem::TooMany { limit: MAX_SOURCES, parts: "views in FROM and JOIN" };
         return Err(SqlError { offset, problem });
@@ -90,14 +90,14 @@ pub(crate) fn bind(
     };
     let skipped = statement.skipped;
     let limit = statement.limit.map(|limit| limit.saturating_add(skipped));
-    let top = |limit| Top::new(Vec::new(), terms.clone(), limit);
+    let top = |limit| TopK::new(Vec::new(), terms.clone(), limit);
     let is_ordered = !terms.is_empty() || limit.is_some() || skipped > 0;
     let order = is_ordered.then(|| top(limit));
     let skipped = (skipped > 0).then(|| top(Some(skipped)));
     let width = bound.iter().map(|bound| bound.branch.items.exprs.len()).max().unwrap_or(0);
     let identity = if let [only] = bound.as_slice() { only.identity } else { 0 };
     let (mut branches, mut qualify, mut overs) = (Vec::new(), Vec::new(), None);
-    let mut nesting = vec![Nesting::Plain; columns.len()];
+    let mut nesting = vec![JsonNesting::Plain; columns.len()];
     for one in bound {
         for (all, own) in nesting.iter_mut().zip(one.nesting) {
             *all = own.max(*all);
@@ -111,7 +111,7 @@ pub(crate) fn bind(
     let result = ResultRows::new(columns.len(), width, qualify, [order, skipped], overs);
     let errors = Rc::default();
     Ok((
-        Query {
+        Dataflow {
             branches,
             inputs,
             nesting,
@@ -128,7 +128,7 @@ pub(crate) fn bind(
 
 /// Sets what distinguishes the branches of a UNION ALL: the prefixes of their keys and the numbers
 /// of their stages. Pads all keys to one width.
-fn number(branches: &mut [Branch], dictionary: &mut Dictionary) {
+fn number(branches: &mut [SelectBranch], dictionary: &mut Dictionary) {
     let is_union = branches.len() > 1;
     let width = branches.iter().map(|branch| branch.key_width).max().unwrap_or(0);
     let mut stage = 0;
@@ -152,11 +152,11 @@ fn number(branches: &mut [Branch], dictionary: &mut Dictionary) {
 }
 
 /// Returns the columns by which a UNION ALL is sorted.
-fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<Term>, SqlError> {
+fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<TopKSortKey>, SqlError> {
     let term = |term: &SortTerm| {
         if let Expr::Literal(number) = &term.expr {
             let column = numbered(number, columns.len(), term.offset)?;
-            return Ok(Term::new(column, term.is_downwards));
+            return Ok(TopKSortKey::new(column, term.is_downwards));
         }
         let Expr::Leaf(Leaf::Name(name)) = &term.expr else {
             let construct = "anything but a column in ORDER BY after UNION ALL";
@@ -167,7 +167,7 @@ fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<Term>, 
             _ => None,
         };
         let column = column.ok_or_else(|| SqlError::unknown_column(name, columns))?;
-        Ok(Term::new(column, term.is_downwards))
+        Ok(TopKSortKey::new(column, term.is_downwards))
     };
     statement.order.iter().map(term).collect()
 }
@@ -189,13 +189,13 @@ fn numbered(number: &Value, columns: usize, offset: usize) -> Result<usize, SqlE
 
 /// A branch, with the parts of its SELECT that apply to the whole result.
 struct BoundSelect {
-    branch: Branch,
+    branch: SelectBranch,
     columns: Vec<String>,
-    nesting: Vec<Nesting>,
+    nesting: Vec<JsonNesting>,
     identity: u64,
-    qualify: Option<Top>,
-    overs: Option<Overs>,
-    terms: Vec<Term>,
+    qualify: Option<TopK>,
+    overs: Option<WindowFunctions>,
+    terms: Vec<TopKSortKey>,
 }
 
 fn bind_select(
@@ -207,7 +207,7 @@ fn bind_select(
 ) -> Result<BoundSelect, SqlError> {
     let mut names = SelectNames::new(inputs(select, shapes)?, dictionary, select.offset);
     names.learn(shapes);
-    let joins = Joins::bind(select, &mut names)?;
+    let joins = WrittenJoins::bind(select, &mut names)?;
     let (columns, items) = names.items(select, is_first)?;
     let items =
         items.iter().map(|item| names.marked(select, item)).collect::<Result<Vec<_>, _>>()?;
@@ -226,7 +226,7 @@ fn bind_select(
         let keys = terms.iter().map(&mut key).collect::<Result<_, _>>()?;
         names.group = Some(names::one_hop(keys, select.offset)?);
     }
-    let mut wide = Wide { exprs: Vec::new(), names };
+    let mut wide = WideRowPlan { exprs: Vec::new(), names };
     for item in &items {
         // The value of a window function comes later. Until then, the column has what it reads.
         let over = first_over(item).and_then(|number| select.over(number));
@@ -241,7 +241,7 @@ fn bind_select(
         Some((overs, partitions)) => (Some(overs), partitions),
         None => (None, qualified_from),
     };
-    let Wide { exprs, names } = wide;
+    let WideRowPlan { exprs, names } = wide;
     let identity = if overs.is_none() { names.identity(&exprs[..columns.len()]) } else { 0 };
     // Views joined for subqueries are last in a key, and match each row at most once. So the keys
     // of the other sources identify a row.
@@ -251,7 +251,7 @@ fn bind_select(
     let (plan, key_width) = match names.group {
         Some(keys) => {
             let width = keys.len();
-            let group = Group::new(filter, keys, names.aggregates, having);
+            let group = GroupOperator::new(filter, keys, names.aggregates, having);
             (ResultPlan::Group(Box::new(group)), width)
         }
         None => match Unnest::of(&exprs) {
@@ -261,9 +261,9 @@ fn bind_select(
             None => (ResultPlan::Each(filter), source_key),
         },
     };
-    let items = Items::new(exprs, canonical_from, 0);
+    let items = ResultItems::new(exprs, canonical_from, 0);
     let prefix = Vec::new();
-    let mut branch = Branch {
+    let mut branch = SelectBranch {
         reads: Vec::new(),
         places: Vec::new(),
         joins: Vec::new(),
@@ -278,8 +278,11 @@ fn bind_select(
     Ok(BoundSelect { branch, columns, nesting, identity, qualify, overs, terms })
 }
 
-fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'a>>, SqlError> {
-    let mut inputs: Vec<Input<'a>> = Vec::new();
+fn inputs<'a>(
+    select: &Select,
+    shapes: &[SourceShape<'a>],
+) -> Result<Vec<SelectInput<'a>>, SqlError> {
+    let mut inputs: Vec<SelectInput<'a>> = Vec::new();
     let mut start = 0;
     for (source, shape) in select.sources().zip(shapes) {
         let FromItem { qualifier, offset, is_helper, .. } = source;
@@ -288,7 +291,7 @@ fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'
             return Err(SqlError { offset, problem: SqlProblem::SameQualifier { name } });
         }
         let (columns, is_helper, merged) = (shape.columns, *is_helper, Vec::new());
-        inputs.push(Input {
+        inputs.push(SelectInput {
             qualifier: name,
             columns,
             start,
@@ -303,13 +306,13 @@ fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'
 
 /// The expressions to compute for each row: the columns of the result, followed by those for
 /// sorting and partitioning.
-struct Wide<'a> {
+struct WideRowPlan<'a> {
     exprs: Vec<Expr<Operand>>,
     names: SelectNames<'a>,
 }
 
-impl Wide<'_> {
-    fn terms(&mut self, order: &[SortTerm]) -> Result<Vec<Term>, SqlError> {
+impl WideRowPlan<'_> {
+    fn terms(&mut self, order: &[SortTerm]) -> Result<Vec<TopKSortKey>, SqlError> {
         let mut terms = Vec::new();
         for SortTerm { expr, is_downwards, offset, nulls } in order {
             let expr = match expr {
@@ -332,14 +335,14 @@ impl Wide<'_> {
         expr: Expr<Operand>,
         is_downwards: bool,
         has_other_nulls: bool,
-        terms: &mut Vec<Term>,
+        terms: &mut Vec<TopKSortKey>,
     ) {
         if has_other_nulls {
             // `… IS NULL` is sorted by first: false comes before true.
             let column = self.column(Expr::IsNull(Box::new(expr.clone())));
-            terms.push(Term::new(column, is_downwards));
+            terms.push(TopKSortKey::new(column, is_downwards));
         }
-        terms.push(Term::new(self.column(expr), is_downwards));
+        terms.push(TopKSortKey::new(self.column(expr), is_downwards));
     }
 
     /// Returns the index of an expression. Adds the expression if it is new.
@@ -352,7 +355,7 @@ impl Wide<'_> {
     }
 
     /// Returns the limit of QUALIFY, and the index of the first expression that defines partitions.
-    fn qualify(&mut self, select: &Select) -> Result<(Option<Top>, usize), SqlError> {
+    fn qualify(&mut self, select: &Select) -> Result<(Option<TopK>, usize), SqlError> {
         let Some(qualify) = &select.qualify else { return Ok((None, self.exprs.len())) };
         let terms = self.terms(&qualify.order)?;
         let start = self.exprs.len();
@@ -361,6 +364,6 @@ impl Wide<'_> {
             self.exprs.push(expr);
         }
         let partition = (start..self.exprs.len()).collect();
-        Ok((Some(Top::new(partition, terms, Some(qualify.limit))), start))
+        Ok((Some(TopK::new(partition, terms, Some(qualify.limit))), start))
     }
 }

@@ -1,6 +1,6 @@
 //! Measures a query while it changes, so that it stops before it has taken all memory.
 
-use super::{Branch, Query, QueryContext, QueryOutput, ResultPlan};
+use super::{Dataflow, QueryContext, QueryOutput, ResultPlan, SelectBranch};
 use crate::OverBudget;
 use crate::table::Table;
 use crate::value::cell::Cell;
@@ -13,7 +13,7 @@ const SLOT_BYTES: usize = 24;
 
 /// The parts of a query's memory that stay the same while one branch changes.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Meter {
+pub(super) struct BudgetMeter {
     budget: u64,
     row_bytes: u64,
     /// The other branches, and the values computed before.
@@ -22,13 +22,13 @@ pub(super) struct Meter {
     pub(super) computed: u64,
 }
 
-impl Query {
+impl Dataflow {
     /// Returns the memory of the query and of its table, roughly, in bytes.
     pub(crate) fn bytes(&self, table: &Table) -> u64 {
         u64::from(table.slots()) * self.row_bytes(table)
             + self.errors.len() as u64 * ERROR_BYTES
             + self.computed
-            + self.branches.iter().map(Branch::bytes).sum::<u64>()
+            + self.branches.iter().map(SelectBranch::bytes).sum::<u64>()
     }
 
     /// Returns the pairs of its largest join.
@@ -43,9 +43,9 @@ impl Query {
         (cells * size_of::<Cell>() + SLOT_BYTES + self.result.row_bytes()) as u64
     }
 
-    pub(super) fn meter(&self, branch: usize, output: &QueryOutput<'_>) -> Meter {
+    pub(super) fn meter(&self, branch: usize, output: &QueryOutput<'_>) -> BudgetMeter {
         let others = self.branches.iter().enumerate().filter(|(number, _)| *number != branch);
-        Meter {
+        BudgetMeter {
             budget: output.budget,
             row_bytes: self.row_bytes(output.table),
             others: self.computed + others.map(|(_, other)| other.bytes()).sum::<u64>(),
@@ -54,11 +54,11 @@ impl Query {
     }
 }
 
-impl Meter {
+impl BudgetMeter {
     /// Returns an error if the query has outgrown its budget.
     pub(super) fn check(
         self,
-        branch: &Branch,
+        branch: &SelectBranch,
         context: &QueryContext<'_>,
     ) -> Result<(), OverBudget> {
         let bytes = u64::from(context.table.slots()) * self.row_bytes
@@ -76,7 +76,7 @@ impl Meter {
     }
 }
 
-impl Branch {
+impl SelectBranch {
     fn bytes(&self) -> u64 {
         let groups = match &self.plan {
             ResultPlan::Group(group) => group.aggregates.bytes(),

@@ -18,7 +18,7 @@ pub(super) struct StreamChange<'a> {
 
 /// Changes of rows with the same width, in order. A row may change several times.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Stream {
+pub(super) struct DeltaBatch {
     key_width: usize,
     width: usize,
     slots: Vec<Slot>,
@@ -28,7 +28,7 @@ pub(super) struct Stream {
     sides: Vec<(bool, bool)>,
 }
 
-impl Stream {
+impl DeltaBatch {
     pub(super) fn new(key_width: usize, width: usize) -> Self {
         Self { key_width, width, ..Self::default() }
     }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::delta_batch::StreamChange;
-use super::{BATCH, Branch, Operand, Query, QueryContext, ResultPlan, RowScope, Unnest};
+use super::{BATCH, Dataflow, Operand, QueryContext, ResultPlan, RowScope, SelectBranch, Unnest};
 use crate::collections::sort;
 use crate::sql::Expr;
 use crate::table::Table;
@@ -13,7 +13,7 @@ use crate::value::cell::{Cell, Dictionary};
 
 /// A source row, or several joined ones, from which a cell of the result was computed.
 #[derive(Debug, Clone)]
-pub(crate) struct Origin {
+pub(crate) struct CellOrigin {
     /// The contribution to the cell.
     pub(crate) amount: Cell,
     pub(crate) rows: Vec<OriginRow>,
@@ -36,7 +36,7 @@ struct RowAmount {
     amount: Cell,
 }
 
-impl Query {
+impl Dataflow {
     /// Returns the origins of a cell, at most `most` of them, and the number of further ones. The
     /// largest contribution comes first or, for a minimum, the smallest.
     pub(crate) fn origins(
@@ -45,12 +45,12 @@ impl Query {
         sources: &[&Table],
         most: usize,
         (table, dictionary): (&mut Table, &mut Dictionary),
-    ) -> (Vec<Origin>, usize) {
+    ) -> (Vec<CellOrigin>, usize) {
         // The row that a SELECT without FROM reads has no source.
         if sources.is_empty() {
             return Default::default();
         }
-        let prefix = |branch: &Branch| key.starts_with(&branch.prefix);
+        let prefix = |branch: &SelectBranch| key.starts_with(&branch.prefix);
         let Some(number) = self.branches.iter().position(prefix) else { return Default::default() };
         let of_branch =
             |(input, (branch, _)): (usize, &(usize, usize))| (*branch == number).then_some(input);
@@ -72,7 +72,7 @@ impl Query {
                 Some(OriginRow { input: *input, key: key.to_vec(), columns: columns.clone() })
             };
             let rows = inputs.iter().zip(&tables).zip(&read).filter_map(row).collect();
-            Origin { amount, rows }
+            CellOrigin { amount, rows }
         };
         (parts.into_iter().map(origin).collect(), rest)
     }
@@ -83,7 +83,7 @@ fn compare_keys(a: &[Cell], b: &[Cell], dictionary: &Dictionary) -> Ordering {
     orders.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
 }
 
-impl Branch {
+impl SelectBranch {
     /// Returns the first `most` joined rows from which a cell was computed, and the number of the
     /// others.
     fn parts(

@@ -2,21 +2,21 @@
 
 use alloc::vec::Vec;
 
-use super::aggregate::{AggregateState, Aggregates};
+use super::aggregate::{AggregateState, AggregateStates};
 use super::delta_batch::StreamChange;
 use super::{Operand, QueryContext, RowScope, passes};
-use crate::collections::paged::Pages;
+use crate::collections::paged::PagedRows;
 use crate::sql::{EvaluateError, Expr, Function, StepTime};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 
 /// The groups of a query.
 #[derive(Debug, Clone)]
-pub(super) struct Group {
+pub(super) struct GroupOperator {
     pub(super) filter: Option<Expr<Operand>>,
     /// Expressions over the columns of the source.
     pub(super) keys: Vec<Expr<Operand>>,
-    pub(super) aggregates: Aggregates,
+    pub(super) aggregates: AggregateStates,
     /// An expression over the group's keys, followed by its aggregates.
     pub(super) having: Option<Expr<Operand>>,
     /// The cells before the keys in the key of a group's row.
@@ -24,8 +24,8 @@ pub(super) struct Group {
     /// The number of cells in the key of a row.
     pub(super) key_width: usize,
     /// The number of rows of each group, by the slot of the group's row in the result.
-    tallies: Pages<Tally>,
-    /// The groups that changed and that [`Group::next_changed`] has not returned yet.
+    tallies: PagedRows<GroupTally>,
+    /// The groups that changed and that [`GroupOperator::next_changed`] has not returned yet.
     changed: Vec<Slot>,
     key: Vec<Cell>,
     /// The place of the window in the key, and the starts of the windows that the row lies in.
@@ -35,12 +35,12 @@ pub(super) struct Group {
 /// The state of groups that depends on the rows of the source.
 #[derive(Debug, Clone)]
 pub(super) struct GroupState {
-    tallies: Pages<Tally>,
+    tallies: PagedRows<GroupTally>,
     held: AggregateState,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Tally {
+struct GroupTally {
     rows: u32,
     is_changed: bool,
 }
@@ -52,11 +52,11 @@ impl GroupState {
     }
 }
 
-impl Group {
+impl GroupOperator {
     pub(super) fn new(
         filter: Option<Expr<Operand>>,
         keys: Vec<Expr<Operand>>,
-        aggregates: Aggregates,
+        aggregates: AggregateStates,
         having: Option<Expr<Operand>>,
     ) -> Self {
         Self {
@@ -66,7 +66,7 @@ impl Group {
             aggregates,
             having,
             prefix: Vec::new(),
-            tallies: Pages::new(1),
+            tallies: PagedRows::new(1),
             changed: Vec::new(),
             key: Vec::new(),
             windows: (0, Vec::new()),

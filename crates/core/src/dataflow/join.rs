@@ -7,33 +7,33 @@ mod stale;
 
 use alloc::vec::Vec;
 
-use super::delta_batch::{Stream, StreamChange};
+use super::delta_batch::{DeltaBatch, StreamChange};
 use super::{BATCH, QueryContext};
-use crate::collections::paged::Pages;
+use crate::collections::paged::PagedRows;
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 pub(super) use pairing::JoinParts;
-use pairing::{Half, Pairing};
-pub(super) use ranges::Bounds;
+use pairing::{PairHalf, PairMatcher};
+pub(super) use ranges::RangeExprs;
 pub(super) use side::SideParts;
-use side::{Meeting, Side, SideState};
+use side::{JoinSide, PartnerRow, SideState};
 
 /// An inner, left, right or full join. It keeps both sides, each with an index of the cells that must be equal.
 /// So a change on one side finds its partners without looking at other rows.
 #[derive(Debug, Clone)]
-pub(super) struct Join {
-    left: Side,
-    right: Side,
-    pairing: Pairing,
+pub(super) struct JoinOperator {
+    left: JoinSide,
+    right: JoinSide,
+    pairing: PairMatcher,
     /// For a left join, the number of partners of each left row.
-    partners: Option<Pages<u32>>,
+    partners: Option<PagedRows<u32>>,
     /// For a right join, the number of partners of each right row.
-    right_partners: Option<Pages<u32>>,
+    right_partners: Option<PagedRows<u32>>,
     /// The number of pairs with equal join values and ranges that meet, whatever the rest of the
     /// condition says.
     pub(super) pairs: u64,
     key_order: Vec<usize>,
-    meetings: Vec<Meeting>,
+    meetings: Vec<PartnerRow>,
 }
 
 /// The state of a join that depends on the rows of its sides.
@@ -41,8 +41,8 @@ pub(super) struct Join {
 pub(super) struct JoinState {
     left: SideState,
     right: SideState,
-    partners: Option<Pages<u32>>,
-    right_partners: Option<Pages<u32>>,
+    partners: Option<PagedRows<u32>>,
+    right_partners: Option<PagedRows<u32>>,
     pairs: u64,
 }
 
@@ -59,15 +59,15 @@ impl JoinState {
     }
 }
 
-impl Join {
+impl JoinOperator {
     pub(super) fn new(parts: JoinParts) -> Self {
-        let [left, right] = parts.sides.map(Side::new);
+        let [left, right] = parts.sides.map(JoinSide::new);
         Self {
             left,
             right,
-            pairing: Pairing::new(parts.residual, parts.is_last, parts.stage),
-            partners: parts.is_left.then(|| Pages::new(1)),
-            right_partners: parts.is_right.then(|| Pages::new(1)),
+            pairing: PairMatcher::new(parts.residual, parts.is_last, parts.stage),
+            partners: parts.is_left.then(|| PagedRows::new(1)),
+            right_partners: parts.is_right.then(|| PagedRows::new(1)),
             pairs: 0,
             key_order: parts.key_order,
             meetings: Vec::new(),
@@ -110,17 +110,17 @@ impl Join {
     }
 
     /// Returns an empty stream for the changes of pairs.
-    pub(super) fn stream(&self) -> Stream {
+    pub(super) fn stream(&self) -> DeltaBatch {
         let (left, right) = (&self.left, &self.right);
-        Stream::new(left.key_width + right.key_width, left.width + right.width)
+        DeltaBatch::new(left.key_width + right.key_width, left.width + right.width)
     }
 
     /// Takes in changes of the left side from the index `next` on, and adds the changes of pairs to
     /// `out`. It stops once a batch of pairs is compared, so that `out` stays small.
     pub(super) fn change_left(
         &mut self,
-        (changes, next): (&Stream, &mut usize),
-        out: &mut Stream,
+        (changes, next): (&DeltaBatch, &mut usize),
+        out: &mut DeltaBatch,
         context: &mut QueryContext<'_>,
     ) {
         let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
@@ -136,7 +136,7 @@ impl Join {
                 left.settle(change, context.dictionary);
                 continue;
             }
-            let alone = Half { key: change.key, after: None, ..left.standing(change.slot) };
+            let alone = PairHalf { key: change.key, after: None, ..left.standing(change.slot) };
             let had = partners
                 .as_mut()
                 .map(|partners| core::mem::take(&mut partners.get_mut(change.slot as usize)[0]));
@@ -156,11 +156,11 @@ impl Join {
                     let had = *count;
                     *count = had + u32::from(verdicts.1.counts()) - u32::from(verdicts.0.counts());
                     if had == 0 && *count > 0 {
-                        pairing.tell_right_alone(left, Half { after: None, ..partner }, out);
+                        pairing.tell_right_alone(left, PairHalf { after: None, ..partner }, out);
                     }
                     pairing.tell(half, partner, verdicts, out);
                     if had > 0 && *count == 0 {
-                        pairing.tell_right_alone(left, Half { before: None, ..partner }, out);
+                        pairing.tell_right_alone(left, PairHalf { before: None, ..partner }, out);
                     }
                 } else {
                     pairing.tell(half, partner, verdicts, out);
@@ -175,7 +175,7 @@ impl Join {
                         out.pop();
                     }
                     let before = alone.before.filter(|_| was_alone);
-                    pairing.tell_alone(Half { before, after, ..alone }, right, out);
+                    pairing.tell_alone(PairHalf { before, after, ..alone }, right, out);
                 }
             }
             left.settle(change, context.dictionary);
@@ -192,7 +192,7 @@ impl Join {
         let out = &mut self.stream();
         let Self { left, right, pairing, partners, right_partners, key_order, meetings, .. } = self;
         for slot in 0..left.slots() {
-            let new = Half { before: None, ..left.standing(slot) };
+            let new = PairHalf { before: None, ..left.standing(slot) };
             if new.after.is_none() {
                 continue;
             }
@@ -212,20 +212,24 @@ impl Join {
             out.iter_from(0).for_each(|change| see(change, context.dictionary));
             out.clear();
         }
-        for (slot, count) in (0..).zip(right_partners.iter().flat_map(Pages::rows)) {
+        for (slot, count) in (0..).zip(right_partners.iter().flat_map(PagedRows::rows)) {
             if count[0] == 0 {
-                pairing.tell_right_alone(left, Half { before: None, ..right.standing(slot) }, out);
+                pairing.tell_right_alone(
+                    left,
+                    PairHalf { before: None, ..right.standing(slot) },
+                    out,
+                );
                 out.iter_from(0).for_each(|change| see(change, context.dictionary));
                 out.clear();
             }
         }
     }
 
-    /// Takes in changes of the right side, like [`Join::change_left`].
+    /// Takes in changes of the right side, like [`JoinOperator::change_left`].
     pub(super) fn change_right(
         &mut self,
-        (changes, next): (&Stream, &mut usize),
-        out: &mut Stream,
+        (changes, next): (&DeltaBatch, &mut usize),
+        out: &mut DeltaBatch,
         context: &mut QueryContext<'_>,
     ) {
         let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
@@ -241,9 +245,9 @@ impl Join {
                 let own =
                     right_partners.as_mut().map(|all| &mut all.get_mut(change.slot as usize)[0]);
                 let (alone, mut found) =
-                    (Half { key: change.key, ..right.standing(change.slot) }, 0);
+                    (PairHalf { key: change.key, ..right.standing(change.slot) }, 0);
                 if own.as_deref() == Some(&0) {
-                    pairing.tell_right_alone(left, Half { after: None, ..alone }, out);
+                    pairing.tell_right_alone(left, PairHalf { after: None, ..alone }, out);
                 }
                 right.meet((change.slot, own.is_some()), left, meetings, context);
                 for meeting in &*meetings {
@@ -262,7 +266,7 @@ impl Join {
                         && is
                     {
                         if **count == 0 {
-                            let gone = Half { after: None, ..partner };
+                            let gone = PairHalf { after: None, ..partner };
                             pairing.tell_alone(gone, right, out);
                         }
                         **count += 1;
@@ -274,7 +278,7 @@ impl Join {
                     {
                         *count -= 1;
                         if *count == 0 {
-                            let back = Half { before: None, ..partner };
+                            let back = PairHalf { before: None, ..partner };
                             pairing.tell_alone(back, right, out);
                         }
                     }
@@ -282,7 +286,7 @@ impl Join {
                 if let Some(own) = own {
                     *own = found;
                     let after = right.arriving(change).filter(|_| found == 0);
-                    pairing.tell_right_alone(left, Half { before: None, after, ..alone }, out);
+                    pairing.tell_right_alone(left, PairHalf { before: None, after, ..alone }, out);
                 }
             }
             right.settle(change, context.dictionary);

@@ -10,12 +10,12 @@ use crate::table::Slot;
 const KEPT: usize = 4_096;
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Moves {
+pub(crate) struct MovedRows {
     count: u64,
     latest: Vec<Slot>,
 }
 
-impl Moves {
+impl MovedRows {
     /// Returns the number of all moves so far.
     pub(crate) const fn count(&self) -> u64 {
         self.count

@@ -3,9 +3,9 @@
 
 use alloc::vec::Vec;
 
-use super::top_k::{Ground, ResultCells, Shown, Term, Top, TopState};
-use super::window_fn::{OverState, Overs};
-use super::{Moves, Operand, QueryContext, RowScope};
+use super::top_k::{ResultCells, SortContext, TopK, TopKSortKey, TopState, VisibilityChange};
+use super::window_fn::{OverState, WindowFunctions};
+use super::{MovedRows, Operand, QueryContext, RowScope};
 use crate::Value;
 use crate::sql::{EvaluateError, Expr};
 use crate::table::{Slot, Table};
@@ -13,7 +13,7 @@ use crate::value::cell::{Cell, Dictionary};
 
 /// The expressions of a result row: its columns, followed by those for sorting and partitioning.
 #[derive(Debug, Clone)]
-pub(super) struct Items {
+pub(super) struct ResultItems {
     pub(super) exprs: Vec<Expr<Operand>>,
     /// The index of the first expression that defines partitions. Equal values there are made
     /// identical.
@@ -23,7 +23,7 @@ pub(super) struct Items {
     row: Vec<Cell>,
 }
 
-impl Items {
+impl ResultItems {
     pub(super) fn new(exprs: Vec<Expr<Operand>>, canonical_from: usize, branch: usize) -> Self {
         Self { exprs, canonical_from, branch, row: Vec::new() }
     }
@@ -53,14 +53,14 @@ pub(super) struct ResultRows {
     columns: usize,
     rows: ResultCells,
     /// The limit of QUALIFY for each branch, if it has one.
-    qualify: Vec<Option<Top>>,
+    qualify: Vec<Option<TopK>>,
     /// The order and limit of the result, if it has one.
-    order: Option<Top>,
+    order: Option<TopK>,
     /// The rows skipped by OFFSET, if there is one.
-    skipped: Option<Top>,
+    skipped: Option<TopK>,
     /// The window functions, if there are any. The result then has no order and no limit.
-    overs: Option<Overs>,
-    pub(super) moves: Moves,
+    overs: Option<WindowFunctions>,
+    pub(super) moves: MovedRows,
     key: Vec<Cell>,
 }
 
@@ -87,8 +87,8 @@ impl ResultState {
 impl ResultRows {
     pub(super) fn checkpoint(&self) -> ResultState {
         let tops = self.qualify.iter().flatten().chain(&self.order).chain(&self.skipped);
-        let tops = tops.map(Top::checkpoint).collect();
-        let overs = self.overs.as_ref().map(Overs::checkpoint);
+        let tops = tops.map(TopK::checkpoint).collect();
+        let overs = self.overs.as_ref().map(WindowFunctions::checkpoint);
         ResultState { rows: self.rows.clone(), tops, overs }
     }
 
@@ -108,12 +108,12 @@ impl ResultRows {
     pub(super) fn new(
         columns: usize,
         width: usize,
-        qualify: Vec<Option<Top>>,
-        [order, skipped]: [Option<Top>; 2],
-        overs: Option<Overs>,
+        qualify: Vec<Option<TopK>>,
+        [order, skipped]: [Option<TopK>; 2],
+        overs: Option<WindowFunctions>,
     ) -> Self {
         let (rows, key) = (ResultCells::new(width), Vec::new());
-        Self { columns, rows, qualify, order, skipped, overs, moves: Moves::default(), key }
+        Self { columns, rows, qualify, order, skipped, overs, moves: MovedRows::default(), key }
     }
 
     /// Returns the memory that a row takes here beside its table, roughly, in bytes.
@@ -121,11 +121,11 @@ impl ResultRows {
         let is_kept = self.order.is_some()
             || self.overs.is_some()
             || self.qualify.iter().any(Option::is_some);
-        let overs = self.overs.as_ref().map_or(0, Overs::row_bytes);
+        let overs = self.overs.as_ref().map_or(0, WindowFunctions::row_bytes);
         if is_kept { self.rows.row_bytes() + overs + 32 } else { 0 }
     }
 
-    pub(super) const fn overs_mut(&mut self) -> Option<&mut Overs> {
+    pub(super) const fn overs_mut(&mut self) -> Option<&mut WindowFunctions> {
         self.overs.as_mut()
     }
 
@@ -134,13 +134,13 @@ impl ResultRows {
         self.order.as_ref().map(|order| order.shown().skip(skipped))
     }
 
-    pub(super) fn terms(&self) -> Option<&[Term]> {
+    pub(super) fn terms(&self) -> Option<&[TopKSortKey]> {
         let terms = self.order.as_ref()?.terms();
         terms.iter().all(|term| term.column < self.columns).then_some(terms)
     }
 
-    pub(super) fn all_terms(&self) -> &[Term] {
-        self.order.as_ref().map_or(&[], Top::terms)
+    pub(super) fn all_terms(&self) -> &[TopKSortKey] {
+        self.order.as_ref().map_or(&[], TopK::terms)
     }
 
     pub(super) fn cells(&self, slot: Slot) -> Option<&[Cell]> {
@@ -149,7 +149,7 @@ impl ResultRows {
 
     /// Returns true if a row of a branch affects others, by a limit or a window function. Only the
     /// values that it shares with those then stay known.
-    pub(super) fn widen(&self, items: &Items, cells: &mut [Option<Value>]) -> bool {
+    pub(super) fn widen(&self, items: &ResultItems, cells: &mut [Option<Value>]) -> bool {
         let limited = self.order.as_ref().filter(|order| order.limit < usize::MAX);
         let mut tops = Vec::new();
         for top in [limited, self.skipped.as_ref(), self.qualify[items.branch].as_ref()] {
@@ -226,7 +226,12 @@ impl ResultRows {
 
     /// Adds a row to the orders or removes it, and updates the rows that are shown.
     #[inline(never)]
-    fn enter_or_leave(&mut self, branch: usize, change: Shown, context: &mut QueryContext<'_>) {
+    fn enter_or_leave(
+        &mut self,
+        branch: usize,
+        change: VisibilityChange,
+        context: &mut QueryContext<'_>,
+    ) {
         let QueryContext { table, dictionary, .. } = context;
         let has_hidden_order = self.order.is_some() && self.terms().is_none();
         let Self { rows, qualify, order, skipped, columns, moves, .. } = self;
@@ -253,20 +258,20 @@ impl ResultRows {
     }
 }
 
-fn is_shown_by(top: Option<&Top>, slot: Slot) -> bool {
+fn is_shown_by(top: Option<&TopK>, slot: Slot) -> bool {
     top.is_some_and(|top| top.is_shown(slot))
 }
 
 /// Passes the arrival or departure of a row through one of the orders. Returns the rows that change
 /// there.
 fn step(
-    top: Option<&mut Top>,
-    (slot, arrives): Shown,
+    top: Option<&mut TopK>,
+    (slot, arrives): VisibilityChange,
     rows: &ResultCells,
     table: &Table,
     dictionary: &Dictionary,
-) -> [Option<Shown>; 2] {
-    let ground = Ground { rows, table, dictionary };
+) -> [Option<VisibilityChange>; 2] {
+    let ground = SortContext { rows, table, dictionary };
     match top {
         None => [Some((slot, arrives)), None],
         Some(top) if arrives => top.insert(slot, ground),

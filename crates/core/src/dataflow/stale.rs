@@ -7,12 +7,14 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem::take;
 
-use super::group::Group;
-use super::{Branch, EACH, GROUPED, Operand, Query, ResultPlan, RowScope, Unnest, window_fn};
+use super::group::GroupOperator;
+use super::{
+    Dataflow, EACH, GROUPED, Operand, ResultPlan, RowScope, SelectBranch, Unnest, window_fn,
+};
 use crate::collections::sort;
 use crate::log::ERASED_STREAM;
 use crate::sql::{Expr, Function, Operator};
-use crate::stale::{Pattern, StaleSearch, WantedRows, exactly, known, unknown};
+use crate::stale::{StaleSearch, ValuePattern, WantedRows, exactly, known, unknown};
 use crate::table::Table;
 use crate::{Stale, StaleRow, Value};
 
@@ -23,7 +25,7 @@ pub(crate) struct QueryView<'a> {
     pub(crate) table: &'a Table,
 }
 
-impl Query {
+impl Dataflow {
     /// Returns, for each source, the rows and columns from which the wanted rows can come.
     pub(crate) fn questions(&self, wanted: &WantedRows, sources: &[&Table]) -> Vec<WantedRows> {
         let mut all = Vec::new();
@@ -55,7 +57,7 @@ impl Query {
         all
     }
 
-    /// Returns the stale rows of its view, from the answers to [`Query::questions`].
+    /// Returns the stale rows of its view, from the answers to [`Dataflow::questions`].
     pub(crate) fn stale(
         &self,
         QueryView { name, table }: QueryView<'_>,
@@ -97,7 +99,7 @@ impl Query {
     }
 
     /// Returns what is wanted of a branch before limits and window functions, which read other rows.
-    fn before_ranks(&self, branch: &Branch, wanted: &WantedRows) -> WantedRows {
+    fn before_ranks(&self, branch: &SelectBranch, wanted: &WantedRows) -> WantedRows {
         let mut cells = wanted.cells.clone();
         if self.result.widen(&branch.items, &mut cells) {
             return WantedRows { cells, ..WantedRows::new(0, branch.items.exprs.len(), true) };
@@ -130,7 +132,7 @@ impl Query {
 /// Returns the rows that could not be computed at a stage.
 pub(super) type FailedRows<'a> = dyn Fn(u16, &StaleSearch<'_>) -> Vec<StaleRow> + 'a;
 
-impl Branch {
+impl SelectBranch {
     /// Returns what is wanted of the joined rows, which have at most `width` columns.
     fn question(&self, wanted: &WantedRows, width: usize) -> WantedRows {
         let mut joined = WantedRows::new(0, width, false);
@@ -225,7 +227,7 @@ impl Branch {
     }
 }
 
-impl Group {
+impl GroupOperator {
     /// Returns the groups that some rows make stale, with their keys alone. Without measures, a group
     /// only comes with its first row and goes with its last.
     fn stale(
@@ -269,7 +271,7 @@ impl Group {
     }
 }
 
-pub(super) fn pick(pattern: &[Option<Value>], indexes: &[usize]) -> Pattern {
+pub(super) fn pick(pattern: &[Option<Value>], indexes: &[usize]) -> ValuePattern {
     indexes.iter().map(|index| pattern[*index].clone()).collect()
 }
 
@@ -301,7 +303,11 @@ impl WantedRows {
 }
 
 impl StaleSearch<'_> {
-    pub(super) fn compute(&mut self, exprs: &[Expr<Operand>], row: &[Option<Value>]) -> Pattern {
+    pub(super) fn compute(
+        &mut self,
+        exprs: &[Expr<Operand>],
+        row: &[Option<Value>],
+    ) -> ValuePattern {
         exprs.iter().map(|expr| self.evaluate(expr, row)).collect()
     }
 

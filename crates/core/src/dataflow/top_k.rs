@@ -7,21 +7,21 @@ use core::cmp::Ordering;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use crate::collections::paged::Pages;
-use crate::collections::sorted_list::{Sorted, SortedPlace};
+use crate::collections::paged::PagedRows;
+use crate::collections::sorted_list::{SortedList, SortedPlace};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 
 /// A column of a result row to sort by, and the direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Term {
+pub(crate) struct TopKSortKey {
     pub(crate) column: usize,
     pub(crate) is_downwards: bool,
     /// True if a query sorts its texts as a dictionary does. A derived view computes a column for that.
     pub(crate) is_collated: bool,
 }
 
-impl Term {
+impl TopKSortKey {
     pub(crate) const fn new(column: usize, is_downwards: bool) -> Self {
         Self { column, is_downwards, is_collated: false }
     }
@@ -31,7 +31,7 @@ impl Term {
 #[derive(Debug, Clone)]
 pub(super) struct ResultCells {
     /// Each row comes after a cell that is TRUE while the row exists.
-    cells: Pages<Cell>,
+    cells: PagedRows<Cell>,
 }
 
 impl ResultCells {
@@ -40,7 +40,7 @@ impl ResultCells {
     }
 
     pub(super) fn new(width: usize) -> Self {
-        Self { cells: Pages::new(width + 1) }
+        Self { cells: PagedRows::new(width + 1) }
     }
 
     pub(super) const fn row_bytes(&self) -> usize {
@@ -65,13 +65,13 @@ impl ResultCells {
 
 /// The data that the order of rows depends on.
 #[derive(Clone, Copy)]
-pub(super) struct Ground<'a> {
+pub(super) struct SortContext<'a> {
     pub(super) rows: &'a ResultCells,
     pub(super) table: &'a Table,
     pub(super) dictionary: &'a Dictionary,
 }
 
-impl<'a> Ground<'a> {
+impl<'a> SortContext<'a> {
     #[inline]
     fn row(self, slot: Slot) -> &'a [Cell] {
         self.rows.get(slot).unwrap_or_default()
@@ -79,7 +79,7 @@ impl<'a> Ground<'a> {
 }
 
 /// A row that is now shown (true) or hidden (false).
-pub(super) type Shown = (Slot, bool);
+pub(super) type VisibilityChange = (Slot, bool);
 
 /// A row with its place in an order. It holds until a row is added or removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,10 +90,10 @@ pub(super) struct RowAt {
 
 /// An order of rows that shows only the first ones of each partition.
 #[derive(Debug, Clone)]
-pub(super) struct Top {
+pub(super) struct TopK {
     /// The columns that divide the rows into partitions.
     pub(super) partition: Vec<usize>,
-    terms: Vec<Term>,
+    terms: Vec<TopKSortKey>,
     pub(super) limit: usize,
     /// The number of each partition. A partition without rows keeps its number.
     numbers: HashMap<Box<[Cell]>, u32, FixedState>,
@@ -105,16 +105,20 @@ pub(super) struct Top {
 #[derive(Debug, Clone)]
 pub(super) struct TopState {
     /// The rows by partition, then by the terms, then by key.
-    sorted: Sorted<Slot>,
+    sorted: SortedList<Slot>,
     /// The partitions by number.
-    partitions: Pages<Partition>,
+    partitions: PagedRows<TopKPartition>,
     /// The partition of each row, by the row's slot.
-    places: Pages<Placed>,
+    places: PagedRows<RowPlacement>,
 }
 
 impl Default for TopState {
     fn default() -> Self {
-        Self { sorted: Sorted::default(), partitions: Pages::new(1), places: Pages::new(1) }
+        Self {
+            sorted: SortedList::default(),
+            partitions: PagedRows::new(1),
+            places: PagedRows::new(1),
+        }
     }
 }
 
@@ -125,44 +129,44 @@ impl TopState {
         self.places.share(&other.places);
     }
 
-    fn partition(&self, number: u32) -> Partition {
-        self.partitions.get(number as usize).map_or_else(Partition::default, |of| of[0])
+    fn partition(&self, number: u32) -> TopKPartition {
+        self.partitions.get(number as usize).map_or_else(TopKPartition::default, |of| of[0])
     }
 
-    fn partition_mut(&mut self, number: u32) -> &mut Partition {
+    fn partition_mut(&mut self, number: u32) -> &mut TopKPartition {
         &mut self.partitions.get_mut(number as usize)[0]
     }
 
     #[inline]
-    fn placed(&self, slot: Slot) -> Placed {
-        self.places.get(slot as usize).map_or_else(Placed::default, |of| of[0])
+    fn placed(&self, slot: Slot) -> RowPlacement {
+        self.places.get(slot as usize).map_or_else(RowPlacement::default, |of| of[0])
     }
 
     #[inline]
-    fn placed_mut(&mut self, slot: Slot) -> &mut Placed {
+    fn placed_mut(&mut self, slot: Slot) -> &mut RowPlacement {
         &mut self.places.get_mut(slot as usize)[0]
     }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Partition {
+struct TopKPartition {
     shown: usize,
     /// The last row that is shown, if there is one.
     last: Slot,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Placed {
+struct RowPlacement {
     partition: u32,
     is_shown: bool,
 }
 
-impl Top {
-    pub(super) fn terms(&self) -> &[Term] {
+impl TopK {
+    pub(super) fn terms(&self) -> &[TopKSortKey] {
         &self.terms
     }
 
-    pub(super) fn new(partition: Vec<usize>, terms: Vec<Term>, limit: Option<u64>) -> Self {
+    pub(super) fn new(partition: Vec<usize>, terms: Vec<TopKSortKey>, limit: Option<u64>) -> Self {
         let limit = limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX);
         Self {
             partition,
@@ -197,7 +201,7 @@ impl Top {
     }
 
     /// Returns the place of a row, if it exists.
-    pub(super) fn at(&self, slot: Slot, ground: Ground<'_>) -> Option<RowAt> {
+    pub(super) fn at(&self, slot: Slot, ground: SortContext<'_>) -> Option<RowAt> {
         ground.rows.get(slot)?;
         Some(RowAt { place: self.find(slot, ground).ok()?, slot })
     }
@@ -221,7 +225,7 @@ impl Top {
 
     /// Returns the first or the last of a row's peers: the rows of its partition that are equal to
     /// it in the order, and itself.
-    pub(super) fn outer_peer(&self, row: RowAt, is_last: bool, ground: Ground<'_>) -> RowAt {
+    pub(super) fn outer_peer(&self, row: RowAt, is_last: bool, ground: SortContext<'_>) -> RowAt {
         let next = if is_last { self.after(row) } else { self.before(row) };
         if !next.is_some_and(|next| self.is_equal(next.slot, row.slot, ground)) {
             return row;
@@ -243,7 +247,7 @@ impl Top {
     }
 
     /// Returns true if the terms say nothing about which of two rows comes first.
-    pub(super) fn is_equal(&self, a: Slot, b: Slot, ground: Ground<'_>) -> bool {
+    pub(super) fn is_equal(&self, a: Slot, b: Slot, ground: SortContext<'_>) -> bool {
         self.by_terms(ground.row(a), ground.row(b), ground).is_eq()
     }
 
@@ -255,13 +259,13 @@ impl Top {
     }
 
     /// Returns the place of a row among the sorted ones.
-    fn find(&self, slot: Slot, ground: Ground<'_>) -> Result<SortedPlace, SortedPlace> {
+    fn find(&self, slot: Slot, ground: SortContext<'_>) -> Result<SortedPlace, SortedPlace> {
         let row = ground.row(slot);
         self.state.sorted.find(|other| self.order(other, (slot, row), ground))
     }
 
     #[inline]
-    fn order(&self, a: Slot, (b, row): (Slot, &[Cell]), ground: Ground<'_>) -> Ordering {
+    fn order(&self, a: Slot, (b, row): (Slot, &[Cell]), ground: SortContext<'_>) -> Ordering {
         let by_partition = if self.partition.is_empty() {
             Ordering::Equal
         } else {
@@ -275,7 +279,7 @@ impl Top {
     }
 
     #[inline]
-    fn by_terms(&self, a: &[Cell], b: &[Cell], ground: Ground<'_>) -> Ordering {
+    fn by_terms(&self, a: &[Cell], b: &[Cell], ground: SortContext<'_>) -> Ordering {
         for term in &self.terms {
             let order = ground.dictionary.compare(a[term.column], b[term.column]);
             if order.is_ne() {
@@ -287,9 +291,9 @@ impl Top {
 
     /// Adds a row without showing it. Returns the number of its partition.
     #[inline]
-    pub(super) fn add(&mut self, slot: Slot, ground: Ground<'_>) -> u32 {
+    pub(super) fn add(&mut self, slot: Slot, ground: SortContext<'_>) -> u32 {
         let number = self.number(slot, ground);
-        *self.state.placed_mut(slot) = Placed { partition: number, is_shown: false };
+        *self.state.placed_mut(slot) = RowPlacement { partition: number, is_shown: false };
         let place = self.find(slot, ground);
         self.state.sorted.insert(place.unwrap_or_else(|place| place), slot);
         number
@@ -301,7 +305,11 @@ impl Top {
     }
 
     /// Adds a row. Returns the row that is now shown, and the one that is hidden in exchange.
-    pub(super) fn insert(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
+    pub(super) fn insert(
+        &mut self,
+        slot: Slot,
+        ground: SortContext<'_>,
+    ) -> [Option<VisibilityChange>; 2] {
         let number = self.add(slot, ground);
         let partition = self.state.partition(number);
         let is_last = partition.shown == 0
@@ -326,11 +334,15 @@ impl Top {
 
     /// Removes a row, which `ground` must still have. Returns it if it was shown, and the row that
     /// is now shown in its place.
-    pub(super) fn remove(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
+    pub(super) fn remove(
+        &mut self,
+        slot: Slot,
+        ground: SortContext<'_>,
+    ) -> [Option<VisibilityChange>; 2] {
         if let Ok(place) = self.find(slot, ground) {
             self.state.sorted.remove(place);
         }
-        let Placed { partition: number, is_shown } = self.state.placed(slot);
+        let RowPlacement { partition: number, is_shown } = self.state.placed(slot);
         if !is_shown {
             return [None, None];
         }
@@ -353,7 +365,7 @@ impl Top {
         [Some(hidden), shown]
     }
 
-    fn show(&mut self, slot: Slot, is_shown: bool) -> Shown {
+    fn show(&mut self, slot: Slot, is_shown: bool) -> VisibilityChange {
         let placed = self.state.placed_mut(slot);
         placed.is_shown = is_shown;
         let number = placed.partition;
@@ -363,7 +375,7 @@ impl Top {
     }
 
     /// Returns the number of a row's partition.
-    fn number(&mut self, slot: Slot, ground: Ground<'_>) -> u32 {
+    fn number(&mut self, slot: Slot, ground: SortContext<'_>) -> u32 {
         let row = ground.row(slot);
         self.key.clear();
         self.key.extend(self.partition.iter().map(|column| row[*column]));

@@ -11,14 +11,14 @@ mod values;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use super::top_k::{Ground, ResultCells, RowAt, Top, TopState};
+use super::top_k::{ResultCells, RowAt, SortContext, TopK, TopState};
 use super::{CHANGE_WORK, Operand, QueryContext, RowScope};
 use crate::collections::sort;
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 pub(super) use pass::OverColumn;
-use pass::Pass;
+use pass::WindowPass;
 use values::OverValues;
 
 /// The stage under which errors are noted. Only a query without further branches has window
@@ -30,9 +30,9 @@ const MOST_RANKS: usize = 8;
 
 /// The window functions of a query.
 #[derive(Debug, Clone)]
-pub(super) struct Overs {
+pub(super) struct WindowFunctions {
     /// The orders of the rows, each with the functions over it.
-    orders: Vec<(Top, Vec<OverColumn>)>,
+    orders: Vec<(TopK, Vec<OverColumn>)>,
     /// The columns of the result in which there are window functions, with their expressions over a
     /// row and the values of all functions after it.
     computed: Vec<(usize, Expr<Operand>)>,
@@ -43,7 +43,7 @@ pub(super) struct Overs {
     touched: BTreeSet<Slot>,
 }
 
-/// The part of [`Overs`] that depends on the rows.
+/// The part of [`WindowFunctions`] that depends on the rows.
 #[derive(Debug, Clone)]
 pub(super) struct OverState {
     orders: Vec<TopState>,
@@ -59,9 +59,9 @@ impl OverState {
     }
 }
 
-impl Overs {
+impl WindowFunctions {
     pub(super) fn new(
-        orders: Vec<(Top, Vec<OverColumn>)>,
+        orders: Vec<(TopK, Vec<OverColumn>)>,
         computed: Vec<(usize, Expr<Operand>)>,
     ) -> Self {
         let functions = orders.iter().map(|(_, functions)| functions.len()).sum();
@@ -70,7 +70,7 @@ impl Overs {
         Self { orders, computed, state, marked, touched: BTreeSet::new() }
     }
 
-    pub(super) fn orders(&self) -> impl Iterator<Item = &Top> {
+    pub(super) fn orders(&self) -> impl Iterator<Item = &TopK> {
         self.orders.iter().map(|(order, _)| order)
     }
 
@@ -122,7 +122,7 @@ impl Overs {
         self.state.clone_from(&kept.values);
     }
 
-    /// Replaces a row, or removes it if `after` is `None`. [`Overs::finish`] shows it.
+    /// Replaces a row, or removes it if `after` is `None`. [`WindowFunctions::finish`] shows it.
     #[inline(never)]
     pub(super) fn put(
         &mut self,
@@ -137,11 +137,11 @@ impl Overs {
         }
         self.touched.insert(slot);
         let QueryContext { table, dictionary, .. } = context;
-        let stays = |(order, _): &(Top, _)| {
+        let stays = |(order, _): &(TopK, _)| {
             before.zip(after).is_some_and(|(before, after)| order.is_same_place(before, after))
         };
         let moves = !self.orders.iter().all(stays);
-        let ground = Ground { rows, table, dictionary };
+        let ground = SortContext { rows, table, dictionary };
         for ((order, _), marked) in self.orders.iter_mut().zip(&mut self.marked) {
             if moves && let Some(row) = order.at(slot, ground) {
                 for beside in [order.before(row), order.after(row)].into_iter().flatten() {
@@ -152,7 +152,7 @@ impl Overs {
         }
         rows.put(slot, after);
         if after.is_some() {
-            let ground = Ground { rows, table, dictionary };
+            let ground = SortContext { rows, table, dictionary };
             for ((order, _), marked) in self.orders.iter_mut().zip(&mut self.marked) {
                 if moves {
                     order.add(slot, ground);
@@ -173,14 +173,15 @@ impl Overs {
     ) {
         for ((order, functions), marked) in self.orders.iter().zip(&mut self.marked) {
             let QueryContext { table, dictionary, work, .. } = context;
-            let (ground, marked) = (Ground { rows, table, dictionary }, &core::mem::take(marked));
+            let (ground, marked) =
+                (SortContext { rows, table, dictionary }, &core::mem::take(marked));
             let mut marks: Vec<RowAt> =
                 marked.iter().filter_map(|slot| order.at(*slot, ground)).collect();
             sort::sort(&mut marks, |a, b| a.place.cmp(&b.place));
             for function in functions {
                 let (values, touched) = (&mut self.state, &mut self.touched);
                 let mut pass =
-                    Pass { function, order, rows, table, dictionary, values, touched, work };
+                    WindowPass { function, order, rows, table, dictionary, values, touched, work };
                 match function.reach() {
                     Some(reach) => pass.slide(&marks, reach),
                     None => pass.run(&marks, marked),

@@ -6,16 +6,16 @@
 use core::fmt;
 
 /// A version that cannot be read, as the end of an error message that says "is of".
-pub(crate) struct Unread {
+pub(crate) struct UnsupportedVersion {
     found: u64,
     newest: u64,
 }
 
-pub(crate) const fn unread(found: u64, newest: u64) -> Unread {
-    Unread { found, newest }
+pub(crate) const fn unread(found: u64, newest: u64) -> UnsupportedVersion {
+    UnsupportedVersion { found, newest }
 }
 
-impl fmt::Display for Unread {
+impl fmt::Display for UnsupportedVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { found, newest } = self;
         if found > newest {

@@ -12,9 +12,10 @@ use core::fmt::Write as _;
 
 pub use scan::{JsonError, JsonProblem};
 pub(crate) use scan::{
-    Scanned, Scanner, is_value, plain_ascii, plain_bytes, starts_with, string_len, value_len,
+    JsonScanner, ScannedValue, is_value, plain_ascii, plain_bytes, starts_with, string_len,
+    value_len,
 };
-use walk::Walker;
+use walk::JsonWalker;
 
 /// The greatest depth of nested objects and arrays that is read.
 pub const MAX_DEPTH: usize = 128;
@@ -45,7 +46,7 @@ impl<'a> Json<'a> {
     /// Returns an error with the offset if the text is not one JSON value, or if the value is
     /// nested deeper than [`MAX_DEPTH`].
     pub fn parse(text: &'a str) -> Result<Self, JsonError> {
-        let mut scanner = Scanner::new(text);
+        let mut scanner = JsonScanner::new(text);
         scanner.space();
         let start = scanner.position();
         scanner.value()?;
@@ -116,7 +117,7 @@ impl<'a> Json<'a> {
 
     /// Returns the fields of an object in their order, or none for any other value.
     pub fn members(self) -> Members<'a> {
-        Members { walker: Walker::inside(self.text, b'{') }
+        Members { walker: JsonWalker::inside(self.text, b'{') }
     }
 
     /// Returns true if two values differ only in space, in the order of fields and in how strings
@@ -148,14 +149,14 @@ impl<'a> Json<'a> {
 
     /// Returns the elements of an array, or none for any other value.
     pub fn elements(self) -> Elements<'a> {
-        Elements { walker: Walker::inside(self.text, b'[') }
+        Elements { walker: JsonWalker::inside(self.text, b'[') }
     }
 }
 
 /// An iterator over the fields of an object, with their names unescaped.
 #[derive(Debug, Clone)]
 pub struct Members<'a> {
-    walker: Walker<'a>,
+    walker: JsonWalker<'a>,
 }
 
 impl<'a> Iterator for Members<'a> {
@@ -187,7 +188,7 @@ impl<'a> Members<'a> {
 /// An iterator over the elements of an array.
 #[derive(Debug, Clone)]
 pub struct Elements<'a> {
-    walker: Walker<'a>,
+    walker: JsonWalker<'a>,
 }
 
 impl<'a> Iterator for Elements<'a> {

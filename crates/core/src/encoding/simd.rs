@@ -2,26 +2,26 @@
 //! number elsewhere.
 
 /// The bytes that are looked at together.
-pub(crate) type Lanes = [u8; LANES];
+pub(crate) type SimdLanes = [u8; LANES];
 
 pub(crate) const LANES: usize = 16;
 
 /// Returns a bit for each of the leading bytes that are equal in both, from the lowest bit on. The bit
 /// of the first other byte is 0, and later ones mean nothing.
 #[inline]
-pub(crate) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+pub(crate) fn equal(a: &SimdLanes, b: &SimdLanes) -> u32 {
     target::equal(a, b)
 }
 
 /// Returns the number of leading bytes that need no escape in a JSON string.
 #[inline]
-pub(crate) fn plain(bytes: &Lanes, only_ascii: bool) -> usize {
+pub(crate) fn plain(bytes: &SimdLanes, only_ascii: bool) -> usize {
     target::plain(bytes, only_ascii) as usize
 }
 
 /// Reads hexadecimal digits in lower case, into the lower and the upper halves of 16 bytes.
 #[inline]
-pub(crate) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+pub(crate) fn pack_hex(lower: &SimdLanes, upper: &SimdLanes) -> Option<SimdLanes> {
     target::pack_hex(lower, upper)
 }
 
@@ -45,22 +45,22 @@ mod wasm {
         v128_or,
     };
 
-    use super::Lanes;
+    use super::SimdLanes;
 
     /// The compiler makes one load of this.
     #[inline]
-    fn load(bytes: &Lanes) -> v128 {
+    fn load(bytes: &SimdLanes) -> v128 {
         let half = |at: usize| u64::from_le_bytes(bytes.as_chunks().0[at]);
         u64x2(half(0), half(1))
     }
 
     #[inline]
-    pub(super) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+    pub(super) fn equal(a: &SimdLanes, b: &SimdLanes) -> u32 {
         i8x16_bitmask(i8x16_eq(load(a), load(b))).into()
     }
 
     #[inline]
-    pub(super) fn plain(bytes: &Lanes, only_ascii: bool) -> u32 {
+    pub(super) fn plain(bytes: &SimdLanes, only_ascii: bool) -> u32 {
         let bytes = load(bytes);
         let is = |byte| i8x16_eq(bytes, u8x16_splat(byte));
         // With a sign, bytes above ASCII are less than a space.
@@ -70,7 +70,7 @@ mod wasm {
     }
 
     #[inline]
-    pub(super) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+    pub(super) fn pack_hex(lower: &SimdLanes, upper: &SimdLanes) -> Option<SimdLanes> {
         let [(lower, is_lower_hex), (upper, is_upper_hex)] =
             [load(lower), load(upper)].map(|bytes| {
                 let digit = u8x16_sub(bytes, u8x16_splat(b'0'));
@@ -93,15 +93,15 @@ mod sse2 {
         move_mask_i8_m128i, shl_imm_u16_m128i, sub_i8_m128i,
     };
 
-    use super::Lanes;
+    use super::SimdLanes;
 
     #[inline]
-    pub(super) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+    pub(super) fn equal(a: &SimdLanes, b: &SimdLanes) -> u32 {
         move_mask_i8_m128i(cmp_eq_mask_i8_m128i((*a).into(), (*b).into())).cast_unsigned()
     }
 
     #[inline]
-    pub(super) fn plain(bytes: &Lanes, only_ascii: bool) -> u32 {
+    pub(super) fn plain(bytes: &SimdLanes, only_ascii: bool) -> u32 {
         let bytes = (*bytes).into();
         let is = |byte: u8| cmp_eq_mask_i8_m128i(bytes, [byte; 16].into());
         // With a sign, bytes above ASCII are less than a space.
@@ -111,11 +111,11 @@ mod sse2 {
     }
 
     #[inline]
-    pub(super) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+    pub(super) fn pack_hex(lower: &SimdLanes, upper: &SimdLanes) -> Option<SimdLanes> {
         let splat = |byte: u8| m128i::from([byte; 16]);
         let is_at_most =
             |bytes, most| cmp_eq_mask_i8_m128i(min_u8_m128i(bytes, splat(most)), bytes);
-        let read = |bytes: &Lanes| {
+        let read = |bytes: &SimdLanes| {
             let digit = sub_i8_m128i((*bytes).into(), splat(b'0'));
             let letter = sub_i8_m128i((*bytes).into(), splat(b'a'));
             (
@@ -132,15 +132,15 @@ mod sse2 {
 
 #[allow(dead_code, reason = "it is compiled everywhere, so that it is tested")]
 mod portable {
-    use super::Lanes;
+    use super::SimdLanes;
 
     #[inline]
-    pub(super) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+    pub(super) fn equal(a: &SimdLanes, b: &SimdLanes) -> u32 {
         (1 << ((u128::from_le_bytes(*a) ^ u128::from_le_bytes(*b)).trailing_zeros() / 8)) - 1
     }
 
     #[inline]
-    pub(super) fn plain(bytes: &Lanes, only_ascii: bool) -> u32 {
+    pub(super) fn plain(bytes: &SimdLanes, only_ascii: bool) -> u32 {
         const ONES: u128 = u128::MAX / 0xff;
         let bytes = u128::from_le_bytes(*bytes);
         // With its second bit flipped, a quote comes right after the control characters. The lowest
@@ -151,7 +151,7 @@ mod portable {
         (marks & (ONES * 0x80)).trailing_zeros() / 8
     }
 
-    pub(super) fn pack_hex(lower: &Lanes, upper: &Lanes) -> Option<Lanes> {
+    pub(super) fn pack_hex(lower: &SimdLanes, upper: &SimdLanes) -> Option<SimdLanes> {
         let digit = |byte: u8| match byte {
             b'0'..=b'9' => Some(byte - b'0'),
             b'a'..=b'f' => Some(byte - b'a' + 10),

@@ -35,12 +35,12 @@ pub(crate) const LENGTH_BYTES: usize = 5;
 /// Writes into room at the end of some bytes. That is faster than [`put`], since a `Vec` checks its
 /// capacity and stores its length for each byte.
 #[derive(Debug)]
-pub(crate) struct Packer<'a> {
+pub(crate) struct VarintWriter<'a> {
     bytes: &'a mut [u8],
     at: usize,
 }
 
-impl Packer<'_> {
+impl VarintWriter<'_> {
     /// Writes three numbers, at once if they are small.
     #[inline]
     pub(crate) fn numbers(&mut self, numbers: [u32; 3]) {
@@ -79,19 +79,19 @@ impl Packer<'_> {
 
 /// Bytes that get a few more at a time. Their room stays, since filling it is a call in WebAssembly.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Packed {
+pub(crate) struct VarintBuffer {
     room: Vec<u8>,
     len: usize,
 }
 
-impl Packed {
+impl VarintBuffer {
     /// Appends what `write` packs, which is at most `most` bytes.
     #[inline]
-    pub(crate) fn append(&mut self, most: usize, write: impl FnOnce(&mut Packer<'_>)) {
+    pub(crate) fn append(&mut self, most: usize, write: impl FnOnce(&mut VarintWriter<'_>)) {
         if self.room.len() < self.len + most {
             self.room.resize(self.len + most, 0);
         }
-        let mut packer = Packer { bytes: &mut self.room, at: self.len };
+        let mut packer = VarintWriter { bytes: &mut self.room, at: self.len };
         write(&mut packer);
         self.len = packer.at;
     }
@@ -105,13 +105,13 @@ impl Packed {
     }
 }
 
-impl From<&[u8]> for Packed {
+impl From<&[u8]> for VarintBuffer {
     fn from(bytes: &[u8]) -> Self {
         Self { room: bytes.to_vec(), len: bytes.len() }
     }
 }
 
-impl Deref for Packed {
+impl Deref for VarintBuffer {
     type Target = [u8];
 
     #[inline]
@@ -134,12 +134,12 @@ fn put_at(bytes: &mut [u8], mut at: usize, mut number: u64) -> usize {
 
 /// Reads packed numbers one after the other.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Unpacker<'a> {
+pub(crate) struct VarintReader<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl<'a> Unpacker<'a> {
+impl<'a> VarintReader<'a> {
     pub(crate) const fn new(bytes: &'a [u8], at: usize) -> Self {
         Self { bytes, at }
     }
@@ -180,7 +180,7 @@ impl<'a> Unpacker<'a> {
         (self.at > start && self.bytes[self.at - 1] < 0x80).then_some(number)
     }
 
-    /// Reads a number that [`Packer::signed`] wrote.
+    /// Reads a number that [`VarintWriter::signed`] wrote.
     #[inline]
     pub(crate) fn signed(&mut self) -> i64 {
         unfold_sign(self.number())
@@ -200,7 +200,7 @@ impl<'a> Unpacker<'a> {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::{Packed, Unpacker, fold_sign, put};
+    use super::{VarintBuffer, VarintReader, fold_sign, put};
 
     #[test]
     fn numbers_without_branches_have_the_same_bytes() {
@@ -208,7 +208,7 @@ mod tests {
         for number in (0..64).flat_map(near) {
             let mut expected = Vec::new();
             put(&mut expected, number);
-            let mut found = Packed::default();
+            let mut found = VarintBuffer::default();
             found.append(10, |out| out.any(number));
             assert_eq!(*found, expected);
         }
@@ -225,7 +225,7 @@ mod tests {
         for number in signed {
             put(&mut bytes, fold_sign(number));
         }
-        let mut unpacker = Unpacker::new(&bytes, 0);
+        let mut unpacker = VarintReader::new(&bytes, 0);
         assert!(numbers.iter().all(|number| unpacker.number() == *number));
         assert!(signed.iter().all(|number| unpacker.signed() == *number));
         assert_eq!(unpacker.position(), bytes.len());

@@ -15,15 +15,15 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::{
-    AnyProjector, BatchProjector, Engine, Fold, Program, Projector, Quarantine, Registered,
-    Retaining, ViewState, Views,
+    AnyProjector, BatchProjector, Engine, FoldStrategy, Projector, Quarantine, RegisteredProjector,
+    RetentionSweep, RustCode, ViewSet, ViewState,
 };
 use crate::collections::sort;
-use crate::projection::Declared;
-use crate::query::{Index, ReferenceCache};
-use crate::sql::{Inner, MAX_COLUMNS, Reads, parse_select, parse_select_over};
-use crate::table::{Retention, Table};
-use crate::upcast::{Coded, Unusable, Upcasters};
+use crate::projection::DeclaredProjection;
+use crate::query::{ReferenceCache, SecondaryIndex};
+use crate::sql::{InnerSelect, MAX_COLUMNS, SourceKind, parse_select, parse_select_over};
+use crate::table::{RetentionQueue, Table};
+use crate::upcast::{InvalidUpcaster, RustUpcaster, Upcasters};
 use crate::{
     DefineError, DefineProblem, Definitions, Event, IndexDefinition, SqlError, SqlProblem,
     ViewDefinition, dataflow,
@@ -74,7 +74,7 @@ impl Engine {
         name: &str,
         projector: Rc<dyn AnyProjector>,
     ) -> Result<(), DefineError> {
-        self.add_registered(name, Registered::Each(projector))
+        self.add_registered(name, RegisteredProjector::Each(projector))
     }
 
     /// Adds a view like [`Engine::register`], but one that takes its events in batches.
@@ -89,11 +89,17 @@ impl Engine {
     ) -> Result<(), DefineError> {
         match projector.into_direct() {
             Ok(direct) => self.add_projector(name, direct.0),
-            Err(projector) => self.add_registered(name, Registered::Batched(Rc::new(projector))),
+            Err(projector) => {
+                self.add_registered(name, RegisteredProjector::Batched(Rc::new(projector)))
+            }
         }
     }
 
-    fn add_registered(&mut self, name: &str, registered: Registered) -> Result<(), DefineError> {
+    fn add_registered(
+        &mut self,
+        name: &str,
+        registered: RegisteredProjector,
+    ) -> Result<(), DefineError> {
         let mut program = self.program.clone();
         program.projectors.push((name.to_string(), registered));
         self.rebuild(program)
@@ -117,7 +123,7 @@ impl Engine {
     ) -> Result<(), DefineError> {
         let mut program = self.program.clone();
         let (from, to, code) = (from.to_string(), to.to_string(), Rc::new(upcaster));
-        program.upcasters.push(Coded { from, to, code });
+        program.upcasters.push(RustUpcaster { from, to, code });
         self.rebuild(program)
     }
 
@@ -130,31 +136,31 @@ impl Engine {
     }
 }
 
-impl Registered {
+impl RegisteredProjector {
     /// Returns its columns, the number of those that are the key, and the way in which the view is
     /// computed.
-    fn begin(&self) -> (Vec<String>, usize, Fold) {
+    fn begin(&self) -> (Vec<String>, usize, FoldStrategy) {
         match self {
             Self::Each(projector) => {
-                let fold = Fold::Projector(Rc::clone(projector));
+                let fold = FoldStrategy::Projector(Rc::clone(projector));
                 (projector.columns(), projector.key_columns(), fold)
             }
             Self::Batched(projector) => {
                 let mut columns = projector.key();
                 let key_columns = columns.len();
                 columns.extend(projector.columns());
-                (columns, key_columns, Fold::Batched(Rc::clone(projector)))
+                (columns, key_columns, FoldStrategy::Batched(Rc::clone(projector)))
             }
         }
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Compiles the views of definitions and those that are written in Rust.
     pub(super) fn compile(
         &mut self,
         definitions: &Definitions,
-        program: &Program,
+        program: &RustCode,
     ) -> Result<(), DefineError> {
         if let Some(interpreter) = program.interpreter {
             return (interpreter.compile)(self, definitions, program);
@@ -166,12 +172,13 @@ impl Views {
     #[inline(never)]
     fn add_program(
         &mut self,
-        program: &Program,
-        upcasters: Result<Upcasters, Unusable>,
+        program: &RustCode,
+        upcasters: Result<Upcasters, InvalidUpcaster>,
     ) -> Result<(), DefineError> {
-        self.upcasters = upcasters.map_err(|Unusable { from, wrong: (place, problem) }| {
-            error("", &format!("upcasters.{from}{place}"), problem)
-        })?;
+        self.upcasters =
+            upcasters.map_err(|InvalidUpcaster { from, wrong: (place, problem) }| {
+                error("", &format!("upcasters.{from}{place}"), problem)
+            })?;
         for (name, registered) in &program.projectors {
             let (columns, key_columns, fold) = registered.begin();
             self.add(name, key_columns, Table::new(columns, key_columns), fold)?;
@@ -182,7 +189,7 @@ impl Views {
     pub(super) fn compile_definitions(
         &mut self,
         definitions: &Definitions,
-        program: &Program,
+        program: &RustCode,
     ) -> Result<(), DefineError> {
         self.add_program(program, Upcasters::compile(&definitions.upcasters, &program.upcasters))?;
         self.absent = program.absent_views(definitions);
@@ -190,12 +197,16 @@ impl Views {
         for (name, definition) in &definitions.views {
             match definition {
                 ViewDefinition::Table(table) => {
-                    let declared =
-                        Declared::compile(name, table, &mut self.paths, &mut self.dictionary)?;
-                    let retention = Retention::new(table.retain);
+                    let declared = DeclaredProjection::compile(
+                        name,
+                        table,
+                        &mut self.paths,
+                        &mut self.dictionary,
+                    )?;
+                    let retention = RetentionQueue::new(table.retain);
                     let mut table = Table::new(declared.columns.clone(), declared.key_width());
                     table.retention = retention;
-                    self.add(name, declared.key_columns, table, Fold::Declared(declared))?;
+                    self.add(name, declared.key_columns, table, FoldStrategy::Declared(declared))?;
                 }
                 ViewDefinition::Query(_) if self.absent.contains(name) => {}
                 ViewDefinition::Query(sql) => queries.push((name.as_str(), sql.as_str())),
@@ -209,7 +220,7 @@ impl Views {
                 self.add_index(index)?;
             }
         }
-        self.retaining = Retaining::of(&self.all);
+        self.retaining = RetentionSweep::of(&self.all);
         Ok(())
     }
 
@@ -218,21 +229,21 @@ impl Views {
         name: &str,
         key_columns: usize,
         table: Table,
-        fold: Fold,
+        fold: FoldStrategy,
     ) -> Result<(), DefineError> {
         if self.index(name).is_some() {
             return Err(error(name, "name", DefineProblem::SameView));
         }
         // A derived view is checked when its names are bound.
         let (found, limit) = (table.columns.len(), MAX_COLUMNS);
-        if found > limit && !matches!(fold, Fold::Query { .. }) {
+        if found > limit && !matches!(fold, FoldStrategy::Query { .. }) {
             return Err(error(name, "columns", DefineProblem::TooManyColumns { limit, found }));
         }
         if self.all.len() == usize::from(u16::MAX) {
             return Err(error(name, "name", DefineProblem::TooManyViews));
         }
         let shown = if key_columns == table.key_width() { key_columns } else { 0 };
-        let indexes = vec![Index::new("key".into(), (0..shown).collect(), false)];
+        let indexes = vec![SecondaryIndex::new("key".into(), (0..shown).collect(), false)];
         self.all.push(ViewState {
             name: name.to_string(),
             key_columns,
@@ -271,7 +282,7 @@ impl Views {
         if numbers.is_empty() {
             return Err(error(name, "indexes", DefineProblem::NoColumn));
         }
-        let index = Index::new(columns.join(", "), numbers, *is_unique);
+        let index = SecondaryIndex::new(columns.join(", "), numbers, *is_unique);
         if !view.indexes.iter().any(|known| known.is_same(&index)) {
             view.indexes.push(index);
         }
@@ -288,10 +299,10 @@ impl Views {
                 let selects = parse_select(sql).map_err(|problem| error(name, "sql", problem))?;
                 let read = selects.iter().flat_map(|select| dataflow::sources(&select.statement));
                 let sources = read.filter_map(|(reads, offset)| match reads {
-                    Reads::View(view) => Some((view.clone(), offset)),
-                    Reads::Inner(_) | Reads::Nothing => None,
+                    SourceKind::View(view) => Some((view.clone(), offset)),
+                    SourceKind::Inner(_) | SourceKind::Nothing => None,
                 });
-                Ok(Waiting { name, sql, sources: sources.collect(), chain: 0 })
+                Ok(PendingDerivedView { name, sql, sources: sources.collect(), chain: 0 })
             })
             .collect::<Result<Vec<_>, DefineError>>()?;
         measure_chains(&mut waiting)?;
@@ -315,7 +326,7 @@ impl Views {
     }
 
     /// Adds a derived view, after the views of its nested SELECTs.
-    fn add_query(&mut self, waiting: &Waiting<'_>) -> Result<(), DefineError> {
+    fn add_query(&mut self, waiting: &PendingDerivedView<'_>) -> Result<(), DefineError> {
         let mut views: Vec<(String, Vec<String>)> = Vec::new();
         for (name, _) in &waiting.sources {
             if let Some(index) = self.defined(name)
@@ -327,11 +338,11 @@ impl Views {
         let selects = parse_select_over(waiting.sql, views)
             .map_err(|problem| error(waiting.name, "sql", problem))?;
         let mut inner: Vec<usize> = Vec::new();
-        for Inner { name, statement } in &selects {
-            let source = |(reads, _): (&Reads, usize)| match reads {
-                Reads::View(view) => self.defined(view),
-                Reads::Inner(number) => inner.get(*number).copied(),
-                Reads::Nothing => None,
+        for InnerSelect { name, statement } in &selects {
+            let source = |(reads, _): (&SourceKind, usize)| match reads {
+                SourceKind::View(view) => self.defined(view),
+                SourceKind::Inner(number) => inner.get(*number).copied(),
+                SourceKind::Nothing => None,
             };
             let sources: Vec<usize> = dataflow::sources(statement).filter_map(source).collect();
             let shape = |index: &usize| self.all[*index].shape();
@@ -346,8 +357,11 @@ impl Views {
             query.begin(&mut table, &mut self.dictionary);
             let index = self.all.len();
             self.derived.push(index);
-            let fold =
-                Fold::Query { sources, query: Box::new(query), interpreter: &super::INTERPRETER };
+            let fold = FoldStrategy::Query {
+                sources,
+                query: Box::new(query),
+                interpreter: &super::INTERPRETER,
+            };
             if inner.len() + 1 == selects.len() {
                 self.add(waiting.name, 0, table, fold)?;
             } else {
@@ -367,9 +381,9 @@ impl Views {
 
     /// Returns the error for queries whose sources are missing: one does not exist, or the queries
     /// read each other.
-    fn unresolved(&self, waiting: &[Waiting<'_>]) -> DefineError {
+    fn unresolved(&self, waiting: &[PendingDerivedView<'_>]) -> DefineError {
         let find = |name: &str| waiting.iter().find(|query| query.name == name);
-        let refused = |query: &Waiting<'_>, offset, problem| {
+        let refused = |query: &PendingDerivedView<'_>, offset, problem| {
             error(query.name, "sql", SqlError { offset, problem })
         };
         for query in waiting {
@@ -390,7 +404,7 @@ impl Views {
             }
         }
         // Returns the first missing source of a query.
-        let missing = |query: &Waiting<'_>| {
+        let missing = |query: &PendingDerivedView<'_>| {
             let missing = query.sources.iter().find(|(name, _)| self.defined(name).is_none());
             missing.map_or((None, 0), |(name, offset)| (find(name), *offset))
         };
@@ -414,7 +428,7 @@ impl Views {
         let order = sort::order(ranks.len(), &mut |a, b| ranks[a].cmp(&ranks[b]));
         let mut places = sort::order(order.len(), &mut |a, b| order[a].cmp(&order[b]));
         for view in &mut self.all {
-            if let Fold::Query { sources, .. } = &mut view.fold {
+            if let FoldStrategy::Query { sources, .. } = &mut view.fold {
                 for source in sources {
                     *source = places[*source];
                 }
@@ -438,7 +452,7 @@ fn listed<T: Borrow<str>>(names: &[T]) -> String {
 }
 
 /// A derived view that is not added yet.
-struct Waiting<'a> {
+struct PendingDerivedView<'a> {
     name: &'a str,
     sql: &'a str,
     /// The views that it reads, with their positions in the text.
@@ -452,7 +466,7 @@ struct Waiting<'a> {
 const LONGEST_CHAIN: usize = 1_000;
 
 /// Sets the length of each view's chain, and returns an error if one is too long.
-fn measure_chains(waiting: &mut [Waiting<'_>]) -> Result<(), DefineError> {
+fn measure_chains(waiting: &mut [PendingDerivedView<'_>]) -> Result<(), DefineError> {
     let by_name = sort::order(waiting.len(), &mut |a, b| waiting[a].name.cmp(waiting[b].name));
     let find = |(name, _): &(String, usize)| {
         let at = by_name.binary_search_by(|index| waiting[*index].name.cmp(name));

@@ -13,22 +13,22 @@ pub(super) mod trial;
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use super::{Fold, Timeline, ViewState, Views};
+use super::{FoldStrategy, Timeline, ViewSet, ViewState};
 use crate::collections::sort;
 use crate::dataflow::QueryOutput;
-use crate::log::Block;
+use crate::log::EventBlock;
 use crate::projection::{
-    BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, FlatData, KindOf, PendingEvent,
-    ProjectorInput,
+    BATCH_EVENTS, BatchEvent, BatchSource, BatchedProjection, EventScope, FlatData, KindOf,
+    PendingEvent, ProjectorInput,
 };
-use crate::table::{Clock, Recorder};
+use crate::table::{ChangeRecorder, EventTimeClock};
 use crate::value::cell::Dictionary;
 use crate::{Event, Log, OverBudget, Position, ProjectError};
 use event_types::EventKind;
 
 /// An event that a view refused, with the index of the view.
-type Refusal = (Position, usize, ProjectError);
-type Refusals = Vec<Refusal>;
+type FoldRefusal = (Position, usize, ProjectError);
+type FoldRefusals = Vec<FoldRefusal>;
 
 /// The place from which a batch is folded.
 #[derive(Debug, Clone, Copy)]
@@ -36,10 +36,10 @@ pub(super) struct FoldSource<'a> {
     log: &'a Log,
     timeline: &'a Timeline,
     /// The block that has the batch.
-    block: &'a Block,
+    block: &'a EventBlock,
 }
 
-impl Views {
+impl ViewSet {
     pub(super) fn reads(&self, event_type: &str) -> bool {
         let mut types = self.upcasters.ends(event_type);
         types.push(event_type);
@@ -59,11 +59,11 @@ impl Views {
         for index in 0..self.all.len() {
             match self.all[index].fold {
                 _ if self.is_resting.get(index) == Some(&true) => {}
-                Fold::Query { .. } | Fold::Copied(_) => {}
+                FoldStrategy::Query { .. } | FoldStrategy::Copied(_) => {}
                 _ if self.all[index].failure.is_some() => {}
-                Fold::Batched(_) => self.fold_together(index, source, &mut refused),
-                Fold::Projector(_) => self.fold_each(index, source, &mut refused),
-                Fold::Declared(_) => self.fold_view(index, source, &mut refused),
+                FoldStrategy::Batched(_) => self.fold_together(index, source, &mut refused),
+                FoldStrategy::Projector(_) => self.fold_each(index, source, &mut refused),
+                FoldStrategy::Declared(_) => self.fold_view(index, source, &mut refused),
             }
         }
         self.retaining.pass(&self.batch.events);
@@ -75,7 +75,7 @@ impl Views {
 
     /// Returns the events of the batch that could not be upcast, for each view that would read them.
     #[inline(never)]
-    fn unlifted(&self) -> Refusals {
+    fn unlifted(&self) -> FoldRefusals {
         let mut refused = Vec::new();
         for (event_type, position, error) in &self.batch.unlifted {
             let ends = self.upcasters.ends(event_type);
@@ -89,7 +89,11 @@ impl Views {
     }
 
     #[inline(never)]
-    fn set_aside(&mut self, mut refused: Refusals, FoldSource { log, block, .. }: FoldSource<'_>) {
+    fn set_aside(
+        &mut self,
+        mut refused: FoldRefusals,
+        FoldSource { log, block, .. }: FoldSource<'_>,
+    ) {
         // Nobody could mend an erased event, and a view that has failed within the batch has lost its quarantine.
         refused.retain(|(position, view, _)| {
             !log.is_erased(*position) && self.all[*view].failure.is_none()
@@ -122,7 +126,7 @@ impl Views {
         batch.read(&mut { reading }, after, last)
     }
 
-    fn fold_view(&mut self, index: usize, source: FoldSource<'_>, refused: &mut Refusals) {
+    fn fold_view(&mut self, index: usize, source: FoldSource<'_>, refused: &mut FoldRefusals) {
         let mut clock = self.retaining.clock();
         let mut next = 0;
         while self.all[index].failure.is_none()
@@ -157,11 +161,14 @@ impl Views {
         let (events, values) = batch.open(block);
         let mut data = FlatData { values, dictionary };
         for (number, event) in (first..).zip(events.get(first..)?) {
-            let (Fold::Declared(declared), None) = (&*fold, &table.retention) else {
+            let (FoldStrategy::Declared(declared), None) = (&*fold, &table.retention) else {
                 return Some(number);
             };
             let Some(plan) = kinds.clauses(event.kind, index) else { continue };
-            if declared.fold_flat(plan, event, &mut data, Recorder { table, changes }).is_none() {
+            if declared
+                .fold_flat(plan, event, &mut data, ChangeRecorder { table, changes })
+                .is_none()
+            {
                 return Some(number);
             }
             table.history.push(timeline.event(event.position), changes);
@@ -176,8 +183,8 @@ impl Views {
         index: usize,
         number: usize,
         FoldSource { log, timeline, block }: FoldSource<'_>,
-        clock: &mut Clock,
-    ) -> Option<Refusal> {
+        clock: &mut EventTimeClock,
+    ) -> Option<FoldRefusal> {
         let Self { all, kinds, paths, dictionary, batch, scratch, changes, .. } = self;
         let ViewState { fold, table, .. } = &mut all[index];
         let (events, values) = batch.open(block);
@@ -188,9 +195,9 @@ impl Views {
             retention::begin(table, event, clock);
         }
         changes.clear();
-        let mut recorder = Recorder { table, changes };
+        let mut recorder = ChangeRecorder { table, changes };
         let result = match (&mut *fold, clauses) {
-            (Fold::Declared(declared), Some(clauses))
+            (FoldStrategy::Declared(declared), Some(clauses))
                 if let Some(interpreter) = self.interpreter =>
             {
                 let mut scope = EventScope { event, values, paths, log, dictionary };
@@ -209,10 +216,11 @@ impl Views {
 
     /// Folds the events of the batch into a view in Rust, one at a time.
     #[inline(never)]
-    fn fold_each(&mut self, index: usize, source: FoldSource<'_>, refused: &mut Refusals) {
+    fn fold_each(&mut self, index: usize, source: FoldSource<'_>, refused: &mut FoldRefusals) {
         let FoldSource { log, timeline, block } = source;
         let Self { all, kinds, upcasters, dictionary, batch, changes, .. } = self;
-        let ViewState { fold: Fold::Projector(projector), table, .. } = &mut all[index] else {
+        let ViewState { fold: FoldStrategy::Projector(projector), table, .. } = &mut all[index]
+        else {
             return;
         };
         let upcasters = Some(&*upcasters).filter(|all| !all.is_empty());
@@ -225,7 +233,7 @@ impl Views {
                 type_index,
                 &input,
                 dictionary,
-                &mut Recorder { table, changes },
+                &mut ChangeRecorder { table, changes },
             ) {
                 Ok(()) => table.history.push(timeline.event(event.position), changes),
                 Err(error) => refused.push((event.position, index, error)),
@@ -239,10 +247,11 @@ impl Views {
         &mut self,
         index: usize,
         FoldSource { log, timeline, .. }: FoldSource<'_>,
-        refused: &mut Refusals,
+        refused: &mut FoldRefusals,
     ) {
         let Self { all, kinds, upcasters, dictionary, batch, changes, .. } = self;
-        let ViewState { fold: Fold::Batched(projector), table, .. } = &mut all[index] else {
+        let ViewState { fold: FoldStrategy::Batched(projector), table, .. } = &mut all[index]
+        else {
             return;
         };
         let pending = |seen: &BatchEvent| {
@@ -255,7 +264,7 @@ impl Views {
         let events = batch.events.iter().filter_map(pending).collect();
         let mut refuse = |event: &Event<'_>, error| refused.push((event.position, index, error));
         let projector = &**projector;
-        Batched { projector, table, dictionary, changes }.fold(events, &mut refuse);
+        BatchedProjection { projector, table, dictionary, changes }.fold(events, &mut refuse);
     }
 
     /// Updates the derived views with the changes of the views that they read.
@@ -271,7 +280,7 @@ impl Views {
     /// among them.
     pub(super) fn settle_among(&mut self, is_among: impl Fn(usize) -> bool) {
         for (index, view) in self.all.iter_mut().enumerate() {
-            if !matches!(view.fold, Fold::Query { .. }) && is_among(index) {
+            if !matches!(view.fold, FoldStrategy::Query { .. }) && is_among(index) {
                 view.table.settle(&self.dictionary);
             }
         }
@@ -293,18 +302,18 @@ impl Views {
         let Self { all, dictionary, budget, .. } = self;
         let (mut has_taken, budget) = (false, budget.bytes());
         for input in 0.. {
-            let Fold::Query { sources, query, .. } = &all[index].fold else { break };
+            let FoldStrategy::Query { sources, query, .. } = &all[index].fold else { break };
             let Some(source) = sources.get(input).copied() else { break };
             if !query.waits_for(input, &all[source].table) {
                 continue;
             }
             let Ok([view, source]) = all.get_disjoint_mut([index, source]) else { break };
-            if let ViewState { fold: Fold::Query { query, .. }, table, .. } = view {
+            if let ViewState { fold: FoldStrategy::Query { query, .. }, table, .. } = view {
                 query.take(input, &source.table, &mut QueryOutput { table, dictionary, budget })?;
                 has_taken = true;
             }
         }
-        let (ViewState { fold: Fold::Query { query, .. }, table, .. }, true) =
+        let (ViewState { fold: FoldStrategy::Query { query, .. }, table, .. }, true) =
             (&mut all[index], has_taken)
         else {
             return Ok(None);
@@ -326,10 +335,12 @@ impl ViewState {
     pub(super) fn clauses(&self, event_type: &str) -> Option<usize> {
         match &self.fold {
             _ if self.is_elsewhere => None,
-            Fold::Declared(declared) => declared.clauses(event_type),
-            Fold::Projector(projector) => projector.type_index(event_type),
-            Fold::Batched(projector) => Batched::type_index(&**projector, event_type),
-            Fold::Query { .. } | Fold::Copied(_) => None,
+            FoldStrategy::Declared(declared) => declared.clauses(event_type),
+            FoldStrategy::Projector(projector) => projector.type_index(event_type),
+            FoldStrategy::Batched(projector) => {
+                BatchedProjection::type_index(&**projector, event_type)
+            }
+            FoldStrategy::Query { .. } | FoldStrategy::Copied(_) => None,
         }
     }
 }

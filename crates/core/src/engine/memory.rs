@@ -4,10 +4,10 @@ mod eviction;
 pub(super) mod successor;
 pub(super) mod swap_diff;
 
-use super::{Checkpoints, Engine, Views};
+use super::{Checkpoints, Engine, ViewSet};
 use crate::Position;
 use crate::spill::{ColdError, ColdStorage};
-use crate::table::{History, Table};
+use crate::table::{Table, UndoHistory};
 
 /// The memory of an engine by purpose, in bytes, spare capacity included. It does not include the
 /// state that derived views keep beside their rows, or the checkpoints.
@@ -47,7 +47,7 @@ pub struct Checkpointed {
 impl Engine {
     /// Returns the number and the memory of its checkpoints.
     pub fn checkpointed(&self) -> Checkpointed {
-        let Views { checkpoints, all, deferred, .. } = &self.views;
+        let ViewSet { checkpoints, all, deferred, .. } = &self.views;
         let both = || deferred.iter().map(|deferred| &deferred.checkpoints).chain([checkpoints]);
         Checkpointed {
             count: both().map(Checkpoints::len).sum(),
@@ -143,7 +143,7 @@ impl Engine {
             history: tables()
                 .map(|table| &table.history)
                 .chain(deferred)
-                .map(History::memory)
+                .map(UndoHistory::memory)
                 .sum(),
             dictionary: self.views.dictionary.memory(),
         }

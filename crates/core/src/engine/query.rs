@@ -16,7 +16,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::define::nested_columns::nested;
-use super::{Changeover, Engine, ViewState, Views};
+use super::{Changeover, Engine, ViewSet, ViewState};
 use crate::dataflow::SourceShape;
 use crate::query::{ReadSource, Subscription, aggregate, bind_aggregates, find};
 use crate::table::Slot;
@@ -73,7 +73,7 @@ impl Engine {
         selection: &Selection,
         now: Option<Timestamp>,
     ) -> Result<Found, ReadError> {
-        self.find_with(selection, now, Views::keys)
+        self.find_with(selection, now, ViewSet::keys)
     }
 
     /// An [`Answer`] has no keys, and making them would double the time of a short query.
@@ -81,7 +81,7 @@ impl Engine {
         &mut self,
         selection: &Selection,
         now: Option<Timestamp>,
-        keys: fn(&Views, usize, &[Slot]) -> Vec<Key>,
+        keys: fn(&ViewSet, usize, &[Slot]) -> Vec<Key>,
     ) -> Result<Found, ReadError> {
         let selection = &*self.resolve_cursor(selection)?;
         let mut as_of = self.as_of(now);
@@ -370,7 +370,7 @@ pub(super) struct Subscriptions {
     whole: BTreeMap<String, Subscription>,
     lists: OpenLists,
     /// None until the first subscription or list.
-    interpreter: Option<&'static super::Interpreter>,
+    interpreter: Option<&'static super::SqlInterpreter>,
 }
 
 impl Subscriptions {
@@ -388,7 +388,7 @@ impl Subscriptions {
     fn polled(
         &mut self,
         number: u64,
-        views: &mut Views,
+        views: &mut ViewSet,
     ) -> Result<(usize, &mut Subscription), ReadError> {
         let followed =
             self.all.get_mut(&number).ok_or(ReadError::UnknownSubscription { number })?;
@@ -418,11 +418,11 @@ impl Subscriptions {
     }
 
     /// Updates the subscriptions from the changes in the views.
-    pub(super) fn follow(&mut self, views: &mut Views) {
+    pub(super) fn follow(&mut self, views: &mut ViewSet) {
         self.interpreter.inspect(|it| (it.follow)(self, views));
     }
 
-    pub(super) fn follow_all(&mut self, views: &mut Views) {
+    pub(super) fn follow_all(&mut self, views: &mut ViewSet) {
         self.lists.follow(views);
         let mark = views.dictionary.mark();
         for followed in self.each() {
@@ -440,11 +440,11 @@ impl Subscriptions {
 
     /// Detaches the subscriptions from views that are about to be replaced, unless their tables
     /// stay.
-    pub(super) fn detach(&mut self, views: &mut Views, stays: impl Fn(&str) -> bool) {
+    pub(super) fn detach(&mut self, views: &mut ViewSet, stays: impl Fn(&str) -> bool) {
         self.interpreter.inspect(|it| (it.detach)(self, views, &stays));
     }
 
-    pub(super) fn detach_all(&mut self, views: &mut Views, stays: &dyn Fn(&str) -> bool) {
+    pub(super) fn detach_all(&mut self, views: &mut ViewSet, stays: &dyn Fn(&str) -> bool) {
         self.lists.detach(views);
         for followed in self.each().filter(|followed| !stays(followed.selection.view())) {
             if let Some((view, _)) = followed.at {
@@ -454,12 +454,12 @@ impl Subscriptions {
     }
 
     /// Takes note that the views have lost the events after their position.
-    pub(super) fn rewind(&mut self, views: &mut Views) {
+    pub(super) fn rewind(&mut self, views: &mut ViewSet) {
         self.lists.rewind(views);
     }
 
     /// Detaches the subscriptions to the views whose changes are known.
-    pub(super) fn carry_over(&mut self, views: &mut Views, changeover: &Changeover) {
+    pub(super) fn carry_over(&mut self, views: &mut ViewSet, changeover: &Changeover) {
         for followed in self.each() {
             if let Some((view, _)) = followed.at
                 && let Some(deltas) = changeover.deltas(followed.selection.view())
@@ -470,11 +470,11 @@ impl Subscriptions {
     }
 
     /// Attaches the subscriptions to the new views.
-    pub(super) fn attach(&mut self, views: &mut Views) {
+    pub(super) fn attach(&mut self, views: &mut ViewSet) {
         self.interpreter.inspect(|it| (it.attach)(self, views));
     }
 
-    pub(super) fn attach_all(&mut self, views: &mut Views) {
+    pub(super) fn attach_all(&mut self, views: &mut ViewSet) {
         for followed in self.each() {
             let view = views.number(followed.selection.view()).ok();
             let at = view.and_then(|view| {
@@ -485,7 +485,7 @@ impl Subscriptions {
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns the index of a view that can be read.
     pub(super) fn number(&self, name: &str) -> Result<usize, ReadError> {
         let view = self.index(name).ok_or_else(|| {

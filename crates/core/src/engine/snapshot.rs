@@ -20,16 +20,16 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::mem::swap;
 
-use super::{Engine, Fold, Quarantine, Timeline, ViewState, Views};
+use super::{Engine, FoldStrategy, Quarantine, Timeline, ViewSet, ViewState};
 use crate::budget::ViewBudget;
 use crate::collections::sort;
 use crate::encoding::format_version::unread;
-use crate::log::{EventKey, Log, NameTable, Seen};
-use crate::table::{Clock, Moment, Retention, Slot};
+use crate::log::{DedupWindow, EventKey, Log, NameTable};
+use crate::table::{EventTimeClock, RetentionMoment, RetentionQueue, Slot};
 use crate::value::cell::Cell;
 use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position};
-use blob::{Blob, Writer};
-use packed::Flaw;
+use blob::{BlobReader, BlobWriter};
+use packed::DecompressError;
 
 /// The first bytes of every snapshot.
 const MAGIC: &[u8; 8] = b"everview";
@@ -108,26 +108,26 @@ pub enum RestoreError {
     Define(#[from] DefineError),
 }
 
-impl From<Flaw> for RestoreError {
-    fn from(flaw: Flaw) -> Self {
+impl From<DecompressError> for RestoreError {
+    fn from(flaw: DecompressError) -> Self {
         match flaw {
-            Flaw::Foreign => Self::Foreign,
-            Flaw::Version { found } => Self::Version { found },
-            Flaw::Damaged { offset, detail } => Self::Damaged { offset, detail },
-            Flaw::TooLarge { limit, found } => Self::TooLarge { limit, found },
+            DecompressError::Foreign => Self::Foreign,
+            DecompressError::Version { found } => Self::Version { found },
+            DecompressError::Damaged { offset, detail } => Self::Damaged { offset, detail },
+            DecompressError::TooLarge { limit, found } => Self::TooLarge { limit, found },
         }
     }
 }
 
 /// Writes the limits of the retention and the rows to which it applies, in the order in which they
 /// will expire. Each row has its index among the rows and the moment of its last change.
-fn write_retention(out: &mut Writer, retention: Option<&Retention>, rows: &[Slot]) {
-    let (micros, most) = retention.map_or((None, None), Retention::limits);
+fn write_retention(out: &mut BlobWriter, retention: Option<&RetentionQueue>, rows: &[Slot]) {
+    let (micros, most) = retention.map_or((None, None), RetentionQueue::limits);
     out.option(micros.map(i64::cast_unsigned));
     out.option(most);
     let by_slot = sort::order(rows.len(), &mut |a, b| rows[a].cmp(&rows[b]));
-    let waiting = retention.into_iter().flat_map(Retention::waiting);
-    out.list(waiting, |out, (slot, Moment { position, clock })| {
+    let waiting = retention.into_iter().flat_map(RetentionQueue::waiting);
+    out.list(waiting, |out, (slot, RetentionMoment { position, clock })| {
         let found = by_slot.binary_search_by_key(&slot, |at| rows[*at]);
         out.number(found.map_or(u64::MAX, |found| by_slot[found] as u64));
         out.number(position.get());
@@ -196,7 +196,7 @@ impl Engine {
     }
 
     fn write_snapshot(&self, events: &[u8], streams: Option<&NameTable>) -> Vec<u8> {
-        let mut out = Writer::default();
+        let mut out = BlobWriter::default();
         out.number(self.head().get());
         out.number(self.log.epoch().get());
         out.bytes(&self.digest().to_u128().to_le_bytes());
@@ -215,7 +215,7 @@ impl Engine {
             out.bytes(&key.bits().to_le_bytes());
         });
         out.signed(self.views.retaining.clock().micros());
-        let is_folded = |view: &&ViewState| !matches!(view.fold, Fold::Query { .. });
+        let is_folded = |view: &&ViewState| !matches!(view.fold, FoldStrategy::Query { .. });
         let folded = self.views.all.iter().filter(is_folded);
         out.list(folded, |out, view| self.write_view(out, view));
         out.list(self.log.receipts().iter(), receipts::write);
@@ -224,9 +224,9 @@ impl Engine {
         out.finish()
     }
 
-    fn write_view(&self, out: &mut Writer, view: &ViewState) {
+    fn write_view(&self, out: &mut BlobWriter, view: &ViewState) {
         let dictionary = &self.views.dictionary;
-        let cells = |out: &mut Writer, cells: &[Cell]| {
+        let cells = |out: &mut BlobWriter, cells: &[Cell]| {
             out.list(cells.iter(), |out, cell| out.value(&dictionary.value(*cell)));
         };
         let table = &view.table;
@@ -384,13 +384,13 @@ impl Engine {
     /// Does the same with other definitions.
     pub(super) fn emptied_for(&self, definitions: Definitions) -> Result<Self, DefineError> {
         let interpreter = Some(&super::INTERPRETER);
-        self.emptied_with(definitions, super::Program { interpreter, ..self.program.clone() })
+        self.emptied_with(definitions, super::RustCode { interpreter, ..self.program.clone() })
     }
 
     fn emptied_with(
         &self,
         definitions: Definitions,
-        program: super::Program,
+        program: super::RustCode,
     ) -> Result<Self, DefineError> {
         let mut engine = Self { definitions, program, ..Self::new(self.limits) };
         engine.views.budget = ViewBudget { events: 0, ..self.views.budget };
@@ -407,7 +407,7 @@ impl Engine {
     }
 
     fn resumed_from(&self, version: u64, content: &[u8]) -> Result<Self, RestoreError> {
-        let mut blob = Blob::new(content);
+        let mut blob = BlobReader::new(content);
         let head = Position::new(blob.number()?);
         let epoch = Epoch::new(blob.number()?);
         let digest = Digest::from_u128(u128::from_le_bytes(blob.array()?));
@@ -420,7 +420,7 @@ impl Engine {
         let mut lacking = outdated::take_marks(&mut sequences, head);
         lacking.retain(|correction| self.needs(*correction));
         let is_current = lacking.is_empty();
-        let mut seen = Seen::new(self.limits.duplicate_window);
+        let mut seen = DedupWindow::new(self.limits.duplicate_window);
         blob.list(|blob| {
             let key = EventKey::of(u128::from_le_bytes(blob.array()?));
             if seen.add(key) { Ok(()) } else { Err(blob.damaged("an event that was seen twice")) }
@@ -428,7 +428,7 @@ impl Engine {
         let mut engine = self.emptied()?;
         engine.log = Log::resumed(head, epoch, seen, streams, sequences);
         engine.timeline = Timeline::new(head);
-        engine.views.retaining.restore(head, Clock::from_micros(blob.signed()?));
+        engine.views.retaining.restore(head, EventTimeClock::from_micros(blob.signed()?));
         let restored = blob.list(|blob| engine.restore_view(blob))?;
         let events = if version >= 3 { engine.restore_commands(&mut blob)? } else { &[] };
         blob.end()?;
@@ -449,7 +449,7 @@ impl Engine {
     /// Reads the receipts and the events from which commands are decided. Returns the events.
     fn restore_commands<'a>(
         &mut self,
-        blob: &mut Blob<'a, RestoreError>,
+        blob: &mut BlobReader<'a, RestoreError>,
     ) -> Result<&'a [u8], RestoreError> {
         for receipt in blob.list(receipts::read)? {
             self.log.keep_receipt(receipt);
@@ -465,7 +465,7 @@ impl Engine {
     /// Returns an error if a view is missing in the snapshot.
     pub(super) fn check_restored(&self, restored: &[usize]) -> Result<(), RestoreError> {
         for (index, view) in self.views.all.iter().enumerate() {
-            if !matches!(view.fold, Fold::Query { .. }) && !restored.contains(&index) {
+            if !matches!(view.fold, FoldStrategy::Query { .. }) && !restored.contains(&index) {
                 let (view, expected) = (view.name.clone(), view.table.columns.join(", "));
                 return Err(RestoreError::OtherViews { view, expected, found: "none".into() });
             }
@@ -474,10 +474,13 @@ impl Engine {
     }
 
     /// Reads the next view into its table, and returns the index of the view.
-    fn restore_view(&mut self, blob: &mut Blob<'_, RestoreError>) -> Result<usize, RestoreError> {
+    fn restore_view(
+        &mut self,
+        blob: &mut BlobReader<'_, RestoreError>,
+    ) -> Result<usize, RestoreError> {
         let name = blob.text()?.to_string();
         let columns = blob.list(|blob| Ok(blob.text()?.to_string()))?;
-        let Views { all, dictionary, .. } = &mut self.views;
+        let ViewSet { all, dictionary, .. } = &mut self.views;
         let index = all.iter().position(|view| view.name == name);
         let expected = index.map(|index| &all[index].table.columns);
         let (Some(index), true) = (index, expected.is_some_and(|expected| **expected == *columns))
@@ -489,7 +492,7 @@ impl Engine {
         let has_declared_keys = all[index].has_declared_keys();
         let ViewState { table, quarantine, .. } = &mut all[index];
         let (key_width, width) = (table.key_width(), columns.len());
-        let mut cells = |blob: &mut Blob<'_, RestoreError>, expected: usize| {
+        let mut cells = |blob: &mut BlobReader<'_, RestoreError>, expected: usize| {
             let cells = blob.list(|blob| Ok(dictionary.cell(&blob.value()?)))?;
             let fits = cells.len() == expected;
             if fits { Ok(cells) } else { Err(blob.damaged("a row of another width")) }
@@ -501,20 +504,21 @@ impl Engine {
             Ok(slot)
         })?;
         let head = self.log.head();
-        let position = |blob: &mut Blob<'_, RestoreError>| match Position::new(blob.number()?) {
+        let position = |blob: &mut BlobReader<'_, RestoreError>| match Position::new(blob.number()?)
+        {
             position if position <= head => Ok(position),
             _ => Err(blob.damaged("a position beyond the head")),
         };
         let limits = (blob.option()?.map(u64::cast_signed), blob.option()?);
-        if table.retention.as_ref().map_or((None, None), Retention::limits) != limits {
+        if table.retention.as_ref().map_or((None, None), RetentionQueue::limits) != limits {
             return Err(RestoreError::OtherRetention { view: name });
         }
         blob.list(|blob| {
             let index = usize::try_from(blob.number()?).unwrap_or(usize::MAX);
-            let (position, clock) = (position(blob)?, Clock::from_micros(blob.signed()?));
+            let (position, clock) = (position(blob)?, EventTimeClock::from_micros(blob.signed()?));
             let slot = rows.get(index).ok_or_else(|| blob.damaged("a row that is not there"))?;
             if let Some(retention) = &mut table.retention {
-                retention.begin(Moment { position, clock });
+                retention.begin(RetentionMoment { position, clock });
                 retention.touch(*slot, true);
             }
             Ok(())
@@ -543,6 +547,6 @@ impl ViewState {
     /// Returns true if the keys of its rows are set aside. A view written in Rust does not declare
     /// which rows an event changes, so whole streams are set aside.
     pub(super) const fn has_declared_keys(&self) -> bool {
-        matches!(self.fold, Fold::Declared(_))
+        matches!(self.fold, FoldStrategy::Declared(_))
     }
 }

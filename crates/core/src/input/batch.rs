@@ -4,15 +4,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Mapping;
-use super::mapping::Roles;
+use super::mapping::CompiledMapping;
 use super::suggest_mapping::has_type;
 use crate::encoding::json::Json;
-use crate::log::Role;
+use crate::log::EnvelopeRole;
 
 /// The deepest level at which the list is looked for.
 const DEEPEST: usize = 3;
 
-impl Roles {
+impl CompiledMapping {
     /// Returns true if an object has a list, and is not an event itself.
     pub(super) fn may_be_batch(&self, object: Json<'_>) -> bool {
         object.text().contains('[') && !self.is_event(object)
@@ -39,7 +39,8 @@ impl Roles {
             let Some(path) = path else { return false };
             path.iter().try_fold(object, |json, name| json.get(name)).is_some()
         };
-        let needed = [Role::Id, Role::Source, Role::Type].map(|role| &self.paths()[role as usize]);
+        let needed = [EnvelopeRole::Id, EnvelopeRole::Source, EnvelopeRole::Type]
+            .map(|role| &self.paths()[role as usize]);
         if needed.iter().any(|path| path.is_some()) {
             return needed.iter().all(|path| path.is_none() || has(path));
         }

@@ -10,20 +10,20 @@ use crate::encoding::json::quote;
 
 /// The header of a CSV file: the names of the fields and the separator.
 #[derive(Debug, Clone)]
-pub(super) struct Header {
+pub(super) struct CsvHeader {
     names: Vec<String>,
-    dialect: Dialect,
+    dialect: CsvDialect,
 }
 
 /// How the fields of a line are separated.
 #[derive(Debug, Clone, Copy)]
-struct Dialect {
+struct CsvDialect {
     delimiter: u8,
     /// The space around fields is not part of them.
     is_spaced: bool,
 }
 
-impl Header {
+impl CsvHeader {
     /// Reads the header line. If no delimiter is given, it is the one that occurs most often in the
     /// line. If a space follows each delimiter, the space around fields is ignored.
     pub(super) fn parse(line: &str, delimiter: Option<u8>) -> Result<Self, RefuseReason> {
@@ -33,7 +33,7 @@ impl Header {
         let delimiter = delimiter.unwrap_or_else(most);
         let mut later = line.split(char::from(delimiter)).skip(1).peekable();
         let is_spaced = later.peek().is_some() && later.all(|field| field.starts_with(' '));
-        let dialect = Dialect { delimiter, is_spaced };
+        let dialect = CsvDialect { delimiter, is_spaced };
         let names = fields(line, dialect)?.iter().map(|name| name.trim_ascii().into()).collect();
         Ok(Self { names, dialect })
     }
@@ -104,8 +104,8 @@ impl Header {
 
 /// Returns the fields of a line. In a field that does not begin with a quote, quotes are plain
 /// characters.
-fn fields(line: &str, dialect: Dialect) -> Result<Vec<Cow<'_, str>>, RefuseReason> {
-    let Dialect { delimiter, is_spaced } = dialect;
+fn fields(line: &str, dialect: CsvDialect) -> Result<Vec<Cow<'_, str>>, RefuseReason> {
+    let CsvDialect { delimiter, is_spaced } = dialect;
     let line = line.strip_suffix('\r').unwrap_or(line);
     let bytes = line.as_bytes();
     let mut fields = Vec::new();

@@ -49,7 +49,7 @@ pub(super) struct CsvColumns {
     /// A value of each column whose point or comma may be a decimal mark or a thousands separator,
     /// with its column.
     unclear: Vec<(usize, String)>,
-    /// The [`Column::written`] of each column.
+    /// The [`ColumnSample::written`] of each column.
     spellings: Vec<BTreeMap<String, usize>>,
     /// Later numbers that differ from one of the first only in the zeros at their end, each with its
     /// column. They stay numbers, since a text would break the sums of the rows before it.
@@ -91,12 +91,12 @@ impl CsvColumns {
         if self.kinds.is_some() {
             return;
         }
-        let mut columns: Vec<Column> = Vec::new();
+        let mut columns: Vec<ColumnSample> = Vec::new();
         for record in records {
             let Ok(json) = Json::parse(record) else { continue };
             for (index, (name, value)) in json.members().enumerate() {
                 if columns.len() == index {
-                    columns.push(Column::new(&name));
+                    columns.push(ColumnSample::new(&name));
                 }
                 if let (Some(text), Some(column)) = (value.as_str(), columns.get_mut(index)) {
                     column.add(&text);
@@ -136,7 +136,7 @@ impl CsvColumns {
             return out.push_str(field);
         }
         if matches!(kind, ColumnKind::Open | ColumnKind::Integers) {
-            let mut first = Column::default();
+            let mut first = ColumnSample::default();
             first.add(field);
             let found = first.kind(self.usual, self.has_commas);
             if *kind == ColumnKind::Open || matches!(found, ColumnKind::Numbers(_)) {
@@ -155,9 +155,9 @@ impl CsvColumns {
             ColumnKind::Numbers(DecimalMark::Point) if is_plain(field) => {
                 return out.push_str(field);
             }
-            ColumnKind::Numbers(mark) => Number::parse(field, mark),
+            ColumnKind::Numbers(mark) => CsvNumber::parse(field, mark),
             ColumnKind::Codes if !is_integer(field.trim_ascii()) => None,
-            ColumnKind::Integers | ColumnKind::Codes => Number::parse(field, self.usual),
+            ColumnKind::Integers | ColumnKind::Codes => CsvNumber::parse(field, self.usual),
         };
         match number {
             Some(number) => number.write(out),
@@ -206,7 +206,7 @@ fn is_plain(field: &str) -> bool {
 
 /// The parts of a number in a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Number<'a> {
+struct CsvNumber<'a> {
     is_negative: bool,
     /// It may have separators between the thousands.
     whole: &'a str,
@@ -215,7 +215,7 @@ struct Number<'a> {
     exponent: &'a str,
 }
 
-impl<'a> Number<'a> {
+impl<'a> CsvNumber<'a> {
     /// Reads a number. Returns none for digits that are rather a name or a code, such as those with
     /// leading zeros.
     fn parse(field: &'a str, mark: DecimalMark) -> Option<Self> {
@@ -283,7 +283,7 @@ fn is_grouped(whole: &str, separator: char) -> bool {
 
 /// The common form of the first values of a column.
 #[derive(Debug, Clone, Default)]
-struct Column {
+struct ColumnSample {
     /// Its name says that its values are versions, or other codes.
     is_version: bool,
     is_code: bool,
@@ -309,7 +309,7 @@ struct Column {
     has_meaningful_zeros: bool,
 }
 
-impl Column {
+impl ColumnSample {
     fn new(name: &str) -> Self {
         let lower = name.to_ascii_lowercase();
         let is_version = ["version", "release", "firmware"].iter().any(|word| lower.contains(word));
@@ -340,11 +340,11 @@ impl Column {
         *has_point |= text.contains('.');
         *has_comma |= text.contains(',');
         let numbers =
-            [DecimalMark::Point, DecimalMark::Comma].map(|mark| Number::parse(text, mark));
+            [DecimalMark::Point, DecimalMark::Comma].map(|mark| CsvNumber::parse(text, mark));
         self.points += usize::from(numbers[0].is_some());
         self.commas += usize::from(numbers[1].is_some());
         let has_fraction =
-            |number: &Number<'_>| !number.fraction.is_empty() && number.exponent.is_empty();
+            |number: &CsvNumber<'_>| !number.fraction.is_empty() && number.exponent.is_empty();
         if numbers.iter().all(Option::is_some) && text.contains(['.', ',']) {
             self.unclear.get_or_insert_with(|| text.into());
         }

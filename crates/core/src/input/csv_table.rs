@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-use super::csv::Header;
+use super::csv::CsvHeader;
 use super::csv_columns::CsvColumns;
 use super::{RefuseReason, Remark};
 
@@ -12,7 +12,7 @@ const ABOVE: u32 = 5;
 /// The state of reading a CSV file.
 #[derive(Debug, Clone, Default)]
 pub(super) struct CsvTable {
-    header: Option<Header>,
+    header: Option<CsvHeader>,
     /// The delimiter from a line such as `sep=;`, which spreadsheets write.
     delimiter: Option<u8>,
     lines: u32,
@@ -23,7 +23,7 @@ pub(super) struct CsvTable {
 
 /// The kind of a line in a CSV file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Line {
+pub(super) enum CsvLine {
     /// A row, as a JSON object.
     Row(String),
     /// The header, below a title that was taken for it before.
@@ -33,7 +33,7 @@ pub(super) enum Line {
 }
 
 impl CsvTable {
-    pub(super) fn take(&mut self, line: &str) -> Result<Line, RefuseReason> {
+    pub(super) fn take(&mut self, line: &str) -> Result<CsvLine, RefuseReason> {
         self.lines = self.lines.saturating_add(1);
         let Some(header) = &self.header else {
             let separator = line.trim_ascii().strip_prefix("sep=").map(str::as_bytes);
@@ -43,24 +43,24 @@ impl CsvTable {
                 // The tab was trimmed.
                 self.delimiter = Some(b'\t');
             } else {
-                self.header = Some(Header::parse(line, self.delimiter)?);
+                self.header = Some(CsvHeader::parse(line, self.delimiter)?);
             }
-            return Ok(Line::NoRow);
+            return Ok(CsvLine::NoRow);
         };
         if header.is_empty(line) {
-            return Ok(Line::NoRow);
+            return Ok(CsvLine::NoRow);
         }
         if self.lines <= ABOVE && header.is_title() {
-            let below = Header::parse(line, self.delimiter)?;
+            let below = CsvHeader::parse(line, self.delimiter)?;
             if below.filled() > header.filled() {
                 self.header = Some(below);
-                return Ok(Line::HeaderBelow);
+                return Ok(CsvLine::HeaderBelow);
             }
             if header.is_comment() && below.is_comment() && header.filled() < 2 {
-                return Ok(Line::NoRow);
+                return Ok(CsvLine::NoRow);
             }
         }
-        header.object(line, &mut self.columns).map(Line::Row)
+        header.object(line, &mut self.columns).map(CsvLine::Row)
     }
 
     /// Returns the problem with a file that has a header and no rows. A single word is not a
@@ -88,7 +88,7 @@ impl CsvTable {
         let respelled = self.columns.take_respelled();
         let header = self.header.as_ref();
         let is_first = !core::mem::replace(&mut self.is_remarked, true);
-        let repeated = header.filter(|_| is_first).and_then(Header::repeated_name);
+        let repeated = header.filter(|_| is_first).and_then(CsvHeader::repeated_name);
         let name = move |column| header.and_then(|header| header.name(column)).map(String::from);
         let odd = odd.into_iter().filter_map(move |(column, value)| {
             Some(Remark::OddValue { value, column: name(column)? })

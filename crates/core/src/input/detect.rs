@@ -5,7 +5,7 @@ use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::encoding::Utf16;
+use super::encoding::Utf16Decoder;
 use super::{BYTE_ORDER_MARK, Format, RefuseReason, embedded_json};
 use crate::encoding::json::{Json, JsonProblem};
 
@@ -17,8 +17,8 @@ const LINES: usize = 20;
 
 /// The form of an input: its encoding and how its lines are read.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Form {
-    pub(super) utf16: Option<Utf16>,
+pub(super) struct InputForm {
+    pub(super) utf16: Option<Utf16Decoder>,
     /// Lines end with a carriage return alone.
     pub(super) is_return_only: bool,
     /// JSON objects end with their brackets, since they have several lines each or share a long one.
@@ -128,7 +128,7 @@ fn has_controls(bytes: &[u8]) -> bool {
     bytes[..bytes.len().min(100)].contains(&0)
 }
 
-impl Form {
+impl InputForm {
     /// Detects the form of an input that begins with `start`, or returns none if more bytes are
     /// needed. `is_all` says that no more follow.
     pub(super) fn of(
@@ -155,11 +155,11 @@ impl Form {
         let is_return_only = format != Format::JsonArray && is_return_only(format, text, is_clear)?;
         let is_multiline =
             format == Format::Ndjson && is_multiline(after_comments(text), is_clear)?;
-        Some(Ok(Self { utf16: Utf16::of(start), is_return_only, is_multiline }))
+        Some(Ok(Self { utf16: Utf16Decoder::of(start), is_return_only, is_multiline }))
     }
 }
 
-impl Form {
+impl InputForm {
     /// Returns the next bytes as UTF-8 with line feeds.
     pub(super) fn text<'a>(&mut self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
         let text = match &mut self.utf16 {
@@ -192,7 +192,7 @@ fn is_array_of_objects(text: &[u8]) -> bool {
 }
 
 fn decoded(start: &[u8]) -> Cow<'_, [u8]> {
-    match Utf16::of(start) {
+    match Utf16Decoder::of(start) {
         Some(mut decoder) => Cow::Owned(decoder.decode(start)),
         None => Cow::Borrowed(start),
     }

@@ -11,7 +11,7 @@ const BROKEN: u8 = 0xff;
 
 /// Turns UTF-16 into UTF-8, in chunks of any size.
 #[derive(Debug, Clone)]
-pub(super) struct Utf16 {
+pub(super) struct Utf16Decoder {
     is_big_endian: bool,
     /// The first byte of a unit whose second byte has not come yet.
     half_unit: Option<u8>,
@@ -19,7 +19,7 @@ pub(super) struct Utf16 {
     half_character: Option<u16>,
 }
 
-impl Utf16 {
+impl Utf16Decoder {
     /// Returns a decoder if an input is UTF-16: it begins with a byte order mark, or every other
     /// byte of its first two characters is 0.
     pub(super) fn of(start: &[u8]) -> Option<Self> {
@@ -124,7 +124,7 @@ pub(super) fn text(bytes: &[u8]) -> Result<Cow<'_, str>, usize> {
 /// assert_eq!(text_of(b"\xff\xfeK\0\xf6\0").as_deref(), Some("K\u{f6}"));
 /// ```
 pub fn text_of(bytes: &[u8]) -> Option<String> {
-    let decoded = Utf16::of(bytes).map_or(Cow::Borrowed(bytes), |mut utf16| {
+    let decoded = Utf16Decoder::of(bytes).map_or(Cow::Borrowed(bytes), |mut utf16| {
         let mut text = utf16.decode(bytes);
         text.extend_from_slice(utf16.finish());
         Cow::Owned(text)
@@ -138,7 +138,7 @@ mod tests {
     use alloc::borrow::Cow;
     use alloc::vec::Vec;
 
-    use super::{Utf16, text};
+    use super::{Utf16Decoder, text};
 
     #[test]
     fn utf16_is_decoded_in_chunks_of_any_size() {
@@ -151,18 +151,18 @@ mod tests {
                 )
                 .collect();
             for size in 1..9 {
-                let mut decoder = Utf16::of(&bytes).unwrap();
+                let mut decoder = Utf16Decoder::of(&bytes).unwrap();
                 let out: Vec<u8> =
                     bytes.chunks(size).flat_map(|chunk| decoder.decode(chunk)).collect();
                 assert_eq!((out.as_slice(), decoder.finish()), (text.as_bytes(), &[][..]));
             }
         }
-        assert!(Utf16::of(text.as_bytes()).is_none());
+        assert!(Utf16Decoder::of(text.as_bytes()).is_none());
     }
 
     #[test]
     fn half_a_character_is_invalid() {
-        let mut decoder = Utf16::of(&[0xff, 0xfe]).unwrap();
+        let mut decoder = Utf16Decoder::of(&[0xff, 0xfe]).unwrap();
         assert_eq!(decoder.decode(&[0x3d, 0xd8, 0x41, 0]), [0xff]);
         assert_eq!((decoder.decode(&[0x3d, 0xd8]).len(), decoder.finish()), (0, &[0xff][..]));
     }

@@ -6,9 +6,9 @@
 use alloc::string::String;
 
 use super::framing::BracketDepth;
-use super::{InputPlace, Reader, RefuseReason, Sink};
+use super::{InputPlace, InputSink, Reader, RefuseReason};
 use crate::encoding::json::{Json, quote};
-use crate::log::Role;
+use crate::log::EnvelopeRole;
 
 /// The server-sent event whose lines are being read.
 #[derive(Debug, Clone, Default)]
@@ -22,7 +22,7 @@ pub(super) struct PendingMessage {
 
 impl Reader {
     /// Reads a line of a server-sent event.
-    pub(super) fn event_line(&mut self, place: InputPlace, line: &str, sink: &mut impl Sink) {
+    pub(super) fn event_line(&mut self, place: InputPlace, line: &str, sink: &mut impl InputSink) {
         // The framer passes on no empty lines, so they show as a gap in the numbers.
         if self.pending.last_line + 1 < place.line {
             self.end_event(sink);
@@ -47,7 +47,7 @@ impl Reader {
     }
 
     /// Reads the data so far as a record.
-    pub(super) fn end_event(&mut self, sink: &mut impl Sink) {
+    pub(super) fn end_event(&mut self, sink: &mut impl InputSink) {
         let PendingMessage { name, data, start, .. } = core::mem::take(&mut self.pending);
         let data = data.trim_ascii();
         let limit = self.limits.record_bytes;
@@ -56,8 +56,7 @@ impl Reader {
             return sink.refuse(start, RefuseReason::TooLong { limit }, data.as_bytes());
         }
         // Only a mapping that asks for the name changes the record.
-        let is_mapped =
-            matches!(&self.roles.paths()[Role::Type as usize], Some(path) if *path == ["event"]);
+        let is_mapped = matches!(&self.roles.paths()[EnvelopeRole::Type as usize], Some(path) if *path == ["event"]);
         let named = is_mapped.then(|| with_name(data, name.as_deref().unwrap_or("message")));
         self.json(start, named.flatten().as_deref().unwrap_or(data), sink);
     }

@@ -7,7 +7,7 @@ use super::{BYTE_ORDER_MARK, Format, InputPlace, RefuseReason};
 use crate::encoding::json::{JsonError, JsonProblem};
 
 /// A piece of the input.
-pub(super) enum InputPiece<'a> {
+pub(super) enum InputChunk<'a> {
     /// The bytes of one record.
     Record(&'a [u8]),
     /// Bytes that are not a record, with the reason. If there are too many, these are only the
@@ -16,19 +16,19 @@ pub(super) enum InputPiece<'a> {
 }
 
 /// Receives the pieces of an input.
-pub(super) trait PieceSink {
+pub(super) trait ChunkSink {
     /// Takes lines at the start of `rest` that are records of known layouts, without a search for their
     /// ends. Returns their number and their bytes, or none if the first one was not taken.
     fn known_lines(&mut self, rest: &[u8]) -> Option<(u64, usize)>;
 
     /// Takes a piece that begins at `place`.
-    fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>);
+    fn piece(&mut self, place: InputPlace, piece: InputChunk<'_>);
 }
 
 /// Cuts an input into records. The bytes may come in chunks of any size.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Framer {
-    state: State,
+    state: FramerState,
     record_bytes: usize,
     /// The beginning of a record whose end has not come yet.
     carry: Vec<u8>,
@@ -51,17 +51,17 @@ impl Default for InputPlace {
 
 /// The position in the format's grammar, which decides what the next byte means.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum State {
+enum FramerState {
     #[default]
     Line,
-    Csv(Csv),
-    Array(Array),
+    Csv(CsvState),
+    Array(ArrayState),
     /// JSON values one after the other, each of any number of lines.
-    Values(Array),
+    Values(ArrayState),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Csv {
+enum CsvState {
     FieldStart,
     Unquoted,
     Quoted,
@@ -70,7 +70,7 @@ enum Csv {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Array {
+enum ArrayState {
     Before,
     /// In a comment before the array: after its first `/`, up to the end of the line, up to `*/`, and
     /// after a `*` there.
@@ -104,9 +104,9 @@ enum FrameStep {
 impl Framer {
     pub(super) fn new(format: Format, record_bytes: usize) -> Self {
         let state = match format {
-            Format::Ndjson => State::Line,
-            Format::Csv => State::Csv(Csv::FieldStart),
-            Format::JsonArray => State::Array(Array::Before),
+            Format::Ndjson => FramerState::Line,
+            Format::Csv => FramerState::Csv(CsvState::FieldStart),
+            Format::JsonArray => FramerState::Array(ArrayState::Before),
         };
         Self { state, record_bytes, ..Self::default() }
     }
@@ -119,7 +119,7 @@ impl Framer {
 
     /// Expects JSON values one after the other from here on, each of any number of lines.
     pub(super) const fn expect_values(&mut self) {
-        self.state = State::Values(Array::Between);
+        self.state = FramerState::Values(ArrayState::Between);
     }
 
     pub(super) const fn bytes(&self) -> u64 {
@@ -132,19 +132,19 @@ impl Framer {
 
     /// Returns true if a record ends within the next bytes.
     pub(super) fn ends_record_in(&self, next: &[u8]) -> bool {
-        if self.state == State::Line {
+        if self.state == FramerState::Line {
             return next.contains(&b'\n');
         }
         let mut ahead = Self { state: self.state, ..Self::default() };
         next.iter().any(|byte| matches!(ahead.step(*byte), FrameStep::End | FrameStep::TakeAndEnd))
     }
 
-    pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl PieceSink) {
+    pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl ChunkSink) {
         // The start of the current record's part in this chunk.
         let mut from = 0;
         let mut at = 0;
         while at < chunk.len() {
-            if self.state == State::Line {
+            if self.state == FramerState::Line {
                 while from == at
                     && self.carry.is_empty()
                     && !self.skipping
@@ -170,7 +170,7 @@ impl Framer {
             let byte = chunk[at];
             let mut step = self.step(byte);
             if self.lines_only && byte == b'\n' {
-                self.state = State::Csv(Csv::FieldStart);
+                self.state = FramerState::Csv(CsvState::FieldStart);
                 step = FrameStep::End;
             }
             let is_empty = self.carry.is_empty() && from == at && !self.skipping;
@@ -200,28 +200,28 @@ impl Framer {
 
     /// Keeps the beginning of a record for the next chunk, unless it is too long already.
     #[inline(never)]
-    fn carry_over(&mut self, part: &[u8], sink: &mut impl PieceSink) {
+    fn carry_over(&mut self, part: &[u8], sink: &mut impl ChunkSink) {
         if self.skipping {
             return;
         }
         self.carry.extend_from_slice(part);
         if self.carry.len() > self.record_bytes {
-            if self.state == State::Csv(Csv::Quoted) {
+            if self.state == FramerState::Csv(CsvState::Quoted) {
                 if memchr::memchr(b'\n', &self.carry).is_some() {
                     let carry = core::mem::take(&mut self.carry);
                     return self.reread_after_quote(&carry, sink);
                 }
                 // The rest of this line belongs to the record, which ends with the line.
-                self.state = State::Csv(Csv::Unquoted);
+                self.state = FramerState::Csv(CsvState::Unquoted);
             }
             let reason = RefuseReason::TooLong { limit: self.record_bytes };
-            sink.piece(self.start, InputPiece::Refused(&self.carry, reason));
+            sink.piece(self.start, InputChunk::Refused(&self.carry, reason));
             self.carry = Vec::new();
             self.skipping = true;
         }
     }
 
-    fn emit(&mut self, part: &[u8], sink: &mut impl PieceSink) {
+    fn emit(&mut self, part: &[u8], sink: &mut impl ChunkSink) {
         if core::mem::take(&mut self.skipping) {
             return;
         }
@@ -235,7 +235,7 @@ impl Framer {
         self.carry = whole;
     }
 
-    fn send(&self, bytes: &[u8], sink: &mut impl PieceSink) {
+    fn send(&self, bytes: &[u8], sink: &mut impl ChunkSink) {
         let bytes = if self.start.offset == 0 {
             bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)
         } else {
@@ -243,47 +243,49 @@ impl Framer {
         };
         if bytes.len() > self.record_bytes {
             let reason = RefuseReason::TooLong { limit: self.record_bytes };
-            return sink.piece(self.start, InputPiece::Refused(bytes, reason));
+            return sink.piece(self.start, InputChunk::Refused(bytes, reason));
         }
         if !bytes.trim_ascii().is_empty() {
-            sink.piece(self.start, InputPiece::Record(bytes));
+            sink.piece(self.start, InputChunk::Record(bytes));
         }
     }
 
     /// Ends the input.
-    pub(super) fn finish(&mut self, sink: &mut impl PieceSink) {
+    pub(super) fn finish(&mut self, sink: &mut impl ChunkSink) {
         let carry = core::mem::take(&mut self.carry);
         if core::mem::take(&mut self.skipping) {
             return;
         }
         match (self.state, carry.first()) {
-            (State::Csv(Csv::Quoted), _) => {
+            (FramerState::Csv(CsvState::Quoted), _) => {
                 self.reread_after_quote(&carry, sink);
                 self.finish(sink);
             }
-            (State::Array(Array::Before), _) if self.next.offset == 0 => {}
-            (State::Array(Array::After | Array::Rest), None) => {}
-            (State::Array(Array::Rest), Some(found)) => {
+            (FramerState::Array(ArrayState::Before), _) if self.next.offset == 0 => {}
+            (FramerState::Array(ArrayState::After | ArrayState::Rest), None) => {}
+            (FramerState::Array(ArrayState::Rest), Some(found)) => {
                 let problem = JsonProblem::Unexpected { expected: "the end", found: *found };
                 let reason = RefuseReason::Json(JsonError { offset: 0, problem });
-                sink.piece(self.start, InputPiece::Refused(&carry, reason));
+                sink.piece(self.start, InputChunk::Refused(&carry, reason));
             }
-            (State::Array(_), _) => {
-                sink.piece(self.start, InputPiece::Refused(&carry, RefuseReason::Unfinished));
+            (FramerState::Array(_), _) => {
+                sink.piece(self.start, InputChunk::Refused(&carry, RefuseReason::Unfinished));
             }
-            (State::Line | State::Csv(_) | State::Values(_), _) => self.send(&carry, sink),
+            (FramerState::Line | FramerState::Csv(_) | FramerState::Values(_), _) => {
+                self.send(&carry, sink)
+            }
         }
     }
 
     /// Refuses the line of a quote that is never closed, and reads the lines again that it
     /// swallowed. `carry` has all of them.
-    fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl PieceSink) {
+    fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl ChunkSink) {
         let line = memchr::memchr(b'\n', carry).unwrap_or(carry.len());
         let offset = memchr::memchr(b'"', carry).unwrap_or(0);
         let reason = RefuseReason::Quote { problem: "a quote that is never closed", offset };
-        sink.piece(self.start, InputPiece::Refused(&carry[..line], reason));
+        sink.piece(self.start, InputChunk::Refused(&carry[..line], reason));
         let rest = carry.get(line + 1..).unwrap_or(&[]);
-        self.state = State::Csv(Csv::FieldStart);
+        self.state = FramerState::Csv(CsvState::FieldStart);
         self.next =
             InputPlace { line: self.start.line + 1, offset: self.start.offset + line as u64 + 1 };
         self.start = self.next;
@@ -294,35 +296,35 @@ impl Framer {
 
     fn step(&mut self, byte: u8) -> FrameStep {
         match &mut self.state {
-            State::Line => FrameStep::End,
-            State::Csv(csv) => csv.step(byte),
+            FramerState::Line => FrameStep::End,
+            FramerState::Csv(csv) => csv.step(byte),
             // After an array, there may be another one or single events.
-            State::Array(Array::After) if matches!(byte, b'[' | b'{') => {
+            FramerState::Array(ArrayState::After) if matches!(byte, b'[' | b'{') => {
                 self.expect_values();
                 self.step(byte)
             }
-            State::Array(array) => array.step(byte),
-            State::Values(value) => value.step_between_lines(byte),
+            FramerState::Array(array) => array.step(byte),
+            FramerState::Values(value) => value.step_between_lines(byte),
         }
     }
 }
 
 /// Follows the brackets of a JSON value that comes line by line.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct BracketDepth(Option<Array>);
+pub(super) struct BracketDepth(Option<ArrayState>);
 
 impl BracketDepth {
     /// Reads a line. Returns false if the value can go on in the next one.
     pub(super) fn is_closed_by(&mut self, line: &str) -> bool {
-        let state = self.0.get_or_insert(Array::Between);
+        let state = self.0.get_or_insert(ArrayState::Between);
         for byte in line.bytes() {
             state.step_between_lines(byte);
         }
-        !matches!(state, Array::Element(_))
+        !matches!(state, ArrayState::Element(_))
     }
 }
 
-impl Csv {
+impl CsvState {
     fn step(&mut self, byte: u8) -> FrameStep {
         let quoted = *self == Self::Quoted;
         *self = match (*self, byte) {
@@ -335,7 +337,7 @@ impl Csv {
     }
 }
 
-impl Array {
+impl ArrayState {
     fn step(&mut self, byte: u8) -> FrameStep {
         let space = byte.is_ascii_whitespace();
         let (next, step) = match (*self, byte) {

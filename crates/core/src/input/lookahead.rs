@@ -6,10 +6,10 @@
 //! host of a file lengthens its first chunk while [`Reader::needs_longer_start`] says so.
 
 use super::times::SeenTimes;
-use super::{Format, Reader, Sampled};
+use super::{Format, Reader, SampleSink};
 use crate::TimeFormat;
 use crate::encoding::json::Json;
-use crate::log::Role;
+use crate::log::EnvelopeRole;
 
 /// The bytes that are looked at in one step.
 const WINDOW_BYTES: usize = 1 << 16;
@@ -63,7 +63,8 @@ impl Reader {
 
     pub(super) fn needs_look_ahead(&self) -> bool {
         !self.roles.times.is_decided()
-            && (self.format == Format::Csv || self.roles.paths()[Role::Time as usize].is_some())
+            && (self.format == Format::Csv
+                || self.roles.paths()[EnvelopeRole::Time as usize].is_some())
             && self.bytes() < MAX_BYTES as u64
     }
 
@@ -75,7 +76,7 @@ impl Reader {
             return;
         }
         let is_table = self.format == Format::Csv;
-        let path = self.roles.paths()[Role::Time as usize].clone();
+        let path = self.roles.paths()[EnvelopeRole::Time as usize].clone();
         // The time of CloudEvents is optional, so none may ever come.
         let expects_times = path.is_some() && !self.roles.is_cloud_events();
         let mut ahead = self.clone();
@@ -83,7 +84,7 @@ impl Reader {
         let mut seen = SeenTimes::of_field(path.iter().flatten().last().map_or("", |name| name));
         let windows = next.chunks(WINDOW_BYTES).map(Some).chain(is_end.then_some(None));
         for window in windows.take(MAX_BYTES / WINDOW_BYTES) {
-            let mut sampled = Sampled { records: alloc::vec::Vec::new(), count: usize::MAX };
+            let mut sampled = SampleSink { records: alloc::vec::Vec::new(), count: usize::MAX };
             match window {
                 Some(window) => ahead.feed(window, &mut sampled),
                 None => ahead.finish(&mut sampled),

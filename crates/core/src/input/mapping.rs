@@ -8,11 +8,11 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::RefuseReason;
-use super::times::{self, Times};
+use super::times::{self, TimeDetector};
 use crate::NewEvent;
-use crate::encoding::json::{Json, JsonError, Scanned, Scanner};
+use crate::encoding::json::{Json, JsonError, JsonScanner, ScannedValue};
 use crate::log::event::DEFAULT_TYPE;
-use crate::log::{EnvelopePaths, Record, Role};
+use crate::log::{EnvelopePaths, EnvelopeRole, ParsedRecord};
 use crate::suggest::closest;
 
 /// The envelope mapping: for each part of an event, the field of the record that holds it.
@@ -61,12 +61,12 @@ impl Mapping {
         }
     }
 
-    pub(super) fn compile(&self) -> Result<Roles, MappingError> {
+    pub(super) fn compile(&self) -> Result<CompiledMapping, MappingError> {
         let path = |field: &Option<String>| field.as_deref().map(parse_path).transpose();
         let is_open = *self != Self::default() && *self != Self::cloud_events();
-        Ok(Roles {
+        Ok(CompiledMapping {
             is_open,
-            ..Roles::new([
+            ..CompiledMapping::new([
                 path(&self.id)?,
                 path(&self.source)?,
                 path(&self.event_type)?,
@@ -104,11 +104,11 @@ impl NewEvent {
 /// Reads events like [`NewEvent::from_json`], but more quickly if they have the same attributes.
 #[doc(hidden)]
 #[derive(Debug)]
-pub struct EventParser(Roles);
+pub struct EventParser(CompiledMapping);
 
 impl Default for EventParser {
     fn default() -> Self {
-        Self(Roles::new(CLOUD_EVENT_FIELDS.map(|name| Some([name.to_string()].into()))))
+        Self(CompiledMapping::new(CLOUD_EVENT_FIELDS.map(|name| Some([name.to_string()].into()))))
     }
 }
 
@@ -133,7 +133,7 @@ impl EventParser {
     ///
     /// Returns the reason if it cannot be read.
     pub fn parse(&mut self, json: &str) -> Result<NewEvent, RefuseReason> {
-        let Record { id, source, event_type, subject, time, raw, data, .. } =
+        let ParsedRecord { id, source, event_type, subject, time, raw, data, .. } =
             self.0.read(json, "", 0)?;
         let data = if data.is_empty() { "null" } else { &raw[data] };
         Ok(NewEvent {
@@ -185,13 +185,13 @@ fn parse_path(field: &str) -> Result<Vec<String>, MappingError> {
     }
 }
 
-/// The attributes of CloudEvents, in the order of [`Role`].
+/// The attributes of CloudEvents, in the order of [`EnvelopeRole`].
 const CLOUD_EVENT_FIELDS: [&str; 7] =
     ["id", "source", "type", "subject", "time", "sequence", "data"];
 
 /// A mapping with its fields as paths, and what was found in the records so far.
 #[derive(Debug, Clone)]
-pub(super) struct Roles {
+pub(super) struct CompiledMapping {
     paths: Arc<EnvelopePaths>,
     /// The fields of the last record in their order, because the next record mostly has the same.
     /// Each is written as in the record, with its comma and colon. The bits are the roles whose
@@ -204,10 +204,10 @@ pub(super) struct Roles {
     /// The first record, in which similar names are looked for if a field is missing.
     example: Option<String>,
     ignores_times: bool,
-    pub(super) times: Times,
+    pub(super) times: TimeDetector,
 }
 
-impl Role {
+impl EnvelopeRole {
     /// Returns the name of the role in messages.
     const fn name(self) -> &'static str {
         match self {
@@ -222,9 +222,9 @@ impl Role {
     }
 }
 
-impl Roles {
+impl CompiledMapping {
     fn new(paths: EnvelopePaths) -> Self {
-        let (shape, times) = (Vec::new(), Times::default());
+        let (shape, times) = (Vec::new(), TimeDetector::default());
         Self {
             paths: paths.into(),
             shape,
@@ -260,7 +260,7 @@ impl Roles {
                 *path = [name].into();
             }
         }
-        let needed = [Role::Id, Role::Source, Role::Type];
+        let needed = [EnvelopeRole::Id, EnvelopeRole::Source, EnvelopeRole::Type];
         let is_complete = needed.iter().all(|role| paths[*role as usize].is_some());
         if !is_complete && first.get("specversion").is_some() {
             for (path, name) in paths.iter_mut().zip(CLOUD_EVENT_FIELDS) {
@@ -282,7 +282,7 @@ impl Roles {
         text: &'a str,
         input: &'a str,
         number: u64,
-    ) -> Result<Record<'a>, RefuseReason> {
+    ) -> Result<ParsedRecord<'a>, RefuseReason> {
         let (raw, found) = self.find(text)?;
         for (role, value) in found.iter().enumerate() {
             self.found |= u8::from(value.is_some()) << role;
@@ -296,9 +296,9 @@ impl Roles {
     /// Returns the field that the mapping names for the stream, if some record had it and it is not
     /// `subject`.
     pub(super) fn chosen_subject(&self) -> Option<String> {
-        let path = self.paths[Role::Subject as usize].as_ref()?;
-        let is_found = self.found & 1 << Role::Subject as usize != 0;
-        (is_found && *path != ["subject"]).then(|| self.field(Role::Subject))
+        let path = self.paths[EnvelopeRole::Subject as usize].as_ref()?;
+        let is_found = self.found & 1 << EnvelopeRole::Subject as usize != 0;
+        (is_found && *path != ["subject"]).then(|| self.field(EnvelopeRole::Subject))
     }
 
     /// Returns the fields that no record had, each with the name of its role and a field with a
@@ -307,13 +307,13 @@ impl Roles {
         let Some(example) = &self.example else { return Vec::new() };
         let is_standard = self.is_cloud_events();
         let roles = [
-            Role::Id,
-            Role::Source,
-            Role::Type,
-            Role::Subject,
-            Role::Time,
-            Role::Sequence,
-            Role::Data,
+            EnvelopeRole::Id,
+            EnvelopeRole::Source,
+            EnvelopeRole::Type,
+            EnvelopeRole::Subject,
+            EnvelopeRole::Time,
+            EnvelopeRole::Sequence,
+            EnvelopeRole::Data,
         ];
         let missing = roles.into_iter().zip(CLOUD_EVENT_FIELDS).filter_map(|(role, name)| {
             let path = self.paths[role as usize].as_ref()?;
@@ -346,31 +346,33 @@ impl Roles {
     fn record<'a>(
         &self,
         raw: &'a str,
-        found: &[Option<Scanned<'a>>; 7],
+        found: &[Option<ScannedValue<'a>>; 7],
         input: &'a str,
         number: u64,
-    ) -> Result<Record<'a>, RefuseReason> {
-        let field = |role: Role| found[role as usize];
-        let text_of = |role: Role| self.text(role, field(role));
-        let required = |role: Role| match text_of(role)? {
+    ) -> Result<ParsedRecord<'a>, RefuseReason> {
+        let field = |role: EnvelopeRole| found[role as usize];
+        let text_of = |role: EnvelopeRole| self.text(role, field(role));
+        let required = |role: EnvelopeRole| match text_of(role)? {
             None if self.paths[role as usize].is_some() => Err(self.missing(role)),
             text => Ok(text),
         };
-        let source = required(Role::Source)?.unwrap_or(Cow::Borrowed(input));
-        let id = required(Role::Id)?.unwrap_or_else(|| Cow::Owned(number.to_string()));
-        let event_type = required(Role::Type)?.unwrap_or(Cow::Borrowed(DEFAULT_TYPE));
-        let subject = text_of(Role::Subject)?.unwrap_or_else(|| source.clone());
-        let time =
-            field(Role::Time).filter(|value| !self.ignores_times && !times::is_none(value.json));
-        let read = |value: Scanned<'_>| self.times.read(value.json, || self.field(Role::Time));
+        let source = required(EnvelopeRole::Source)?.unwrap_or(Cow::Borrowed(input));
+        let id = required(EnvelopeRole::Id)?.unwrap_or_else(|| Cow::Owned(number.to_string()));
+        let event_type = required(EnvelopeRole::Type)?.unwrap_or(Cow::Borrowed(DEFAULT_TYPE));
+        let subject = text_of(EnvelopeRole::Subject)?.unwrap_or_else(|| source.clone());
+        let time = field(EnvelopeRole::Time)
+            .filter(|value| !self.ignores_times && !times::is_none(value.json));
+        let read = |value: ScannedValue<'_>| {
+            self.times.read(value.json, || self.field(EnvelopeRole::Time))
+        };
         let time = time.map(read).transpose()?;
-        let sequence = text_of(Role::Sequence)?.and_then(|text| text.parse().ok());
-        let data = match (&self.paths[Role::Data as usize], field(Role::Data)) {
+        let sequence = text_of(EnvelopeRole::Sequence)?.and_then(|text| text.parse().ok());
+        let data = match (&self.paths[EnvelopeRole::Data as usize], field(EnvelopeRole::Data)) {
             (None, _) => 0..raw.len(),
             (Some(_), None) => 0..0,
             (Some(_), Some(data)) => range(raw, data.json.text()),
         };
-        Ok(Record { id, source, event_type, subject, time, sequence, raw, data })
+        Ok(ParsedRecord { id, source, event_type, subject, time, sequence, raw, data })
     }
 
     /// Returns the record without the space around it and the value of each role, and checks the
@@ -378,9 +380,9 @@ impl Roles {
     fn find<'a>(
         &mut self,
         text: &'a str,
-    ) -> Result<(&'a str, [Option<Scanned<'a>>; 7]), RefuseReason> {
+    ) -> Result<(&'a str, [Option<ScannedValue<'a>>; 7]), RefuseReason> {
         let raw = text.trim_ascii();
-        let Some(mut scanner) = Scanner::inside(raw, b'{') else {
+        let Some(mut scanner) = JsonScanner::inside(raw, b'{') else {
             Json::parse(raw)?;
             return Err(RefuseReason::NoObject { found: kind(raw) });
         };
@@ -400,7 +402,7 @@ impl Roles {
                         rest => rest
                             .iter()
                             .try_fold(value.json, |value, name| value.get(name))
-                            .map(Scanned::from),
+                            .map(ScannedValue::from),
                     };
                 }
             }
@@ -413,7 +415,7 @@ impl Roles {
     /// field, one bit each, or none at the end of the record.
     fn next_member(
         &mut self,
-        scanner: &mut Scanner<'_>,
+        scanner: &mut JsonScanner<'_>,
         index: usize,
     ) -> Result<Option<u8>, JsonError> {
         if let Some((known, roles)) = self.shape.get(index)
@@ -440,14 +442,14 @@ impl Roles {
     }
 
     pub(super) fn is_cloud_events(&self) -> bool {
-        matches!(&self.paths[Role::Data as usize], Some(path) if *path == ["data"])
+        matches!(&self.paths[EnvelopeRole::Data as usize], Some(path) if *path == ["data"])
     }
 
     /// Returns a field as text: a string, or a number or boolean as it is written.
     fn text<'a>(
         &self,
-        role: Role,
-        value: Option<Scanned<'a>>,
+        role: EnvelopeRole,
+        value: Option<ScannedValue<'a>>,
     ) -> Result<Option<Cow<'a, str>>, RefuseReason> {
         let Some(value) = value else { return Ok(None) };
         if let Some(text) = value.as_str() {
@@ -464,11 +466,11 @@ impl Roles {
         Err(RefuseReason::Field { field: self.field(role), expected: "a text or a number", found })
     }
 
-    fn field(&self, role: Role) -> String {
+    fn field(&self, role: EnvelopeRole) -> String {
         self.paths[role as usize].as_ref().map(|path| path.join(".")).unwrap_or_default()
     }
 
-    fn missing(&self, role: Role) -> RefuseReason {
+    fn missing(&self, role: EnvelopeRole) -> RefuseReason {
         RefuseReason::Missing { field: self.field(role), role: role.name() }
     }
 }

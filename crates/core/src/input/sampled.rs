@@ -4,10 +4,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::batch::table_in;
-use super::{Format, InputPlace, Mapping, Reader, RefuseReason, Remark, Sink};
+use super::{Format, InputPlace, InputSink, Mapping, Reader, RefuseReason, Remark};
 use crate::Limits;
 use crate::encoding::json::Json;
-use crate::log::Record;
+use crate::log::ParsedRecord;
 
 /// Returns the first records of an input as JSON texts, to guess a mapping from and to show.
 ///
@@ -22,7 +22,7 @@ use crate::log::Record;
 /// assert_eq!(mapping.time.as_deref(), Some("at"));
 /// ```
 pub fn sample(format: Format, bytes: &[u8], count: usize) -> Vec<String> {
-    let mut records = Sampled { records: Vec::new(), count };
+    let mut records = SampleSink { records: Vec::new(), count };
     if let Ok(mut reader) = Reader::new(format, &Mapping::default(), "", Limits::default()) {
         reader.look_ahead(bytes, true);
         reader.feed(bytes, &mut records);
@@ -39,12 +39,12 @@ pub fn sample(format: Format, bytes: &[u8], count: usize) -> Vec<String> {
 }
 
 /// Collects the texts of the first records.
-pub(super) struct Sampled {
+pub(super) struct SampleSink {
     pub(super) records: Vec<String>,
     pub(super) count: usize,
 }
 
-impl Sink for Sampled {
+impl InputSink for SampleSink {
     /// After the last record that is needed, whole lines are skipped.
     fn known_lines(&mut self, bytes: &[u8], _: u64, _: usize) -> (u64, usize) {
         let end = memchr::memchr(b'\n', bytes).filter(|_| self.records.len() == self.count);
@@ -55,7 +55,7 @@ impl Sink for Sampled {
         self.records.len() == self.count
     }
 
-    fn record(&mut self, _: InputPlace, record: &Record<'_>) {
+    fn record(&mut self, _: InputPlace, record: &ParsedRecord<'_>) {
         if self.records.len() < self.count {
             self.records.push(record.raw.to_string());
         }

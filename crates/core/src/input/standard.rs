@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Mapping, Reader, Sampled, Stage};
+use super::{DetectionStage, Mapping, Reader, SampleSink};
 use crate::encoding::json::Json;
 
 /// The number of bytes of refused records after which the first record is no longer looked for.
@@ -24,13 +24,13 @@ impl Reader {
     }
 
     fn ends_record_in(&self, next: &[u8]) -> bool {
-        let Stage::Reading(form) = &self.stage else { return true };
+        let DetectionStage::Reading(form) = &self.stage else { return true };
         self.framer.ends_record_in(&form.clone().text(next))
     }
 
     #[inline(never)]
     fn complete(&mut self, next: &[u8], is_end: bool) {
-        let mut first = Sampled { records: Vec::new(), count: 1 };
+        let mut first = SampleSink { records: Vec::new(), count: 1 };
         let mut ahead = self.clone();
         if let Ok(roles) = Mapping::default().compile() {
             ahead.roles = roles;

@@ -14,7 +14,7 @@ use crate::{Decimal, TimeFormat, TimeProblem, Timestamp, TimestampError};
 
 /// How the times of an input are written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Times {
+pub(super) struct TimeDetector {
     pub(super) format: TimeFormat,
     /// The format was given, not detected.
     is_given: bool,
@@ -23,7 +23,7 @@ pub(super) struct Times {
     is_year_guessed: bool,
 }
 
-impl Times {
+impl TimeDetector {
     pub(super) fn set_format(&mut self, format: TimeFormat) {
         (self.format, self.is_given) = (format, true);
     }
@@ -105,7 +105,7 @@ impl Timestamp {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn from_formatted(value: Json<'_>) -> Option<Self> {
-        let times = Times::of_single(value);
+        let times = TimeDetector::of_single(value);
         let written = value.as_str().and_then(|text| parse::read(text.as_bytes()));
         let has_format = times.format != TimeFormat::default()
             || matches!(written, Some(WrittenTime::Numbers(_)));
@@ -120,7 +120,7 @@ pub(super) fn is_none(value: Json<'_>) -> bool {
 
 /// Returns true if a value may be a time, even if it is not clear which one.
 pub(super) fn is_time(value: Json<'_>) -> bool {
-    let read = Times::of_single(value).read(value, String::new);
+    let read = TimeDetector::of_single(value).read(value, String::new);
     matches!(read, Ok(_) | Err(RefuseReason::UnclearTime { .. }))
 }
 
@@ -149,13 +149,13 @@ pub(super) struct SeenTimes {
     day_first: usize,
     month_first: usize,
     either: usize,
-    years: Years,
+    years: YearOrderEvidence,
 }
 
 /// Tells whether dates such as `26/01/13` begin with their year. Events lie close together, so the
 /// reading with the shorter time from the first to the last of them is the right one.
 #[derive(Debug, Clone, Copy, Default)]
-struct Years {
+struct YearOrderEvidence {
     /// The earliest and the latest date if the year comes first, and the same if it comes last.
     first: Option<(Timestamp, Timestamp)>,
     last: Option<(Timestamp, Timestamp)>,
@@ -167,7 +167,7 @@ struct Years {
     is_dotted: bool,
 }
 
-impl Years {
+impl YearOrderEvidence {
     fn add(&mut self, first: Option<Timestamp>, last: Option<Timestamp>) {
         self.is_last |= first.is_none();
         self.is_first |= last.is_none();

@@ -6,24 +6,24 @@ use alloc::string::ToString as _;
 use alloc::sync::Arc;
 
 use super::automaton::FormatId;
-use super::block::{Block, FieldValue, PackedValue, RecordInput};
+use super::block::{EventBlock, FieldValue, PackedValue, RecordInput};
 use super::deduplication::id_hash;
-use super::segment::{Entry, OpenSegment};
+use super::segment::{OpenSegment, StreamEntry};
 use super::{
-    AppendError, EventKey, Gap, KindCode, Log, MAX_EVENTS, Record, Role, index_of, sequence_after,
-    version_bits,
+    AppendError, EnvelopeRole, EventKey, Gap, KindCode, Log, MAX_EVENTS, ParsedRecord, index_of,
+    sequence_after, version_bits,
 };
 use crate::encoding::json::{Json, quote};
 use crate::{Epoch, NewEvent, Position, USER_ATTRIBUTE};
 
 /// The id for a record without one: a text followed by a number.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Unnamed<'a> {
+pub(crate) struct GeneratedId<'a> {
     pub(crate) prefix: &'a str,
     pub(crate) number: Option<u64>,
 }
 
-impl<'a> Unnamed<'a> {
+impl<'a> GeneratedId<'a> {
     pub(super) fn id(self) -> Cow<'a, str> {
         self.number
             .map_or_else(|| self.prefix.into(), |number| format!("{}{number}", self.prefix).into())
@@ -57,7 +57,7 @@ impl Log {
             raw.replace_range(..1, &start);
         }
         let end = raw.len() - 1;
-        let record = Record {
+        let record = ParsedRecord {
             id: Cow::Borrowed(&event.id),
             source: Cow::Borrowed(&event.source),
             event_type: Cow::Borrowed(&event.event_type),
@@ -77,7 +77,7 @@ impl Log {
         &mut self,
         epoch: Epoch,
         kind: KindCode,
-        record: &Record<'_>,
+        record: &ParsedRecord<'_>,
     ) -> Result<Option<Gap>, AppendError> {
         let gap = self.append_in_format(epoch, self.kinds.get(kind).format, record)?;
         let last = self
@@ -96,7 +96,7 @@ impl Log {
         &mut self,
         epoch: Epoch,
         format: Option<FormatId>,
-        record: &Record<'_>,
+        record: &ParsedRecord<'_>,
     ) -> Result<Option<Gap>, AppendError> {
         let source = self.source(&record.source);
         self.check_next(epoch)?;
@@ -117,7 +117,7 @@ impl Log {
     }
 
     /// Adds a record to the last block without any checks, as values if the automaton can take it.
-    pub(super) fn push_record(&mut self, format: Option<FormatId>, record: &Record<'_>) {
+    pub(super) fn push_record(&mut self, format: Option<FormatId>, record: &ParsedRecord<'_>) {
         self.chronology.note(record.time);
         self.with_last_segment(&mut |log, segment| {
             let block = &mut *segment.block;
@@ -136,12 +136,17 @@ impl Log {
     }
 
     /// Adds a record to a block, if the automaton finds the same envelope in it as the parser has.
-    fn match_record(&mut self, block: &mut Block, format: FormatId, record: &Record<'_>) -> bool {
-        let Record { id, source, event_type, subject, time, raw, .. } = record;
+    fn match_record(
+        &mut self,
+        block: &mut EventBlock,
+        format: FormatId,
+        record: &ParsedRecord<'_>,
+    ) -> bool {
+        let ParsedRecord { id, source, event_type, subject, time, raw, .. } = record;
         let mark = block.mark();
         let input = RecordInput {
             format,
-            id: Unnamed { prefix: id, number: None },
+            id: GeneratedId { prefix: id, number: None },
             source,
             event_type,
             is_line: false,
@@ -150,10 +155,10 @@ impl Log {
         let is_matched = len == Some(raw.len()) && {
             let event = block.event(block.len() - 1);
             let names = [
-                (Role::Id, id),
-                (Role::Source, source),
-                (Role::Type, event_type),
-                (Role::Subject, subject),
+                (EnvelopeRole::Id, id),
+                (EnvelopeRole::Source, source),
+                (EnvelopeRole::Type, event_type),
+                (EnvelopeRole::Subject, subject),
             ];
             event.time(&self.automaton) == *time
                 && names.into_iter().all(|(role, name)| event.name(role).name() == *name)
@@ -176,18 +181,18 @@ impl Log {
 
     /// Returns the code of the source in a value of the writer's block.
     #[inline]
-    pub(super) fn source_code(&mut self, block: &Block, value: PackedValue) -> u32 {
+    pub(super) fn source_code(&mut self, block: &EventBlock, value: PackedValue) -> u32 {
         self.writer.sources.get(value).unwrap_or_else(|| self.new_source_code(block, value))
     }
 
     #[inline(never)]
-    fn new_source_code(&mut self, block: &Block, value: PackedValue) -> u32 {
+    fn new_source_code(&mut self, block: &EventBlock, value: PackedValue) -> u32 {
         let code = self.source(&block.read(value).name());
         self.writer.sources.insert(value, code)
     }
 
     #[inline(never)]
-    fn new_stream_code(&mut self, block: &Block, value: PackedValue) -> u32 {
+    fn new_stream_code(&mut self, block: &EventBlock, value: PackedValue) -> u32 {
         let code = self.subjects.add_value(block.read(value));
         self.writer.streams.insert(value, code)
     }
@@ -237,7 +242,7 @@ impl Log {
 
     /// Makes the first event of the writer's block that has no entry the next one of the log.
     pub(super) fn accept_next(&mut self, segment: &mut OpenSegment<'_>) {
-        let subject = segment.block.event(segment.entries.len()).name_value(Role::Subject);
+        let subject = segment.block.event(segment.entries.len()).name_value(EnvelopeRole::Subject);
         self.accept_in_stream(segment, subject);
     }
 
@@ -259,8 +264,9 @@ impl Log {
     /// Finds the code of the type for a layout, whose first event is the next one.
     #[inline(never)]
     fn add_layout_type(&mut self, segment: &mut OpenSegment<'_>) -> u32 {
-        let code =
-            self.types.add_value(segment.block.event(segment.entries.len()).name(Role::Type));
+        let code = self
+            .types
+            .add_value(segment.block.event(segment.entries.len()).name(EnvelopeRole::Type));
         segment.types.push(code);
         code
     }
@@ -268,12 +274,12 @@ impl Log {
     /// Makes the next event the latest of a stream, and returns its entry.
     #[expect(clippy::inline_always, reason = "returning through memory stalls the processor")]
     #[inline(always)]
-    pub(super) fn next_of(&mut self, subject: u32) -> Entry {
+    pub(super) fn next_of(&mut self, subject: u32) -> StreamEntry {
         self.len += 1;
         let version = version_bits(self.subjects.add_one(subject));
         let number = index_of(self.len);
         let previous = self.latest.covered(subject as usize).replace(number);
         let back = previous.map_or(0, |previous| number.get() - previous.get());
-        Entry { subject, version, back }
+        StreamEntry { subject, version, back }
     }
 }

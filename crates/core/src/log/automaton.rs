@@ -6,7 +6,7 @@
 //! is valid JSON, because a field determines the objects that are open, and each edge was parsed when it was
 //! [learned](learn).
 //!
-//! A walk may combine edges that no record has had together. So [`Automaton::analyse`] checks each new
+//! A walk may combine edges that no record has had together. So [`FieldAutomaton::analyse`] checks each new
 //! combination once for a block: no key may occur twice, and the envelope must be complete.
 //!
 //! Edges are never removed or renumbered, so the blocks of a log and of its copies stay readable. Their number
@@ -22,10 +22,10 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::block::{EnvelopeOffsets, FieldValue, NO_OFFSET};
-use super::{EnvelopePaths, Role};
-use crate::collections::hash_index::Hashed;
+use super::{EnvelopePaths, EnvelopeRole};
+use crate::collections::hash_index::HashIndex;
 use crate::encoding::json::{MAX_DEPTH, starts_with};
-use crate::encoding::simd::{self, LANES, Lanes};
+use crate::encoding::simd::{self, LANES, SimdLanes};
 use crate::value::interner::hash;
 use crate::{TimeFormat, Timestamp};
 
@@ -54,19 +54,19 @@ const MAX_EDGE_BYTES: usize = 1 << 10;
 
 /// The edges of all records that a log has read.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Automaton {
+pub(crate) struct FieldAutomaton {
     formats: Vec<RecordFormat>,
-    fields: Vec<Field>,
+    fields: Vec<AutomatonField>,
     /// The edges twice: the parts for matching, which stay close together in memory, and the rest.
     matchers: Vec<EdgeMatcher>,
-    edges: Vec<Edge>,
+    edges: Vec<AutomatonEdge>,
     /// For each state, the first edge of its chain.
     first_edges: Vec<EdgeId>,
     /// For each state without edges, the edges that lead there. Each gets its `next` when the state gets an edge.
     waiting: Vec<Vec<EdgeId>>,
     /// Finds a field by its object and its name, and an edge by its state and its text.
-    field_index: Hashed,
-    edge_index: Hashed,
+    field_index: HashIndex,
+    edge_index: HashIndex,
     /// The bytes of the texts of all edges and fields.
     text_bytes: usize,
     opaque_objects: usize,
@@ -89,7 +89,7 @@ pub(super) struct RecordFormat {
 
 /// A member of an object at some path, or the root object of a format.
 #[derive(Debug, Clone)]
-struct Field {
+struct AutomatonField {
     /// The object that has it. A root is its own parent.
     parent: FieldId,
     name: Box<str>,
@@ -97,7 +97,7 @@ struct Field {
     depth: usize,
     /// The depth below the data, which is 0 for the data itself. None outside of the data.
     depth_in_data: Option<usize>,
-    /// A bit for each [`Role`] whose path ends here.
+    /// A bit for each [`EnvelopeRole`] whose path ends here.
     roles: u8,
     /// True if the path of a role leads through it.
     leads_to_role: bool,
@@ -108,7 +108,7 @@ struct Field {
 
 /// The kind of value behind an edge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Hole {
+pub(super) enum ValueHole {
     /// A string. The next two kinds are strings for which the matcher has special ways.
     Text,
     IdText,
@@ -125,10 +125,10 @@ pub(super) enum Hole {
 #[derive(Debug, Clone)]
 pub(super) struct EdgeMatcher {
     /// The first bytes of the text, and a bit for each byte that the text has.
-    head: [Lanes; 3],
+    head: [SimdLanes; 3],
     mask: [u16; 3],
     pub(super) len: u16,
-    pub(super) hole: Hole,
+    pub(super) hole: ValueHole,
     /// The edge of the same state to try if this one does not fit.
     other: EdgeId,
     /// The first edge of the next state.
@@ -138,7 +138,7 @@ pub(super) struct EdgeMatcher {
 
 /// The text between two values.
 #[derive(Debug, Clone)]
-pub(crate) struct Edge {
+pub(crate) struct AutomatonEdge {
     from: StateId,
     /// It includes the quotes of the strings on either side.
     text: Box<str>,
@@ -176,7 +176,7 @@ pub(super) struct MemberSet {
     walk: u64,
 }
 
-const fn bit(role: Role) -> u8 {
+const fn bit(role: EnvelopeRole) -> u8 {
     1 << role as u8
 }
 
@@ -189,7 +189,7 @@ fn hash_in(owner: u32, text: &[u8]) -> u32 {
     hash(text) ^ owner.wrapping_mul(0x9e37_79b1)
 }
 
-impl Automaton {
+impl FieldAutomaton {
     #[inline]
     pub(super) fn format(&self, format: FormatId) -> Option<&RecordFormat> {
         self.formats.get(usize::from(format))
@@ -200,7 +200,7 @@ impl Automaton {
     }
 
     #[inline]
-    pub(super) fn edge(&self, edge: EdgeId) -> &Edge {
+    pub(super) fn edge(&self, edge: EdgeId) -> &AutomatonEdge {
         &self.edges[usize::from(edge)]
     }
 
@@ -208,7 +208,7 @@ impl Automaton {
         self.edges.len()
     }
 
-    fn field(&self, field: FieldId) -> &Field {
+    fn field(&self, field: FieldId) -> &AutomatonField {
         &self.fields[field as usize]
     }
 
@@ -273,7 +273,7 @@ impl Automaton {
             let first = *bytes.get(start)?;
             let edge = self.edge_with(state, &bytes[..start + usize::from(first == b'"')])?;
             let takes_value =
-                first != b'{' || self.matchers[usize::from(edge)].hole == Hole::Opaque;
+                first != b'{' || self.matchers[usize::from(edge)].hole == ValueHole::Opaque;
             (takes_value && !self.enters_opaque(edge)).then_some(edge)
         })
     }
@@ -298,12 +298,13 @@ impl Automaton {
     pub(super) fn is_walk(&self, edges: &[EdgeId]) -> bool {
         let matcher = |edge: EdgeId| &self.matchers[usize::from(edge)];
         let follows = |pair: &[EdgeId]| {
-            matcher(pair[0]).hole != Hole::End && matcher(pair[0]).to == self.edge(pair[1]).from
+            matcher(pair[0]).hole != ValueHole::End
+                && matcher(pair[0]).to == self.edge(pair[1]).from
         };
         edges.iter().all(|edge| usize::from(*edge) < self.edges.len())
             && edges.first().is_some_and(|first| self.field(self.edge(*first).from / 2).depth == 0)
             && edges.windows(2).all(follows)
-            && edges.last().is_some_and(|last| matcher(*last).hole == Hole::End)
+            && edges.last().is_some_and(|last| matcher(*last).hole == ValueHole::End)
     }
 
     /// Returns the offsets of the envelope for a walk. Returns none if the walk has a key twice, or lacks the id, the
@@ -339,7 +340,7 @@ impl Automaton {
                 envelope.flat_members += u16::from(edge.data_member.is_some());
                 continue;
             }
-            let mut roles = edge.value_roles & !bit(Role::Data);
+            let mut roles = edge.value_roles & !bit(EnvelopeRole::Data);
             while roles != 0 {
                 envelope.of_roles[roles.trailing_zeros() as usize] = offset;
                 roles &= roles - 1;
@@ -355,7 +356,7 @@ impl Automaton {
         if opened != OpenedInData::TheData {
             envelope.flat_members = NO_OFFSET;
         }
-        for role in [Role::Id, Role::Source, Role::Type] {
+        for role in [EnvelopeRole::Id, EnvelopeRole::Source, EnvelopeRole::Type] {
             let offset = &mut envelope.of_roles[role as usize];
             if self.format(format)?.paths[role as usize].is_none() {
                 *offset = envelope.width;
@@ -389,7 +390,7 @@ impl Automaton {
             raw.push_str(
                 &edge.text[start..edge.text.len() - usize::from(is_after_string(matcher.to))],
             );
-            if matcher.hole != Hole::End {
+            if matcher.hole != ValueHole::End {
                 write_value(offset, raw);
             }
         }
@@ -400,7 +401,7 @@ impl Automaton {
     /// with false if it is an object or a constant.
     pub(crate) fn data_paths(&self, edge: EdgeId) -> impl Iterator<Item = (Vec<&str>, bool)> {
         let members = &self.edge(edge).members;
-        let has_value = self.matchers[usize::from(edge)].hole != Hole::End;
+        let has_value = self.matchers[usize::from(edge)].hole != ValueHole::End;
         (1..).zip(members).filter_map(move |(count, member)| {
             let field = self.field(*member);
             let upwards =
@@ -431,7 +432,7 @@ impl Automaton {
     pub(super) fn state_after(&self, edge: EdgeId) -> Option<StateId> {
         self.matchers
             .get(usize::from(edge))
-            .filter(|edge| edge.hole != Hole::End)
+            .filter(|edge| edge.hole != ValueHole::End)
             .map(|edge| edge.to)
     }
 

@@ -5,7 +5,7 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use super::stored::StoredError;
-use super::{Log, Seen};
+use super::{DedupWindow, Log};
 use crate::{Epoch, Position};
 
 impl Log {
@@ -43,7 +43,7 @@ impl Log {
             return Err(other);
         }
         // Nothing is appended to this log later, so no repeated events have to be recognised.
-        let none = Seen::new(1);
+        let none = DedupWindow::new(1);
         let mut earlier = Self::resumed(Position::new(base), Epoch::default(), none, streams, []);
         earlier.take_stored(stored)?;
         self.earlier = Some(Rc::new(earlier));

@@ -1,6 +1,6 @@
 //! Blocks: up to 4,096 consecutive events as values of four bytes each.
 //!
-//! An event is a [`Layout`] and its values. The layout lists the edges of the [automaton](super::automaton)
+//! An event is a [`EventLayout`] and its values. The layout lists the edges of the [automaton](super::automaton)
 //! that the record took, and the edges have all the text between the values. So a record comes back byte for
 //! byte, and a view reads any field at a known offset, without the fields before it.
 //!
@@ -31,8 +31,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::Role;
-use super::automaton::{Automaton, EdgeId, FormatId};
+use super::EnvelopeRole;
+use super::automaton::{EdgeId, FieldAutomaton, FormatId};
 use crate::collections::paged::narrow;
 use crate::{TimeFormat, Timestamp};
 pub(super) use columns::{put as put_column, take as take_column};
@@ -40,7 +40,7 @@ pub(super) use matcher::RecordInput;
 use texts::TextTable;
 pub(super) use uuid::Uuid;
 use value::{FAR_MOMENT, JSON, LARGE_INTEGER, NEAR_MOMENT, SMALL_INTEGER, TEXT, UUID};
-pub(crate) use value::{FieldValue, PackedValue, TextMemo, json, text};
+pub(crate) use value::{FieldValue, PackedValue, TextLookupCache, json, text};
 pub(super) use value::{parse_integer, read_time};
 pub(super) use writer::{BlockMark, BlockWriter};
 
@@ -56,11 +56,11 @@ const MAX_FIRST_VALUE: usize = (1 << (32 - LAYOUT_BITS)) - 1;
 
 /// Consecutive events.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Block {
+pub(crate) struct EventBlock {
     /// For each event, the index of its first value above the code of its layout.
     events: Vec<u32>,
     values: Vec<PackedValue>,
-    layouts: Vec<Layout>,
+    layouts: Vec<EventLayout>,
     /// The edges of all layouts, one layout after the other.
     edges: Vec<EdgeId>,
     texts: TextTable,
@@ -73,7 +73,7 @@ pub(crate) struct Block {
 
 /// The form that some events of a block share: their type, and their way through the automaton.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Layout {
+pub(crate) struct EventLayout {
     /// The index of its first edge in the block. Whole records have no edges.
     first_edge: u32,
     edge_count: u16,
@@ -100,7 +100,7 @@ pub(super) struct EnvelopeOffsets {
     /// The number of values.
     pub(super) width: u16,
     pub(super) format: FormatId,
-    /// A bit for each [`Role`] that has a field in the record.
+    /// A bit for each [`EnvelopeRole`] that has a field in the record.
     pub(super) roles: u8,
     /// True if the edges have no line break.
     pub(super) is_line: bool,
@@ -125,19 +125,20 @@ impl EnvelopeOffsets {
     };
 
     #[inline]
-    const fn of(&self, role: Role) -> usize {
+    const fn of(&self, role: EnvelopeRole) -> usize {
         self.of_roles[role as usize] as usize
     }
 }
 
-impl Layout {
+impl EventLayout {
     pub(crate) const fn is_whole(&self) -> bool {
         self.edge_count == 0
     }
 
     /// Returns the offset of the time among the values, if its events have that field.
     pub(crate) fn time_offset(&self) -> Option<usize> {
-        Some(self.envelope.of(Role::Time)).filter(|offset| *offset != usize::from(NO_OFFSET))
+        Some(self.envelope.of(EnvelopeRole::Time))
+            .filter(|offset| *offset != usize::from(NO_OFFSET))
     }
 
     pub(super) const fn first_event(&self) -> usize {
@@ -145,7 +146,7 @@ impl Layout {
     }
 }
 
-impl Block {
+impl EventBlock {
     pub(crate) const fn len(&self) -> usize {
         self.events.len()
     }
@@ -180,12 +181,12 @@ impl Block {
         &self.values
     }
 
-    pub(crate) fn layouts(&self) -> &[Layout] {
+    pub(crate) fn layouts(&self) -> &[EventLayout] {
         &self.layouts
     }
 
     #[inline]
-    pub(crate) fn edges_of(&self, layout: &Layout) -> &[EdgeId] {
+    pub(crate) fn edges_of(&self, layout: &EventLayout) -> &[EdgeId] {
         &self.edges[layout.first_edge as usize..][..layout.edge_count.into()]
     }
 
@@ -258,7 +259,7 @@ impl Block {
     pub(super) fn memory(&self) -> usize {
         let table = |texts: &TextTable| texts.bytes.capacity() + texts.ends.capacity() * 4;
         (self.events.capacity() + self.values.capacity()) * 4
-            + self.layouts.capacity() * size_of::<Layout>()
+            + self.layouts.capacity() * size_of::<EventLayout>()
             + self.edges.capacity() * size_of::<EdgeId>()
             + table(&self.texts)
             + table(&self.json)
@@ -280,8 +281,8 @@ pub(super) struct EnvelopeValues {
 /// An event where it lies in its block.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BlockEvent<'a> {
-    block: &'a Block,
-    pub(crate) layout: &'a Layout,
+    block: &'a EventBlock,
+    pub(crate) layout: &'a EventLayout,
     values: &'a [PackedValue],
 }
 
@@ -294,17 +295,17 @@ impl<'a> BlockEvent<'a> {
     /// Returns the value of the id, the source, the type or the stream. An event without a stream belongs to
     /// the stream with the name of its source.
     #[inline]
-    pub(crate) fn name_value(self, role: Role) -> PackedValue {
+    pub(crate) fn name_value(self, role: EnvelopeRole) -> PackedValue {
         let envelope = &self.layout.envelope;
         let is_null =
             |value: &PackedValue| value.tag() == JSON && self.block.read(*value).is_null();
         match self.values.get(envelope.of(role)) {
-            Some(value) if role != Role::Subject || !is_null(value) => *value,
-            _ => self.values[envelope.of(Role::Source)],
+            Some(value) if role != EnvelopeRole::Subject || !is_null(value) => *value,
+            _ => self.values[envelope.of(EnvelopeRole::Source)],
         }
     }
 
-    pub(crate) fn name(self, role: Role) -> FieldValue<'a> {
+    pub(crate) fn name(self, role: EnvelopeRole) -> FieldValue<'a> {
         self.block.read(self.name_value(role))
     }
 
@@ -314,16 +315,16 @@ impl<'a> BlockEvent<'a> {
     pub(super) fn usual_envelope(self) -> Option<EnvelopeValues> {
         let envelope = &self.layout.envelope;
         let value = |role| self.values.get(envelope.of(role)).copied();
-        let id = value(Role::Id)?;
-        let source = value(Role::Source)?;
-        let subject = value(Role::Subject)?;
-        let time = value(Role::Time)?;
+        let id = value(EnvelopeRole::Id)?;
+        let source = value(EnvelopeRole::Source)?;
+        let subject = value(EnvelopeRole::Subject)?;
+        let time = value(EnvelopeRole::Time)?;
         let is_usual = id.tag() != JSON
             && source.tag() == TEXT
             && subject.tag() == TEXT
             && self.layout.event_type.tag() == TEXT
             && time.tag() == NEAR_MOMENT
-            && envelope.of_roles[Role::Sequence as usize] & envelope.wrapped == NO_OFFSET;
+            && envelope.of_roles[EnvelopeRole::Sequence as usize] & envelope.wrapped == NO_OFFSET;
         is_usual.then(|| EnvelopeValues {
             id,
             source,
@@ -335,7 +336,7 @@ impl<'a> BlockEvent<'a> {
 
     /// Returns the value in the field of a role, if the event has that field.
     #[inline]
-    pub(super) fn field(self, role: Role) -> Option<FieldValue<'a>> {
+    pub(super) fn field(self, role: EnvelopeRole) -> Option<FieldValue<'a>> {
         self.values.get(self.layout.envelope.of(role)).map(|value| self.block.read(*value))
     }
 
@@ -347,20 +348,20 @@ impl<'a> BlockEvent<'a> {
             .map(|value| self.block.read(*value))
     }
 
-    pub(crate) fn time(self, automaton: &Automaton) -> Option<Timestamp> {
-        match (self.field(Role::Time)?, automaton.time_reader) {
+    pub(crate) fn time(self, automaton: &FieldAutomaton) -> Option<Timestamp> {
+        match (self.field(EnvelopeRole::Time)?, automaton.time_reader) {
             (FieldValue::Moment(time), _) => Some(time),
             (value, Some(read)) => read(value, self.time_format(automaton)),
             (value, None) => Timestamp::from_plain(value.name().as_bytes()),
         }
     }
 
-    pub(super) fn time_format(self, automaton: &Automaton) -> TimeFormat {
+    pub(super) fn time_format(self, automaton: &FieldAutomaton) -> TimeFormat {
         automaton.format(self.layout.envelope.format).map(|format| format.times).unwrap_or_default()
     }
 
     /// Appends the record as it came. Returns the range of the data there, which is empty without data.
-    pub(super) fn write_record(self, automaton: &Automaton, raw: &mut String) -> Range<usize> {
+    pub(super) fn write_record(self, automaton: &FieldAutomaton, raw: &mut String) -> Range<usize> {
         if self.layout.is_whole() {
             self.block.read(self.values[WHOLE_RECORD]).write_json(raw);
             return self.whole_data();
@@ -371,7 +372,11 @@ impl<'a> BlockEvent<'a> {
     }
 
     /// Does the same without the values, except for a whole record.
-    pub(super) fn write_example(self, automaton: &Automaton, raw: &mut String) -> Range<usize> {
+    pub(super) fn write_example(
+        self,
+        automaton: &FieldAutomaton,
+        raw: &mut String,
+    ) -> Range<usize> {
         if self.layout.is_whole() {
             return self.write_record(automaton, raw);
         }
@@ -391,7 +396,7 @@ impl<'a> BlockEvent<'a> {
     #[inline]
     pub(crate) fn flat_data(
         self,
-        automaton: &'a Automaton,
+        automaton: &'a FieldAutomaton,
     ) -> Option<impl Iterator<Item = (&'a str, FieldValue<'a>)>> {
         let member = move |(edge, value): (&EdgeId, &PackedValue)| {
             Some((automaton.edge(*edge).data_member.as_deref()?, self.block.read(*value)))

@@ -4,19 +4,19 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::{EventRun, Log, Role};
+use super::{EnvelopeRole, EventRun, Log};
 use crate::collections::sort;
 use crate::{Position, Timestamp};
 
 /// The state of the check while events are appended.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Chronology {
+pub(super) struct TimeOrderCheck {
     pub(super) last: Option<Timestamp>,
     /// True if an event may be earlier than the one before it in the log.
     pub(super) is_broken: bool,
 }
 
-impl Chronology {
+impl TimeOrderCheck {
     #[inline]
     pub(super) fn note(&mut self, time: Option<Timestamp>) {
         if time.is_some() {
@@ -124,8 +124,8 @@ impl Log {
         let number_at = |position| {
             let (segment, index) = self.segment_of(position)?;
             let event = segment.block.event(index);
-            let number = event.field(Role::Sequence)?.name().parse().ok()?;
-            let source = self.sources.code(&event.name(Role::Source).name())?;
+            let number = event.field(EnvelopeRole::Sequence)?.name().parse().ok()?;
+            let source = self.sources.code(&event.name(EnvelopeRole::Source).name())?;
             Some(SequenceNumber { source, stream: segment.entries.get(index)?.subject, number })
         };
         let by_stream: Vec<_> = self.positions().map(number_at).collect();
@@ -139,7 +139,7 @@ impl Log {
     /// Records that the events are in the order of their times.
     pub(crate) fn set_in_order(&mut self) {
         let last = self.positions().rev().find_map(|position| self.time(position));
-        self.chronology = Chronology { last, is_broken: false };
+        self.chronology = TimeOrderCheck { last, is_broken: false };
     }
 
     /// Removes all sequence numbers, so that the events can be put into any order.

@@ -6,8 +6,8 @@
 use twox_hash::XxHash64;
 
 use crate::DUPLICATE_WINDOW;
-use crate::collections::hash_index::Hashed;
-use crate::collections::paged::{List, narrow};
+use crate::collections::hash_index::HashIndex;
+use crate::collections::paged::{PagedList, narrow};
 
 /// The largest window. The numbers of more events would not fit into the index.
 const MAX_WINDOW: usize = 1 << 31;
@@ -27,16 +27,16 @@ pub(crate) trait SeenKey: Copy + Default + PartialEq {
 
 /// The keys of the latest events.
 #[derive(Debug, Clone)]
-pub(crate) struct Seen<K = EventKey> {
+pub(crate) struct DedupWindow<K = EventKey> {
     /// The number of events that are recognised.
     window: usize,
     /// When there are as many keys as the window has, a new one replaces the oldest.
-    keys: List<K>,
+    keys: PagedList<K>,
     /// The place of the oldest key, and the number of keys from there on.
     first: usize,
     len: usize,
     /// An index of the keys' places.
-    places: Hashed,
+    places: HashIndex,
     /// The number of latest keys that the index lacks. It is 0 once the ring has wrapped around.
     lag: usize,
     scans: u32,
@@ -83,21 +83,21 @@ impl SeenKey for u64 {
     }
 }
 
-impl<K: SeenKey> Default for Seen<K> {
+impl<K: SeenKey> Default for DedupWindow<K> {
     fn default() -> Self {
         Self::new(DUPLICATE_WINDOW)
     }
 }
 
-impl<K: SeenKey> Seen<K> {
+impl<K: SeenKey> DedupWindow<K> {
     /// Creates a window of this many events. It has at least one and far fewer than 2^32.
     pub(crate) fn new(window: usize) -> Self {
         Self {
             window: window.clamp(1, MAX_WINDOW),
-            keys: List::default(),
+            keys: PagedList::default(),
             first: 0,
             len: 0,
-            places: Hashed::default(),
+            places: HashIndex::default(),
             lag: 0,
             scans: 0,
         }
@@ -124,7 +124,7 @@ impl<K: SeenKey> Seen<K> {
         self.places.reserve(keys.min(self.window), &|place| self.keys[place as usize].index_hash());
     }
 
-    /// Fetches the entry of a key into the processor's cache, see [`Hashed::touch`].
+    /// Fetches the entry of a key into the processor's cache, see [`HashIndex::touch`].
     #[inline]
     pub(super) fn touch(&self, key: K) -> u32 {
         self.places.touch(key.index_hash())
@@ -253,14 +253,14 @@ impl<K: SeenKey> Seen<K> {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::{EventKey, Seen};
+    use super::{DedupWindow, EventKey};
     use crate::Rng;
 
     #[test]
     fn the_latest_keys_are_known_whatever_was_forgotten() {
         let mut rng = Rng::new(3);
         for window in [1, 5, 64, 1_000] {
-            let (mut seen, mut model) = (Seen::new(window), Vec::new());
+            let (mut seen, mut model) = (DedupWindow::new(window), Vec::new());
             for _ in 0..5_000 {
                 let key = EventKey::of(rng.below(window as u64 * 2).into());
                 let known = model.iter().rev().position(|known| *known == key);

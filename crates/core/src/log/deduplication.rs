@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use twox_hash::XxHash64;
 
 use super::block::{FieldValue, Uuid, parse_integer};
-use super::{EventKey, Log, Role, Seen};
+use super::{DedupWindow, EnvelopeRole, EventKey, Log};
 use crate::Position;
 use crate::collections::hash_index::mix;
 
@@ -55,7 +55,8 @@ impl Log {
             segment.filter(|(segment, index)| *index < segment.len()).is_none_or(
                 |(segment, index)| {
                     let event = segment.block.event(index);
-                    event.name(Role::Id).name() == id && event.name(Role::Source).name() == source
+                    event.name(EnvelopeRole::Id).name() == id
+                        && event.name(EnvelopeRole::Source).name() == source
                 },
             )
         };
@@ -100,14 +101,14 @@ impl Log {
             let last = segment.len().min(within + end - next);
             let mut known = None;
             for event in (within..last).map(|index| segment.block.event(index)) {
-                let source = event.name_value(Role::Source);
+                let source = event.name_value(EnvelopeRole::Source);
                 let seed = match known {
                     Some((value, seed)) if value == source => seed,
                     _ => {
                         known.insert((source, EventKey::seed(&segment.block.read(source).name()))).1
                     }
                 };
-                visit(seed, event.name(Role::Id));
+                visit(seed, event.name(EnvelopeRole::Id));
             }
             next += last - within;
         }
@@ -128,13 +129,13 @@ impl Log {
         let first = self.len - self.seen.len();
         let mut earlier = core::mem::take(&mut self.seen_earlier);
         if 0 < first {
-            earlier = Seen::new(self.seen.window());
+            earlier = DedupWindow::new(self.seen.window());
         }
         self.for_each_id(first, count, &mut |seed, id| {
             earlier.add(EventKey::new(seed, &id.name()));
         });
         self.seen_earlier = earlier;
-        let mut kept = Seen::new(self.seen.window());
+        let mut kept = DedupWindow::new(self.seen.window());
         self.seen.iter().skip(count.saturating_sub(first)).for_each(|hash| kept.push(hash));
         kept.complete_index();
         self.seen = kept;

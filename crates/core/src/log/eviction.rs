@@ -10,9 +10,10 @@ use super::kinds::split_input;
 use super::segment_list::SegmentLocation;
 use super::time_search::TimeBlocks;
 use super::{
-    EnvelopePaths, Example, Log, NameTable, Role, Seen, index_of, input_with, version_bits,
+    DedupWindow, EnvelopePaths, EnvelopeRole, ExampleRecord, Log, NameTable, index_of, input_with,
+    version_bits,
 };
-use crate::collections::paged::List;
+use crate::collections::paged::PagedList;
 use crate::encoding::json::Json;
 use crate::{ColdStorage, Epoch, Position, Timestamp};
 
@@ -72,7 +73,7 @@ impl Log {
         (self.base, self.len, self.is_window) = (cut, self.len - count, true);
         (self.earlier, self.time_blocks) = (None, TimeBlocks::default());
 
-        let (old, mut latest) = (core::mem::take(&mut self.subjects), List::default());
+        let (old, mut latest) = (core::mem::take(&mut self.subjects), PagedList::default());
         let mut codes = vec![None; old.len()];
         let mut renumber = |code: u32| {
             *codes[code as usize]
@@ -135,13 +136,14 @@ impl Log {
     pub(crate) fn image(&self) -> LogImage {
         let formats = self.automaton.formats();
         let (examples, unknown) = self.examples_before(self.len);
-        let examples =
-            examples.into_iter().map(|Example { event_type, source, format, record, .. }| {
+        let examples = examples.into_iter().map(
+            |ExampleRecord { event_type, source, format, record, .. }| {
                 (
                     format.map_or(usize::MAX, usize::from),
                     [self.type_name(event_type).into(), source, record],
                 )
-            });
+            },
+        );
         let marks = self.types().zip(unknown).filter(|(_, is_unknown)| *is_unknown);
         let marks =
             marks.map(|((name, _), _)| (formats.len(), [name, "", "null"].map(String::from)));
@@ -159,7 +161,7 @@ impl Log {
     }
 
     /// Creates a window without events. The examples of the image must be JSON.
-    pub(crate) fn of_image(image: &LogImage, seen: Seen) -> Self {
+    pub(crate) fn of_image(image: &LogImage, seen: DedupWindow) -> Self {
         let mut log = Self::resumed(image.head, image.epoch, seen, [], []);
         (log.is_window, log.chronology.last) = (true, image.time);
         for (name, count) in &image.types {
@@ -170,9 +172,11 @@ impl Log {
             if let Some((paths, input)) = image.kinds.get(*kind) {
                 log.source(source);
                 let format = log.format(paths, split_input(input).1);
-                let data =
-                    range_at(record, paths[Role::Data as usize].as_deref().unwrap_or_default());
-                log.forgotten.push(Example {
+                let data = range_at(
+                    record,
+                    paths[EnvelopeRole::Data as usize].as_deref().unwrap_or_default(),
+                );
+                log.forgotten.push(ExampleRecord {
                     event_type,
                     source: source.clone(),
                     format,

@@ -9,7 +9,7 @@ use core::ops::Range;
 
 use super::automaton::FormatId;
 use super::segment_list::SegmentLocation;
-use super::{Layout, Log, NameTable, Role, Segment};
+use super::{EnvelopeRole, EventLayout, Log, NameTable, Segment};
 use crate::encoding::json::Json;
 use crate::sql::PathStep;
 
@@ -22,7 +22,7 @@ const MAX_FORGOTTEN_BYTES: usize = 1 << 14;
 
 /// A record that stands for all with the same type and the same fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Example {
+pub(super) struct ExampleRecord {
     pub(super) event_type: u32,
     pub(super) source: String,
     /// None for a whole record. Only such a record has its values.
@@ -39,7 +39,7 @@ pub(crate) struct FieldsBeside {
     pub(crate) names: Vec<String>,
 }
 
-impl Example {
+impl ExampleRecord {
     fn data(&self) -> Option<Json<'_>> {
         self.record.get(self.data.clone()).filter(|data| !data.is_empty()).map(Json::from_checked)
     }
@@ -127,7 +127,11 @@ impl Log {
     }
 
     /// Returns the examples of forgotten events and of those in memory.
-    fn all_examples(&self, types: &[bool], for_each_source: bool) -> impl Iterator<Item = Example> {
+    fn all_examples(
+        &self,
+        types: &[bool],
+        for_each_source: bool,
+    ) -> impl Iterator<Item = ExampleRecord> {
         let forgotten = self.forgotten.iter().filter(|example| types[example.event_type as usize]);
         forgotten.cloned().chain(self.examples(types, for_each_source, self.len)).take(MAX_EXAMPLES)
     }
@@ -139,7 +143,7 @@ impl Log {
         types: &[bool],
         for_each_source: bool,
         end: usize,
-    ) -> impl Iterator<Item = Example> {
+    ) -> impl Iterator<Item = ExampleRecord> {
         let parts = self.parts.iter().take_while(move |part| part.first < end);
         let segments = parts.filter_map(|part| match &part.place {
             SegmentLocation::Here(segment) => Some(&**segment),
@@ -152,20 +156,20 @@ impl Log {
         events.filter_map(move |(segment, index)| {
             let event_type = Some(segment.type_code(index)).filter(|code| types[*code as usize])?;
             let event = segment.block.event(index);
-            let source = event.name(Role::Source).name();
+            let source = event.name(EnvelopeRole::Source).name();
             let form = (event_type, event.edges(), for_each_source.then(|| source.clone()));
             let format = (!event.layout.is_whole()).then_some(event.layout.envelope.format);
             (format.is_none() || known.insert(form)).then(|| {
                 let mut record = String::new();
                 let data = event.write_example(&self.automaton, &mut record);
-                Example { event_type, source: source.into(), format, record, data }
+                ExampleRecord { event_type, source: source.into(), format, record, data }
             })
         })
     }
 
     /// Returns the examples that a window has once it has forgotten the events before an index. Also returns true
     /// for the code of each type that then has events without an example, such as whole records.
-    pub(super) fn examples_before(&self, end: usize) -> (Vec<Example>, Vec<bool>) {
+    pub(super) fn examples_before(&self, end: usize) -> (Vec<ExampleRecord>, Vec<bool>) {
         let mut examples = self.forgotten.clone();
         let mut unknown = self.forgot_unknown.clone();
         unknown.resize(self.types.len(), false);
@@ -228,13 +232,13 @@ impl Log {
 /// Returns the indexes of the events that may differ from all before them in their segment.
 fn distinct_events(segment: &Segment, for_each_source: bool) -> Vec<usize> {
     let block = &segment.block;
-    if !for_each_source && !block.layouts().iter().any(Layout::is_whole) {
-        return block.layouts().iter().map(Layout::first_event).collect();
+    if !for_each_source && !block.layouts().iter().any(EventLayout::is_whole) {
+        return block.layouts().iter().map(EventLayout::first_event).collect();
     }
     let mut last_sources = alloc::vec![None; block.layouts().len()];
     let is_distinct = |index: &usize| {
         let event = block.event(*index);
-        let source = event.name_value(Role::Source);
+        let source = event.name_value(EnvelopeRole::Source);
         let last = last_sources[block.locate(*index).0].replace(source);
         event.layout.is_whole() || last.is_none_or(|last| for_each_source && last != source)
     };

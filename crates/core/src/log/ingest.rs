@@ -10,11 +10,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::hint::black_box;
 
-use super::block::{Block, BlockEvent, EnvelopeValues, FieldValue, RecordInput};
+use super::block::{BlockEvent, EnvelopeValues, EventBlock, FieldValue, RecordInput};
 use super::deduplication::id_hash;
 use super::event::DEFAULT_TYPE;
 use super::segment::OpenSegment;
-use super::{Automaton, Gap, KindCode, Log, MAX_EVENTS, Role, Unnamed};
+use super::{EnvelopeRole, FieldAutomaton, Gap, GeneratedId, KindCode, Log, MAX_EVENTS};
 use crate::collections::hash_index::TOUCHED_TOGETHER;
 use crate::encoding::json::may_hold_json;
 use crate::{Epoch, Timestamp};
@@ -25,14 +25,14 @@ pub(crate) struct RecordOrigin<'a> {
     pub(crate) kind: KindCode,
     pub(crate) epoch: Epoch,
     /// The id of the first record, if its mapping has none. The next records have the next numbers.
-    pub(crate) id: Unnamed<'a>,
+    pub(crate) id: GeneratedId<'a>,
     /// The most bytes in a line. None if the bytes are exactly one record.
     pub(crate) max_line: Option<usize>,
 }
 
 /// The outcome of [`Log::ingest`].
 #[derive(Debug, Default)]
-pub(crate) struct Ingested {
+pub(crate) struct IngestOutcome {
     pub(crate) records: u64,
     /// The bytes of these records, with the ends of their lines.
     pub(crate) bytes: usize,
@@ -43,7 +43,7 @@ pub(crate) struct Ingested {
 
 /// The records that are staged.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Staging {
+pub(super) struct StagingBuffer {
     records: Vec<StagedRecord>,
     /// The number of records that the last batch accepted. The next batch is at most twice as
     /// long. So an input with many repeated events does not stage the same records again and again.
@@ -63,8 +63,8 @@ impl Log {
     /// Appends some records at the start of `bytes`. It stops before a record that is unknown to the automaton,
     /// repeated or unusual in any way, and may stop earlier.
     #[inline(never)]
-    pub(crate) fn ingest(&mut self, origin: &RecordOrigin<'_>, bytes: &[u8]) -> Ingested {
-        let mut ingested = Ingested::default();
+    pub(crate) fn ingest(&mut self, origin: &RecordOrigin<'_>, bytes: &[u8]) -> IngestOutcome {
+        let mut ingested = IngestOutcome::default();
         let kind = self.kinds.get(origin.kind);
         let Some(format) = kind.format.filter(|_| kind.parsed_roles != 0) else { return ingested };
         let source = &Arc::clone(&kind.name);
@@ -101,7 +101,7 @@ impl Log {
     #[inline(never)]
     fn stage(
         &mut self,
-        block: &mut Block,
+        block: &mut EventBlock,
         origin: &RecordOrigin<'_>,
         mut input: RecordInput<'_>,
         mut bytes: &[u8],
@@ -138,7 +138,7 @@ impl Log {
         segment: &mut OpenSegment<'_>,
         epoch: Epoch,
         staged: &[StagedRecord],
-        ingested: &mut Ingested,
+        ingested: &mut IngestOutcome,
     ) {
         let has_earlier_keys = self.has_earlier_keys();
         for StagedRecord { len, hash, source, envelope } in staged {
@@ -183,17 +183,19 @@ fn with_line_end(
 
 /// Returns any envelope that the parser would read in the same way, and without a refusal or a notice.
 #[inline(never)]
-fn checked_envelope(event: BlockEvent<'_>, automaton: &Automaton) -> Option<EnvelopeValues> {
+fn checked_envelope(event: BlockEvent<'_>, automaton: &FieldAutomaton) -> Option<EnvelopeValues> {
     let given = |role| event.field(role).filter(|value| !value.is_null());
     let is_wrapped = |value: FieldValue<'_>| may_hold_json(value.name().as_bytes());
-    if ![Role::Id, Role::Source, Role::Type].into_iter().all(|role| event.name(role).is_name())
-        || !given(Role::Subject).is_none_or(FieldValue::is_name)
+    if ![EnvelopeRole::Id, EnvelopeRole::Source, EnvelopeRole::Type]
+        .into_iter()
+        .all(|role| event.name(role).is_name())
+        || !given(EnvelopeRole::Subject).is_none_or(FieldValue::is_name)
         || event.wrapped().is_some_and(is_wrapped)
     {
         return None;
     }
     let times = event.time_format(automaton);
-    let time = match given(Role::Time) {
+    let time = match given(EnvelopeRole::Time) {
         None => None,
         Some(FieldValue::Moment(time)) => Some(time),
         Some(FieldValue::Integer(number)) if times.suits(number) => {
@@ -208,13 +210,13 @@ fn checked_envelope(event: BlockEvent<'_>, automaton: &Automaton) -> Option<Enve
         }
         Some(_) => return None,
     };
-    let sequence = match given(Role::Sequence) {
+    let sequence = match given(EnvelopeRole::Sequence) {
         None => None,
         Some(FieldValue::Integer(number)) => number.try_into().ok(),
         Some(value) if value.is_name() => value.name().parse().ok(),
         Some(_) => return None,
     };
-    let [id, source, subject] =
-        [Role::Id, Role::Source, Role::Subject].map(|role| event.name_value(role));
+    let [id, source, subject] = [EnvelopeRole::Id, EnvelopeRole::Source, EnvelopeRole::Subject]
+        .map(|role| event.name_value(role));
     Some(EnvelopeValues { id, source, subject, time, sequence })
 }

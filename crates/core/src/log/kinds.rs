@@ -12,7 +12,7 @@ use crate::TimeFormat;
 
 /// The parts of an event for which a mapping names a field, in the order of [`EnvelopePaths`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Role {
+pub(crate) enum EnvelopeRole {
     Id,
     Source,
     Type,
@@ -159,7 +159,7 @@ impl Log {
     /// Returns the kind for the same records if their id field is not used as the id.
     pub(crate) fn unnamed(&mut self, kind: KindCode) -> KindCode {
         let RecordKind { mut paths, input, .. } = self.kinds.get(kind).clone();
-        paths[Role::Id as usize] = None;
+        paths[EnvelopeRole::Id as usize] = None;
         self.kind_with(&paths, &input)
     }
 }

@@ -1,15 +1,15 @@
 //! Names that recur, stored once and counted.
 
 use super::FieldValue;
-use crate::collections::hash_index::Hashed;
-use crate::collections::paged::List;
-use crate::value::interner::{Texts, hash};
+use crate::collections::hash_index::HashIndex;
+use crate::collections::paged::PagedList;
+use crate::value::interner::{Interner, hash};
 
 /// A table of names, numbered from 0 in the order of their first appearance.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct NameTable {
-    texts: Texts,
-    counts: List<u64>,
+    texts: Interner,
+    counts: PagedList<u64>,
 }
 
 impl NameTable {
@@ -37,12 +37,12 @@ impl NameTable {
         self.counts.push(0);
     }
 
-    pub(crate) fn into_index(self) -> Hashed {
+    pub(crate) fn into_index(self) -> HashIndex {
         self.texts.into_index()
     }
 
     /// Takes the index of a table with the same names.
-    pub(crate) fn put_index(&mut self, index: Hashed) {
+    pub(crate) fn put_index(&mut self, index: HashIndex) {
         self.texts.put_index(index);
     }
 

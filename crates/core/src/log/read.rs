@@ -4,7 +4,7 @@ use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
 use core::ops::Range;
 
-use super::{Automaton, Log, Role};
+use super::{EnvelopeRole, FieldAutomaton, Log};
 use crate::encoding::json::Json;
 use crate::{Epoch, Event, Position, Timestamp};
 
@@ -106,18 +106,18 @@ impl Log {
         into.raw.reserve(USUAL_RECORD_BYTES);
         into.data = event.write_record(&self.automaton, &mut into.raw);
         into.id.clear();
-        event.name(Role::Id).write_name(&mut into.id);
+        event.name(EnvelopeRole::Id).write_name(&mut into.id);
         Some(EventEnvelope {
             epoch: self.epoch_of(index),
             version: self.version_of(entry),
-            source: self.sources.name(self.sources.code(&event.name(Role::Source).name())?),
+            source: self.sources.name(self.sources.code(&event.name(EnvelopeRole::Source).name())?),
             event_type: self.types.name(segment.type_code(within)),
             subject: self.subjects.name(entry.subject),
             time: event.time(&self.automaton),
         })
     }
 
-    pub(crate) fn automaton(&self) -> &Automaton {
+    pub(crate) fn automaton(&self) -> &FieldAutomaton {
         &self.automaton
     }
 }

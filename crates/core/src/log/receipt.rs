@@ -68,7 +68,7 @@ pub(crate) const fn identity(event: &Event<'_>) -> (Position, Epoch) {
 }
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Receipts {
+pub(crate) struct ReceiptCache {
     by_key: BTreeMap<Arc<str>, Receipt>,
     /// The keys from the oldest to the latest.
     order: VecDeque<Arc<str>>,
@@ -76,7 +76,7 @@ pub(crate) struct Receipts {
     last: Position,
 }
 
-impl Receipts {
+impl ReceiptCache {
     pub(crate) fn get(&self, key: &str) -> Option<&Receipt> {
         self.by_key.get(key)
     }

@@ -3,14 +3,14 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use super::receipt::{Receipt, Receipts};
+use super::receipt::{Receipt, ReceiptCache};
 use super::{EventRun, Log};
 use crate::Position;
 use crate::collections::sort;
 
 impl Log {
     /// Returns the receipts of the latest commands. The log has all events that they refer to.
-    pub(crate) fn receipts(&self) -> &Receipts {
+    pub(crate) fn receipts(&self) -> &ReceiptCache {
         &self.receipts
     }
 
@@ -33,7 +33,7 @@ impl Log {
     }
 
     /// Returns the receipts for when the events after a position are in the order of `runs`.
-    pub(super) fn arranged_receipts(&self, after: Position, runs: &[EventRun]) -> Rc<Receipts> {
+    pub(super) fn arranged_receipts(&self, after: Position, runs: &[EventRun]) -> Rc<ReceiptCache> {
         if !self.receipts.reach_beyond(after) {
             return Rc::clone(&self.receipts);
         }

@@ -5,15 +5,15 @@ use alloc::vec::Vec;
 use core::cell::OnceCell;
 
 use super::EventIndex;
-use super::block::{Block, put_column, take_column};
+use super::block::{EventBlock, put_column, take_column};
 use crate::spill::{ColdStorage, Extent};
 
 /// Consecutive events.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Segment {
     /// Shared with segments that have the same events after other earlier ones.
-    pub(crate) block: Rc<Block>,
-    pub(crate) entries: Vec<Entry>,
+    pub(crate) block: Rc<EventBlock>,
+    pub(crate) entries: Vec<StreamEntry>,
     /// For each layout of the block, the code of its type.
     pub(crate) types: Vec<u32>,
     /// The part of the cold storage that it was written to. Logs that share the segment write it
@@ -23,7 +23,7 @@ pub(crate) struct Segment {
 
 /// The place of an event in its stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub(crate) struct StreamEntry {
     pub(crate) subject: u32,
     pub(super) version: u32,
     /// The distance to the event before it in its stream, in events; 0 if there is none.
@@ -33,20 +33,20 @@ pub(crate) struct Entry {
 /// The parts of a segment, while events are added. They are changed without counting references.
 #[derive(Debug)]
 pub(super) struct OpenSegment<'a> {
-    pub(super) block: &'a mut Block,
-    pub(super) entries: &'a mut Vec<Entry>,
+    pub(super) block: &'a mut EventBlock,
+    pub(super) entries: &'a mut Vec<StreamEntry>,
     pub(super) types: &'a mut Vec<u32>,
 }
 
 /// The parts of a segment, owned, so that they can go to another thread.
 #[derive(Debug, Default)]
 pub(super) struct OwnedSegment {
-    pub(super) block: Block,
-    pub(super) entries: Vec<Entry>,
+    pub(super) block: EventBlock,
+    pub(super) entries: Vec<StreamEntry>,
     pub(super) types: Vec<u32>,
 }
 
-impl Entry {
+impl StreamEntry {
     /// Returns the number of the event before it in its stream. `number` is its own.
     pub(super) fn previous(self, number: EventIndex) -> Option<EventIndex> {
         let previous = number.get().checked_sub(self.back);
@@ -88,7 +88,7 @@ impl Segment {
 
     pub(super) fn memory(&self) -> usize {
         self.block.memory()
-            + self.entries.capacity() * size_of::<Entry>()
+            + self.entries.capacity() * size_of::<StreamEntry>()
             + self.types.capacity() * 4
     }
 
@@ -112,10 +112,10 @@ impl Segment {
 
     /// Reads a segment that was spilled. The storage has checked that these are the same bytes.
     pub(super) fn of_spilled(mut spilled: &[u8]) -> Self {
-        let block = Block::read_spilled(&mut spilled).unwrap_or_default();
+        let block = EventBlock::read_spilled(&mut spilled).unwrap_or_default();
         let [numbers, types] =
             [(); 2].map(|()| take_column(&mut spilled, u32::from_le_bytes).unwrap_or_default());
-        let entries = numbers.as_chunks().0.iter().map(|&[subject, version, back]| Entry {
+        let entries = numbers.as_chunks().0.iter().map(|&[subject, version, back]| StreamEntry {
             subject,
             version,
             back,

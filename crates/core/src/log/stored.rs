@@ -76,7 +76,7 @@ pub enum StoredError {
 
 /// The outcome of reading stored events.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Taken {
+pub(crate) struct MergeOutcome {
     pub(crate) accepted: u64,
     /// Events that were in the log already.
     pub(crate) duplicates: u64,

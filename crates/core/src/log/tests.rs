@@ -3,7 +3,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::block::{BLOCK_BYTES, BLOCK_EVENTS};
-use super::{AppendError, Log, MAX_EVENTS, Seen};
+use super::{AppendError, DedupWindow, Log, MAX_EVENTS};
 use crate::{Epoch, NewEvent, Position};
 
 fn event(id: u64, subject: &str) -> NewEvent {
@@ -141,7 +141,7 @@ fn a_stream_counts_on_after_more_events_than_a_log_keeps() {
     let before = u64::from(u32::MAX) - 1;
     let streams = [("a".to_string(), before), ("b".to_string(), 7)];
     let base = Position::new(before + 7);
-    let mut log = Log::resumed(base, Epoch::new(1), Seen::default(), streams, []);
+    let mut log = Log::resumed(base, Epoch::new(1), DedupWindow::default(), streams, []);
     for (id, subject) in (1..).zip(["a", "b", "a", "a"]) {
         log.append(Epoch::new(1), &event(id, subject)).unwrap();
     }

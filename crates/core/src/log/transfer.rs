@@ -11,8 +11,8 @@ use alloc::vec::Vec;
 
 use super::segment::{OwnedSegment, Segment};
 use super::segment_list::SegmentLocation;
-use super::{Automaton, Chronology, Layout, Log, NameTable, RecordKinds};
-use crate::collections::hash_index::Hashed;
+use super::{EventLayout, FieldAutomaton, Log, NameTable, RecordKinds, TimeOrderCheck};
+use crate::collections::hash_index::HashIndex;
 
 /// The number of first segments that are never dropped. Most inputs show by then whether they repeat
 /// events or go back in time.
@@ -26,7 +26,7 @@ pub struct Stretch {
     segment: OwnedSegment,
     /// The new types, sources and subjects.
     names: [NewNames; 3],
-    automaton: Arc<Automaton>,
+    automaton: Arc<FieldAutomaton>,
 }
 
 /// Names in one text, with their lengths.
@@ -35,7 +35,7 @@ struct NewNames(String, Vec<usize>);
 
 /// The numbers of the segments and names that the other thread has.
 #[derive(Debug, Default)]
-pub(crate) struct Transferred {
+pub(crate) struct TransferProgress {
     segments: usize,
     names: [usize; 3],
     edges: usize,
@@ -48,16 +48,16 @@ pub(crate) struct Transferred {
 pub(crate) struct LogRemains {
     stretches: Vec<Stretch>,
     segments: Vec<OwnedSegment>,
-    automaton: Arc<Automaton>,
+    automaton: Arc<FieldAutomaton>,
     kinds: RecordKinds,
-    streams: Hashed,
+    streams: HashIndex,
     hashes: Vec<u64>,
     /// The types with the numbers of their events.
     types: Vec<(String, u64)>,
     sources: Vec<String>,
     sequences: Vec<Option<u64>>,
     sequenced: Vec<(usize, u32, Option<u64>)>,
-    chronology: Chronology,
+    chronology: TimeOrderCheck,
 }
 
 /// Takes a segment, which is copied if it is shared.
@@ -93,17 +93,21 @@ impl LogRemains {
 impl Log {
     /// Returns the next segment, if it is full. With `drops`, this log does not keep it, unless something
     /// may still read it.
-    pub(crate) fn next_stretch(&mut self, sent: &mut Transferred, drops: bool) -> Option<Stretch> {
+    pub(crate) fn next_stretch(
+        &mut self,
+        sent: &mut TransferProgress,
+        drops: bool,
+    ) -> Option<Stretch> {
         if sent.segments + 1 < self.parts.len() { self.stretch(sent, drops) } else { None }
     }
 
-    fn stretch(&mut self, sent: &mut Transferred, drops: bool) -> Option<Stretch> {
+    fn stretch(&mut self, sent: &mut TransferProgress, drops: bool) -> Option<Stretch> {
         let part = self.parts.get_mut(sent.segments)?;
         let segment = part.place.read()?;
         sent.segments += 1;
         // The search for misspelt fields reads whole records, and an example of each layout.
         let is_known =
-            |layout: &Layout| !layout.is_whole() && sent.edges == self.automaton.edge_count();
+            |layout: &EventLayout| !layout.is_whole() && sent.edges == self.automaton.edge_count();
         let may_drop =
             drops && ALWAYS_KEPT < sent.segments && segment.block.layouts().iter().all(is_known);
         sent.edges = self.automaton.edge_count();
@@ -120,7 +124,7 @@ impl Log {
         })
     }
 
-    pub(crate) fn into_remains(mut self, mut sent: Transferred) -> LogRemains {
+    pub(crate) fn into_remains(mut self, mut sent: TransferProgress) -> LogRemains {
         let stretches = core::iter::from_fn(|| self.stretch(&mut sent, false)).collect();
         let segments = self.parts.into_iter().filter_map(|part| part.place.read());
         LogRemains {

@@ -9,12 +9,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::field::Paths;
+use super::field::PathTree;
 use super::scope::{EventNames, StreamCells};
 use crate::collections::paged::narrow;
 use crate::encoding::json::Json;
-use crate::log::{Block, EdgeId, EventText, FieldValue, PackedValue, TextMemo, json};
-use crate::upcast::{Lifted, Upcasters};
+use crate::log::{EdgeId, EventBlock, EventText, FieldValue, PackedValue, TextLookupCache, json};
+use crate::upcast::{UpcastEvent, Upcasters};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Log, Position, Timestamp, UpcastError, Value};
 
@@ -27,7 +27,7 @@ pub(crate) struct EventBatch {
     pub(crate) events: Vec<BatchEvent>,
     values: ValuePlaces,
     /// The cells of the block's texts, as far as views have read them.
-    cells: TextMemo<Cell>,
+    cells: TextLookupCache<Cell>,
     /// The events that could not be upcast, with their types.
     pub(crate) unlifted: Vec<(String, Position, UpcastError)>,
     /// The position before the block and the last one that was read, as long as the plans are for that block.
@@ -114,7 +114,7 @@ enum ValuePlace {
 /// The sources from which a batch is read.
 pub(crate) struct BatchSource<'a> {
     pub(crate) log: &'a Log,
-    pub(crate) paths: &'a Paths,
+    pub(crate) paths: &'a PathTree,
     pub(crate) streams: &'a mut StreamCells,
     pub(crate) dictionary: &'a mut Dictionary,
     pub(crate) upcasters: &'a Upcasters,
@@ -126,7 +126,10 @@ pub(crate) struct BatchSource<'a> {
 
 impl EventBatch {
     /// Returns the events, and the reader of their values in their block.
-    pub(crate) fn open<'a>(&'a mut self, block: &'a Block) -> (&'a [BatchEvent], BatchValues<'a>) {
+    pub(crate) fn open<'a>(
+        &'a mut self,
+        block: &'a EventBlock,
+    ) -> (&'a [BatchEvent], BatchValues<'a>) {
         (&self.events, BatchValues { block, places: &self.values, cells: &mut self.cells })
     }
 
@@ -196,7 +199,7 @@ impl EventBatch {
     fn add_plan(
         &mut self,
         from: &mut BatchSource<'_>,
-        block: &Block,
+        block: &EventBlock,
         code: usize,
         event_type: u32,
     ) {
@@ -241,7 +244,7 @@ impl EventBatch {
         let lifted = if kind.is_lifted { from.upcasters.lift(&recorded) } else { Ok(None) };
         let data = match &lifted {
             Ok(None) => &*recorded.data,
-            Ok(Some(Lifted { event_type, data })) => {
+            Ok(Some(UpcastEvent { event_type, data })) => {
                 kind = (from.kind_of)(event_type);
                 event.names.event_type = from.dictionary.text(event_type);
                 data
@@ -288,7 +291,7 @@ impl EdgeUse {
 
 impl ValuePlaces {
     /// Finds the paths in the data of an event. Returns the index of the place for the first slot.
-    fn search(&mut self, paths: &Paths, data: Json<'_>) -> usize {
+    fn search(&mut self, paths: &PathTree, data: Json<'_>) -> usize {
         let first_place = self.places.len();
         self.places.resize(first_place + paths.len(), ValuePlace::Absent);
         paths.find(data, &mut |slot, json| {
@@ -307,9 +310,9 @@ impl ValuePlaces {
 /// Reads the values of a batch's events where they lie.
 #[derive(Debug)]
 pub(crate) struct BatchValues<'a> {
-    pub(crate) block: &'a Block,
+    pub(crate) block: &'a EventBlock,
     places: &'a ValuePlaces,
-    cells: &'a mut TextMemo<Cell>,
+    cells: &'a mut TextLookupCache<Cell>,
 }
 
 impl<'a> BatchValues<'a> {

@@ -8,9 +8,9 @@ use core::fmt;
 
 use super::projector::OTHER_VERSION;
 use super::{DirectProjector, ProjectError};
-use crate::table::{CellChange, Recorder, Table};
+use crate::table::{CellChange, ChangeRecorder, Table};
 use crate::unwind::catch_panic;
-use crate::upcast::{Lifted, unversioned};
+use crate::upcast::{UpcastEvent, unversioned};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Event, Row, Value};
 
@@ -79,8 +79,8 @@ pub(crate) struct PendingEvent<'a> {
     /// The event as the log has it.
     pub(crate) event: Event<'a>,
     /// The event's type and data after upcasting, if an upcaster applied.
-    pub(crate) lifted: Option<Lifted>,
-    /// The result of [`Batched::type_index`] for its type.
+    pub(crate) lifted: Option<UpcastEvent>,
+    /// The result of [`BatchedProjection::type_index`] for its type.
     pub(crate) type_index: usize,
     /// The number of its stream in the log.
     pub(crate) stream: u32,
@@ -103,7 +103,7 @@ impl PendingEvent<'_> {
 
 /// A batch projector, and the table that it writes to.
 #[derive(Debug)]
-pub(crate) struct Batched<'a> {
+pub(crate) struct BatchedProjection<'a> {
     pub(crate) projector: &'a dyn BatchProjector,
     pub(crate) table: &'a mut Table,
     pub(crate) dictionary: &'a mut Dictionary,
@@ -124,7 +124,7 @@ fn known_version(projector: &dyn BatchProjector, event_type: &str) -> Option<Str
 /// The changes of an event, or the reason why it is refused.
 type EventChanges = Result<Vec<RowChange>, ProjectError>;
 
-impl Batched<'_> {
+impl BatchedProjection<'_> {
     /// Returns 0 if a projector reads a type, [`OTHER_VERSION`] if it reads only another version, and
     /// none if such events do not concern it.
     pub(crate) fn type_index(projector: &dyn BatchProjector, event_type: &str) -> Option<usize> {
@@ -241,7 +241,7 @@ impl Batched<'_> {
             let mut row: Vec<Cell> =
                 key.iter().map(|value| self.dictionary.cell(&value.canonical())).collect();
             let slot = self.table.slot(&row);
-            let mut recorder = Recorder { table: self.table, changes: self.changes };
+            let mut recorder = ChangeRecorder { table: self.table, changes: self.changes };
             let Some(values) = values else {
                 recorder.put(slot, None);
                 continue;

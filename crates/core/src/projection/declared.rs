@@ -17,27 +17,27 @@ use alloc::vec::Vec;
 
 use super::{EventScope, ProjectError};
 use crate::ColumnType;
-use crate::sql::{Name, Nesting};
-use crate::table::{Recorder, Table};
+use crate::sql::{JsonNesting, QualifiedName};
+use crate::table::{ChangeRecorder, Table};
 use crate::value::cell::Cell;
 pub(crate) use flat::FlatData;
 use flat::FlatPlan;
 use item::ArrayItem;
 use pending::PendingRows;
-use plan::{ClauseScope, CompiledClause, Compute, Effect};
+use plan::{ClauseScope, CompiledClause, CompiledExpr, RowEffect};
 pub(crate) use quarantine_effects::HeldEvent;
-pub(crate) use trace::Traced;
+pub(crate) use trace::TracedCell;
 
 /// A compiled table view.
 #[derive(Debug, Clone)]
-pub(crate) struct Declared {
+pub(crate) struct DeclaredProjection {
     key: Vec<KeyPart>,
-    each: Option<Each>,
+    each: Option<EachClause>,
     pub(crate) columns: Vec<String>,
     pub(crate) key_columns: usize,
     /// The types of the columns, where they are declared or can be inferred.
     pub(crate) types: Box<[Option<ColumnType>]>,
-    pub(crate) nesting: Box<[Nesting]>,
+    pub(crate) nesting: Box<[JsonNesting]>,
     /// The values of a new row.
     defaults: Box<[Cell]>,
     /// The clauses.
@@ -52,7 +52,7 @@ pub(crate) struct Declared {
 
 #[derive(Debug, Clone)]
 struct KeyPart {
-    value: Compute,
+    value: CompiledExpr,
     column_type: Option<ColumnType>,
     /// The column that shows this part. There is none if the view itself changes that column.
     column: Option<usize>,
@@ -60,22 +60,22 @@ struct KeyPart {
 
 /// The array by which an event is unnested.
 #[derive(Debug, Clone)]
-struct Each {
+struct EachClause {
     /// The slot of the array in the data.
     slot: usize,
     /// The paths into an element that are in use.
-    paths: Vec<Name>,
+    paths: Vec<QualifiedName>,
 }
 
 /// Buffers that are reused from event to event.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Scratch {
+pub(crate) struct ScratchBuffers {
     key: Vec<Cell>,
     pending: PendingRows,
     staged: Vec<Cell>,
 }
 
-impl Declared {
+impl DeclaredProjection {
     /// Returns the number of the plan for events of this type, if they have any effect.
     pub(crate) fn clauses(&self, event_type: &str) -> Option<usize> {
         let own = self.plans.iter().position(|(name, _)| name == event_type);
@@ -97,8 +97,8 @@ impl Declared {
         &self,
         plan: usize,
         event: &mut EventScope<'_>,
-        scratch: &mut Scratch,
-        recorder: &mut Recorder<'_>,
+        scratch: &mut ScratchBuffers,
+        recorder: &mut ChangeRecorder<'_>,
     ) -> Result<(), ProjectError> {
         let decided = self.decide(plan, event, scratch, recorder.table);
         if let Err(error) = &decided {
@@ -117,7 +117,7 @@ impl Declared {
         &self,
         plan: usize,
         event: &mut EventScope<'_>,
-        scratch: &mut Scratch,
+        scratch: &mut ScratchBuffers,
         table: &mut Table,
     ) -> Result<(), ProjectError> {
         scratch.pending.clear();
@@ -161,10 +161,10 @@ impl Declared {
         &self,
         plan: &[usize],
         scope: ClauseScope<'_, '_>,
-        scratch: &mut Scratch,
+        scratch: &mut ScratchBuffers,
         table: &mut Table,
     ) -> Result<(), ProjectError> {
-        let Scratch { key, pending, staged } = scratch;
+        let ScratchBuffers { key, pending, staged } = scratch;
         let mut scope = scope;
         self.find_key(&mut scope, key)?;
         let slot = table.slot(key);
@@ -184,9 +184,9 @@ impl Declared {
         scope.previous = before;
         for change in plan {
             match self.changes[*change].apply(&mut scope, staged)? {
-                Effect::None => {}
-                Effect::Kept => state.becomes(true),
-                Effect::Deleted => {
+                RowEffect::None => {}
+                RowEffect::Kept => state.becomes(true),
+                RowEffect::Deleted => {
                     state.becomes(false);
                     self.begin_row(key, scope.row);
                 }

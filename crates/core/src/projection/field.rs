@@ -5,15 +5,15 @@ use alloc::vec::Vec;
 
 use crate::Value;
 use crate::encoding::json::Json;
-use crate::sql::{EvaluateError, Name, PathStep};
+use crate::sql::{EvaluateError, PathStep, QualifiedName};
 use crate::value::cell::{Cell, Dictionary};
 
 /// The paths into the data that views use, as a tree. Each path has a slot.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Paths {
-    root: Node,
+pub(crate) struct PathTree {
+    root: PathNode,
     /// The path of each slot.
-    slots: Vec<Name>,
+    slots: Vec<QualifiedName>,
     /// The attributes in use that not all events have, such as the extensions of `CloudEvents`.
     attributes: Vec<String>,
     /// The attributes that the events have. If this is set, other names are refused.
@@ -21,29 +21,29 @@ pub(crate) struct Paths {
 }
 
 #[derive(Debug, Clone, Default)]
-struct Node {
+struct PathNode {
     /// The slot for the value and the one for the JSON, if they are in use.
     slots: [Option<usize>; 2],
-    children: Vec<(PathStep, Node)>,
+    children: Vec<(PathStep, PathNode)>,
 }
 
-impl Paths {
+impl PathTree {
     /// Returns the slot of a path, whose first step is `data`.
-    pub(crate) fn slot(&mut self, name: &Name) -> usize {
+    pub(crate) fn slot(&mut self, name: &QualifiedName) -> usize {
         self.slot_as(name, false)
     }
 
     /// Returns the slot of a path that is read as JSON.
-    pub(crate) fn json_slot(&mut self, name: &Name) -> usize {
+    pub(crate) fn json_slot(&mut self, name: &QualifiedName) -> usize {
         self.slot_as(name, true)
     }
 
-    fn slot_as(&mut self, name: &Name, is_json: bool) -> usize {
+    fn slot_as(&mut self, name: &QualifiedName, is_json: bool) -> usize {
         let mut node = &mut self.root;
         for step in &name.steps[1..] {
             let known = node.children.iter().position(|(child, _)| child == step);
             let index = known.unwrap_or_else(|| {
-                node.children.push((step.clone(), Node::default()));
+                node.children.push((step.clone(), PathNode::default()));
                 node.children.len() - 1
             });
             node = &mut node.children[index].1;
@@ -87,7 +87,7 @@ impl Paths {
         self.root.slots.into_iter().flatten()
     }
 
-    pub(crate) fn name(&self, slot: usize) -> &Name {
+    pub(crate) fn name(&self, slot: usize) -> &QualifiedName {
         &self.slots[slot]
     }
 
@@ -97,7 +97,7 @@ impl Paths {
     }
 }
 
-impl Node {
+impl PathNode {
     fn visit(&self, json: Json<'_>, found: &mut impl FnMut(usize, Json<'_>)) {
         for slot in self.slots.iter().flatten() {
             found(*slot, json);
@@ -127,7 +127,7 @@ impl Node {
 /// Returns the cell of the JSON value with this name.
 pub(super) fn cell(
     json: Json<'_>,
-    name: &Name,
+    name: &QualifiedName,
     dictionary: &mut Dictionary,
 ) -> Result<Cell, EvaluateError> {
     let value = Value::from_json(json).ok_or_else(|| number_error(json, name))?;
@@ -135,6 +135,6 @@ pub(super) fn cell(
 }
 
 /// Returns the error for a number that is too large.
-pub(super) fn number_error(json: Json<'_>, name: &Name) -> EvaluateError {
+pub(super) fn number_error(json: Json<'_>, name: &QualifiedName) -> EvaluateError {
     EvaluateError::Number { path: name.to_string(), text: json.text().chars().take(60).collect() }
 }

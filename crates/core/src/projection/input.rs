@@ -3,7 +3,7 @@
 use core::cell::Cell;
 
 use super::BatchEvent;
-use crate::log::{Block, EventText};
+use crate::log::{EventBlock, EventText};
 use crate::upcast::Upcasters;
 use crate::{Event, Log};
 
@@ -11,7 +11,7 @@ use crate::{Event, Log};
 pub(crate) struct ProjectorInput<'a> {
     pub(crate) log: &'a Log,
     #[cfg_attr(not(feature = "serde"), expect(dead_code, reason = "only typed views read it"))]
-    pub(crate) block: &'a Block,
+    pub(crate) block: &'a EventBlock,
     pub(crate) event: &'a BatchEvent,
     /// Present if there are any upcasters.
     pub(crate) upcasters: Option<&'a Upcasters>,

@@ -8,8 +8,8 @@ use core::fmt;
 use super::{ProjectError, ProjectorInput};
 use crate::encoding::json::Json;
 use crate::log::message::Message;
-use crate::sql::Nesting;
-use crate::table::Recorder;
+use crate::sql::JsonNesting;
+use crate::table::ChangeRecorder;
 use crate::unwind::catch_panic;
 use crate::upcast::version_among;
 use crate::value::cell::{Cell, Dictionary};
@@ -115,7 +115,7 @@ pub trait Projector: fmt::Debug {
 #[derive(Debug)]
 pub struct Rows<'a> {
     pub(crate) dictionary: &'a mut Dictionary,
-    pub(crate) recorder: Recorder<'a>,
+    pub(crate) recorder: ChangeRecorder<'a>,
 }
 
 impl Rows<'_> {
@@ -159,7 +159,7 @@ pub(crate) trait AnyProjector: fmt::Debug {
     fn event_types(&self) -> &[&'static str];
 
     /// Returns for each column whether it holds JSON, or nothing if none does.
-    fn nesting(&self) -> &[Nesting] {
+    fn nesting(&self) -> &[JsonNesting] {
         &[]
     }
 
@@ -199,7 +199,7 @@ impl dyn AnyProjector {
         type_index: usize,
         input: &ProjectorInput<'_>,
         dictionary: &mut Dictionary,
-        recorder: &mut Recorder<'_>,
+        recorder: &mut ChangeRecorder<'_>,
     ) -> Result<(), ProjectError> {
         if let Some(first) = recorder.table.aside.behind(input.event.stream) {
             return Err(ProjectError::Waiting { first });

@@ -1,14 +1,14 @@
 //! Gives table views access to the parts of an event.
 
 use super::batch::{BatchEvent, BatchValues};
-use super::field::{Paths, cell as cell_of, number_error};
+use super::field::{PathTree, cell as cell_of, number_error};
 use crate::Log;
 use crate::collections::hash_index::TOUCHED_TOGETHER;
-use crate::collections::paged::List;
+use crate::collections::paged::PagedList;
 use crate::encoding::json::Json;
 use crate::log::event::{EventField, whole};
-use crate::log::{EventText, Role};
-use crate::sql::{EvaluateError, Name, PathStep};
+use crate::log::{EnvelopeRole, EventText};
+use crate::sql::{EvaluateError, PathStep, QualifiedName};
 use crate::value::cell::{Cell, Dictionary};
 
 /// An event of a batch with its values.
@@ -16,7 +16,7 @@ use crate::value::cell::{Cell, Dictionary};
 pub(crate) struct EventScope<'a> {
     pub(crate) event: &'a BatchEvent,
     pub(crate) values: BatchValues<'a>,
-    pub(crate) paths: &'a Paths,
+    pub(crate) paths: &'a PathTree,
     pub(crate) log: &'a Log,
     pub(crate) dictionary: &'a mut Dictionary,
 }
@@ -45,9 +45,9 @@ impl<'a> EventScope<'a> {
         let count = match field {
             EventField::Subject => return names.subject,
             EventField::Type => return names.event_type,
-            EventField::Source => return self.name(Role::Source),
+            EventField::Source => return self.name(EnvelopeRole::Source),
             EventField::Time => return time.map_or(Cell::NULL, Dictionary::moment),
-            EventField::Id => return self.name(Role::Id),
+            EventField::Id => return self.name(EnvelopeRole::Id),
             EventField::Position => position.get(),
             EventField::Epoch => self.log.epoch_at(*position).get(),
             EventField::StreamVersion => self.log.version_at(*position),
@@ -64,14 +64,14 @@ impl<'a> EventScope<'a> {
         let found = event.as_ref().and_then(|event| Json::from_checked(&event.raw).get(name));
         let Some(json) = found else { return Ok(Cell::NULL) };
         let steps = [PathStep::Field(name.into())].into();
-        cell_of(json, &Name { steps, offset: 0 }, self.dictionary)
+        cell_of(json, &QualifiedName { steps, offset: 0 }, self.dictionary)
     }
 
     /// Returns the id or the source of the event.
-    fn name(&mut self, role: Role) -> Cell {
+    fn name(&mut self, role: EnvelopeRole) -> Cell {
         let name = self.values.block.event(self.event.index).name(role).name();
         match role {
-            Role::Id => self.dictionary.text(&name),
+            EnvelopeRole::Id => self.dictionary.text(&name),
             _ => self.dictionary.uncounted(|dictionary| dictionary.text(&name)),
         }
     }
@@ -86,7 +86,7 @@ pub(crate) struct EventNames {
 
 /// The cells of the names of a log's streams, by their codes.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct StreamCells(List<Cell>);
+pub(crate) struct StreamCells(PagedList<Cell>);
 
 impl StreamCells {
     #[inline]

@@ -5,15 +5,15 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::ReadError;
-use crate::dataflow::{self, Query, SourceShape};
-use crate::sql::{Inner, SqlError, parse_select};
+use crate::dataflow::{self, Dataflow, SourceShape};
+use crate::sql::{InnerSelect, SqlError, parse_select};
 use crate::table::{Slot, Table};
 use crate::value::cell::Dictionary;
 use crate::{EvaluateError, Key, Row};
 
 /// The results of aggregates over some rows.
 #[derive(Debug)]
-pub(crate) struct Aggregated {
+pub(crate) struct AggregateResults {
     pub(crate) columns: Arc<[String]>,
     pub(crate) row: Row,
     /// The rows that were left out because an aggregate could not be computed with them.
@@ -33,12 +33,12 @@ pub(crate) fn bind_aggregates(
     items: &str,
     shape: SourceShape<'_>,
     dictionary: &mut Dictionary,
-) -> Result<(Query, Vec<String>), ReadError> {
+) -> Result<(Dataflow, Vec<String>), ReadError> {
     let wrong = |error| wrong(items, error);
     // FROM is on a line of its own, so that a comment in `items` cannot hide it.
     let sql = alloc::format!("{SELECT}{items}\nFROM view_rows");
     let selects = parse_select(&sql).map_err(wrong)?;
-    let [Inner { statement, .. }] = selects.as_slice() else {
+    let [InnerSelect { statement, .. }] = selects.as_slice() else {
         return Err(wrong(SqlError::unsupported("a SELECT among aggregates", SELECT.len())));
     };
     if dataflow::sources(statement).count() != 1 {
@@ -56,10 +56,10 @@ pub(crate) fn bind_aggregates(
 /// Computes bound aggregates over rows of a table. The results are those of a derived view over these
 /// rows.
 pub(crate) fn aggregate(
-    (mut query, columns): (Query, Vec<String>),
+    (mut query, columns): (Dataflow, Vec<String>),
     (table, slots): (&Table, &[Slot]),
     dictionary: &mut Dictionary,
-) -> Result<Aggregated, ReadError> {
+) -> Result<AggregateResults, ReadError> {
     let mut rows = Table::new(table.columns.to_vec(), table.key_width());
     for slot in slots {
         let to = rows.slot(table.key(*slot));
@@ -75,7 +75,7 @@ pub(crate) fn aggregate(
     let row = result.find(&[]).and_then(|slot| result.row(slot));
     let mut errors = query.errors().map(|(key, error)| (key.clone(), error.clone()));
     match row {
-        Some(row) => Ok(Aggregated {
+        Some(row) => Ok(AggregateResults {
             row: dictionary.values(row),
             columns: Arc::clone(&result.columns),
             errors: errors.collect(),

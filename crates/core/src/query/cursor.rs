@@ -63,7 +63,7 @@ const WITH_REFERENCE: u8 = 2;
 
 /// The content of a cursor. It has a [`LastRow`] as it is sent, and that row's values when a query uses it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Cursor<Row = RowValues> {
+pub(crate) struct PageCursor<Row = RowValues> {
     /// The fingerprint of the query without its limit.
     pub(super) query: u64,
     /// The position at which the page was read.
@@ -96,14 +96,14 @@ pub(crate) struct RowReference {
     pub(super) check: u64,
 }
 
-impl Cursor {
+impl PageCursor {
     /// Returns the state of its page, as seen from a view that has this digest now.
     pub(crate) fn since(&self, digest: Digest) -> Since {
         Since { position: self.position, has_changed: self.digest != digest }
     }
 }
 
-impl Cursor<LastRow> {
+impl PageCursor<LastRow> {
     pub(super) fn encode(&self) -> String {
         let mut out = alloc::vec![match self.last {
             LastRow::Values(_) => WITH_VALUES,
@@ -257,11 +257,11 @@ impl<'a> CursorRest<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Cursor, CursorError, LastRow, RowValues, checksum, from_hex, hex};
+    use super::{CursorError, LastRow, PageCursor, RowValues, checksum, from_hex, hex};
     use crate::{Digest, Position, Value};
     use alloc::string::String;
 
-    fn cursor() -> Cursor<LastRow> {
+    fn cursor() -> PageCursor<LastRow> {
         let values = RowValues {
             terms: alloc::vec![
                 Value::Null,
@@ -273,12 +273,12 @@ mod tests {
             key: alloc::vec!["order-1".into(), 3.into()],
         };
         let last = LastRow::Values(values);
-        Cursor { query: 7, position: Position::new(12), digest: Digest::of(b"view"), last }
+        PageCursor { query: 7, position: Position::new(12), digest: Digest::of(b"view"), last }
     }
 
     #[test]
     fn a_cursor_survives_encoding() {
-        assert_eq!(Cursor::decode(&cursor().encode()), Ok(cursor()));
+        assert_eq!(PageCursor::decode(&cursor().encode()), Ok(cursor()));
     }
 
     #[test]
@@ -289,7 +289,7 @@ mod tests {
             bytes[at] = if bytes[at] == b'0' { b'1' } else { b'0' };
             let changed = String::from_utf8(bytes).unwrap();
             for wrong in [&changed, &text[..at]] {
-                let error = Cursor::decode(wrong).unwrap_err();
+                let error = PageCursor::decode(wrong).unwrap_err();
                 assert!(matches!(error, CursorError::Damaged { .. }), "{error}");
             }
         }
@@ -302,6 +302,6 @@ mod tests {
         bytes.truncate(bytes.len() - 8);
         let check = checksum(&bytes).to_le_bytes();
         bytes.extend_from_slice(&check);
-        assert_eq!(Cursor::decode(&hex(&bytes)), Err(CursorError::Version { found: 9 }));
+        assert_eq!(PageCursor::decode(&hex(&bytes)), Err(CursorError::Version { found: 9 }));
     }
 }

@@ -6,17 +6,19 @@ use alloc::vec::Vec;
 use memchr::memchr2_iter;
 
 use super::Selection;
-use super::interval::{Intervals, is_open_for_texts};
+use super::interval::{IntervalSet, is_open_for_texts};
 use crate::collections::sort;
 use crate::dataflow::{Operand, RowScope};
-use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, SqlError};
+use crate::sql::{
+    EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName, SqlError,
+};
 use crate::value::cell::{Cell, Dictionary};
 pub(super) use crate::value::collation::has_only_ascii_cases;
 use crate::{SqlProblem, Value, sql};
 
 /// The parts of a condition, which must all hold.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Filter {
+pub(super) struct QueryFilter {
     pub(super) parts: Vec<FilterPart>,
 }
 
@@ -41,7 +43,7 @@ enum RowTest {
 struct ColumnFilter {
     column: usize,
     /// The intervals that contain the allowed values.
-    intervals: Intervals,
+    intervals: IntervalSet,
     /// True if the condition holds for all values in the intervals. Otherwise each row must be
     /// checked.
     is_exact: bool,
@@ -50,12 +52,12 @@ struct ColumnFilter {
 }
 
 impl ColumnFilter {
-    const fn new(column: usize, intervals: Intervals, is_exact: bool) -> Self {
+    const fn new(column: usize, intervals: IntervalSet, is_exact: bool) -> Self {
         Self { column, intervals, is_exact, checks_texts: false }
     }
 }
 
-impl Filter {
+impl QueryFilter {
     /// Compiles the conditions of a selection over the columns of its view.
     pub(super) fn new(
         selection: &Selection,
@@ -83,7 +85,7 @@ impl Filter {
 
     fn add_among(&mut self, column: usize, values: &[Value], dictionary: &mut Dictionary) {
         let cells: Vec<Cell> = values.iter().map(|it| dictionary.cell(&it.canonical())).collect();
-        let on = ColumnFilter::new(column, Intervals::points(&cells, dictionary), true);
+        let on = ColumnFilter::new(column, IntervalSet::points(&cells, dictionary), true);
         let mut bits: Vec<u64> = cells.into_iter().map(Cell::bits).collect();
         sort::sort(&mut bits, Ord::cmp);
         self.parts.push(FilterPart { test: RowTest::Among(column, bits), on: Some(on) });
@@ -116,7 +118,7 @@ impl Filter {
 
     /// Returns the values of a column that all parts about it allow. Returns `None` if there is no
     /// such part.
-    pub(super) fn of_column(&self, column: usize, dictionary: &Dictionary) -> Option<Intervals> {
+    pub(super) fn of_column(&self, column: usize, dictionary: &Dictionary) -> Option<IntervalSet> {
         let on = self.parts.iter().filter_map(|part| part.on.as_ref());
         let all = on.filter(|on| on.column == column).map(|on| on.intervals.clone());
         all.reduce(|a, b| a.and(&b, dictionary))
@@ -199,7 +201,11 @@ pub fn contains_in_any_case(text: &str, lower: &str) -> bool {
 
 /// Returns the index of the column with this name. An exact match comes before one that ignores
 /// case.
-pub(super) fn column(name: &Name, view: &str, columns: &[String]) -> Result<usize, SqlError> {
+pub(super) fn column(
+    name: &QualifiedName,
+    view: &str,
+    columns: &[String],
+) -> Result<usize, SqlError> {
     let field = match name.steps.as_slice() {
         [PathStep::Field(field)] => Some(field),
         [PathStep::Field(of), PathStep::Field(field)] if of.eq_ignore_ascii_case(view) => {
@@ -264,26 +270,26 @@ fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnF
                 _ => return None,
             };
             let constant = constant(other, dictionary)?;
-            let intervals = Intervals::compared(operator, constant, dictionary)?;
+            let intervals = IntervalSet::compared(operator, constant, dictionary)?;
             let checks_texts = is_open_for_texts(operator, constant);
             Some(ColumnFilter { column, intervals, is_exact: true, checks_texts })
         }
         Expr::In(first, rest) => {
             let column = column_of(first)?;
-            let mut any = Intervals(Vec::new());
+            let mut any = IntervalSet(Vec::new());
             for expr in rest {
                 let constant = constant(expr, dictionary)?;
-                let equal = Intervals::compared(Operator::Equal, constant, dictionary)?;
+                let equal = IntervalSet::compared(Operator::Equal, constant, dictionary)?;
                 any = any.or(equal, dictionary);
             }
             Some(ColumnFilter::new(column, any, true))
         }
         Expr::IsNull(inner) => {
-            Some(ColumnFilter::new(column_of(inner)?, Intervals::null(true), true))
+            Some(ColumnFilter::new(column_of(inner)?, IntervalSet::null(true), true))
         }
         Expr::Not(inner) => match &**inner {
             Expr::IsNull(inner) => {
-                Some(ColumnFilter::new(column_of(inner)?, Intervals::null(false), true))
+                Some(ColumnFilter::new(column_of(inner)?, IntervalSet::null(false), true))
             }
             _ => None,
         },
@@ -321,7 +327,7 @@ fn prefix(
     let is_prefix = count.small_integer() == i64::try_from(text.chars().count()).ok();
     // The interval of a date prefix can contain other texts.
     let is_exact = !begins_number(&text) && !text.starts_with(|c: char| c.is_ascii_digit());
-    let intervals = Intervals::prefixed(&text, dictionary);
+    let intervals = IntervalSet::prefixed(&text, dictionary);
     let intervals = with_numbers(intervals, begins_number(&text), dictionary);
     is_prefix.then_some(ColumnFilter::new(column, intervals, is_exact))
 }
@@ -334,9 +340,9 @@ fn begins_number(text: &str) -> bool {
 }
 
 /// Adds all values that are not texts, if `include` is true.
-fn with_numbers(intervals: Intervals, include: bool, dictionary: &mut Dictionary) -> Intervals {
+fn with_numbers(intervals: IntervalSet, include: bool, dictionary: &mut Dictionary) -> IntervalSet {
     let first = dictionary.text("");
-    match Intervals::compared(Operator::Less, first, dictionary).filter(|_| include) {
+    match IntervalSet::compared(Operator::Less, first, dictionary).filter(|_| include) {
         Some(numbers) => intervals.or(numbers, dictionary),
         None => intervals,
     }
@@ -370,9 +376,9 @@ fn like(
     if prefixes.iter().any(String::is_empty) {
         return None;
     }
-    let mut any = Intervals(Vec::new());
+    let mut any = IntervalSet(Vec::new());
     for prefix in &prefixes {
-        let with = Intervals::prefixed(prefix, dictionary);
+        let with = IntervalSet::prefixed(prefix, dictionary);
         any = any.or(with, dictionary);
     }
     let any = with_numbers(any, prefixes.iter().any(|prefix| begins_number(prefix)), dictionary);

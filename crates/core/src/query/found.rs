@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::cursor::Cursor;
+use super::cursor::PageCursor;
 use super::{Answer, AsOf, Columns, Explain, Since};
 use crate::{Digest, EvaluateError, Key, Row};
 
@@ -71,8 +71,8 @@ impl Found {
 
 pub(super) fn conceal_digest(as_of: &mut AsOf, next: &mut Option<String>) {
     as_of.digest = Digest::default();
-    let cursor = next.take().and_then(|next| Cursor::decode(&next).ok());
-    *next = cursor.map(|cursor| Cursor { digest: Digest::default(), ..cursor }.encode());
+    let cursor = next.take().and_then(|next| PageCursor::decode(&next).ok());
+    *next = cursor.map(|cursor| PageCursor { digest: Digest::default(), ..cursor }.encode());
 }
 
 impl From<Found> for Answer {

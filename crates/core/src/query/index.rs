@@ -9,22 +9,22 @@ use core::cmp::Ordering;
 use core::ops::{ControlFlow, Range};
 
 use super::index_chunks::{EntryPlace, SortedEntries};
-use super::interval::{Interval, IntervalCut, Intervals};
+use super::interval::{IntervalCut, IntervalSet, ValueInterval};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Key, Value};
 
 /// An index. It is built when it is first read.
 #[derive(Debug, Clone)]
-pub(crate) struct Index {
+pub(crate) struct SecondaryIndex {
     pub(crate) name: String,
     pub(crate) columns: Vec<usize>,
     is_unique: bool,
-    made: Option<Made>,
+    made: Option<BuiltIndex>,
 }
 
 #[derive(Debug, Clone)]
-struct Made {
+struct BuiltIndex {
     sorted: SortedEntries,
     /// In a unique index, the number of entries that are equal to the one before them.
     repeated: usize,
@@ -44,12 +44,12 @@ pub struct Violation {
 
 /// The part of an index column that is read, and the direction.
 #[derive(Debug, Clone)]
-pub(super) struct Level {
-    pub(super) intervals: Intervals,
+pub(super) struct IndexLevel {
+    pub(super) intervals: IntervalSet,
     pub(super) downwards: bool,
 }
 
-impl Level {
+impl IndexLevel {
     fn is_plain(&self) -> bool {
         !self.downwards && self.intervals.is_whole()
     }
@@ -58,12 +58,12 @@ impl Level {
 /// The row after which reading continues: its cells in the columns that the rows are sorted by, and
 /// its key.
 #[derive(Debug, Clone)]
-pub(super) struct After {
+pub(super) struct ResumePoint {
     pub(super) cells: Vec<Option<Cell>>,
     pub(super) key: Vec<Cell>,
 }
 
-impl After {
+impl ResumePoint {
     /// Returns the row in a slot, for an index over these columns.
     pub(super) fn row(slot: Slot, columns: &[usize], table: &Table) -> Self {
         let row = table.row(slot).unwrap_or_default();
@@ -77,7 +77,7 @@ const fn is_bulk(changes: usize, rows: usize) -> bool {
     changes > 64 && changes > rows / 8
 }
 
-impl Index {
+impl SecondaryIndex {
     pub(crate) const fn new(name: String, columns: Vec<usize>, is_unique: bool) -> Self {
         Self { name, columns, is_unique, made: None }
     }
@@ -154,7 +154,7 @@ impl Index {
                 .any(|(other, _)| order.is_same(other, cells))
     }
 
-    fn made(&mut self, table: &Table, dictionary: &Dictionary) -> &Made {
+    fn made(&mut self, table: &Table, dictionary: &Dictionary) -> &BuiltIndex {
         let (columns, is_unique) = (&self.columns, self.is_unique);
         self.made.get_or_insert_with(|| {
             let order = EntryOrder { table, dictionary };
@@ -174,7 +174,7 @@ impl Index {
             let repeated =
                 if is_unique { entries.windows(2).filter(is_repeated).count() } else { 0 };
             let sorted = SortedEntries::new(width, entries.iter().map(|at| (of(*at), slots[*at])));
-            Made { sorted, repeated }
+            BuiltIndex { sorted, repeated }
         })
     }
 
@@ -242,7 +242,7 @@ impl EntryOrder<'_> {
 }
 
 /// Entries that follow each other.
-type Entries = Range<EntryPlace>;
+type EntryRange = Range<EntryPlace>;
 
 /// An index as of the last settling, ready to be read.
 #[derive(Debug, Clone, Copy)]
@@ -252,7 +252,7 @@ pub(super) struct OpenIndex<'a> {
 }
 
 /// A function that gets each row that is read.
-pub(super) type Visit<'v> = &'v mut dyn FnMut(Slot) -> ControlFlow<()>;
+pub(super) type RowVisitor<'v> = &'v mut dyn FnMut(Slot) -> ControlFlow<()>;
 
 impl OpenIndex<'_> {
     /// Reads the rows that the levels select, sorted by the first column first. Rows that are equal
@@ -260,13 +260,18 @@ impl OpenIndex<'_> {
     ///
     /// A level that goes downwards is read value by value from its end. So one index can provide
     /// any mixture of directions.
-    pub(super) fn read(self, levels: &[Level], after: Option<&After>, visit: Visit<'_>) {
+    pub(super) fn read(
+        self,
+        levels: &[IndexLevel],
+        after: Option<&ResumePoint>,
+        visit: RowVisitor<'_>,
+    ) {
         let range = EntryPlace::START..self.sorted.end();
         let _ = LevelScan { open: self, levels }.level(&mut Vec::new(), range, after, visit);
     }
 
     /// Returns the part of an interval that begins with a value.
-    fn rest(self, interval: Interval, last: Option<Cell>, downwards: bool) -> Interval {
+    fn rest(self, interval: ValueInterval, last: Option<Cell>, downwards: bool) -> ValueInterval {
         match last {
             Some(last) if downwards => {
                 interval.up_to(IntervalCut::Above(last), self.order.dictionary)
@@ -278,12 +283,12 @@ impl OpenIndex<'_> {
 
     /// Returns the range of the entries that begin with these cells and have the next one in the
     /// interval.
-    pub(super) fn range(self, prefix: &[Cell], interval: Interval) -> Entries {
+    pub(super) fn range(self, prefix: &[Cell], interval: ValueInterval) -> EntryRange {
         self.seek(prefix, interval.low)..self.seek(prefix, interval.high)
     }
 
     /// Returns the first group of entries that are also equal in the next column, or the last one.
-    fn group(self, prefix: &[Cell], range: &Entries, from_end: bool) -> (Entries, Cell) {
+    fn group(self, prefix: &[Cell], range: &EntryRange, from_end: bool) -> (EntryRange, Cell) {
         let entry =
             if from_end { self.sorted.before(range.end) } else { self.sorted.entry(range.start) };
         let cell = entry.map_or(Cell::NULL, |(cells, _)| cells[prefix.len()]);
@@ -309,7 +314,7 @@ impl OpenIndex<'_> {
 
     /// Returns the first entry with these cells that comes after a row. All further columns must be
     /// read upwards.
-    fn behind(self, prefix: &[Cell], after: &After) -> EntryPlace {
+    fn behind(self, prefix: &[Cell], after: &ResumePoint) -> EntryPlace {
         let rest: Vec<Cell> = after.cells[prefix.len()..].iter().copied().flatten().collect();
         self.sorted.seek(|cells, slot| {
             let by_rest = || self.order.compare(&cells[prefix.len()..], &rest);
@@ -323,7 +328,7 @@ impl OpenIndex<'_> {
 #[derive(Clone, Copy)]
 struct LevelScan<'a> {
     open: OpenIndex<'a>,
-    levels: &'a [Level],
+    levels: &'a [IndexLevel],
 }
 
 impl LevelScan<'_> {
@@ -331,18 +336,18 @@ impl LevelScan<'_> {
     fn level(
         self,
         prefix: &mut Vec<Cell>,
-        range: Entries,
-        after: Option<&After>,
-        visit: Visit<'_>,
+        range: EntryRange,
+        after: Option<&ResumePoint>,
+        visit: RowVisitor<'_>,
     ) -> ControlFlow<()> {
         let Self { open, levels } = self;
         let depth = prefix.len();
-        if levels[depth..].iter().all(Level::is_plain) {
+        if levels[depth..].iter().all(IndexLevel::is_plain) {
             let start = after.map_or(range.start, |after| open.behind(prefix, after));
             let rest = start.max(range.start)..range.end;
             return open.sorted.slots(rest).try_for_each(visit);
         }
-        let Level { intervals: Intervals(intervals), downwards } = &levels[depth];
+        let IndexLevel { intervals: IntervalSet(intervals), downwards } = &levels[depth];
         let last = after.and_then(|after| after.cells[depth]);
         for at in 0..intervals.len() {
             let at = if *downwards { intervals.len() - 1 - at } else { at };

@@ -24,11 +24,11 @@ impl EntryPlace {
 pub(super) struct SortedEntries {
     width: usize,
     /// No chunk is empty.
-    chunks: Vec<Chunk>,
+    chunks: Vec<IndexChunk>,
 }
 
 #[derive(Debug, Clone, Default)]
-struct Chunk {
+struct IndexChunk {
     cells: Vec<Cell>,
     slots: Vec<Slot>,
 }
@@ -36,7 +36,7 @@ struct Chunk {
 /// The size at which a chunk is split. A change of a half-full chunk moves a few kilobytes.
 const CHUNK: usize = 256;
 
-impl Chunk {
+impl IndexChunk {
     fn cells(&self, at: usize, width: usize) -> &[Cell] {
         &self.cells[at * width..(at + 1) * width]
     }
@@ -63,11 +63,11 @@ impl Chunk {
 impl SortedEntries {
     /// Creates a list from entries that are already in order.
     pub(super) fn new<'c>(width: usize, entries: impl Iterator<Item = (&'c [Cell], Slot)>) -> Self {
-        let mut chunks: Vec<Chunk> = Vec::new();
+        let mut chunks: Vec<IndexChunk> = Vec::new();
         for (cells, slot) in entries {
             // Leave room for entries that come later.
             if chunks.last().is_none_or(|last| last.slots.len() == CHUNK / 4 * 3) {
-                chunks.push(Chunk::default());
+                chunks.push(IndexChunk::default());
             }
             if let Some(last) = chunks.last_mut() {
                 last.cells.extend_from_slice(cells);
@@ -110,7 +110,7 @@ impl SortedEntries {
 
     /// Returns the same place, but does not move from the end of a chunk to the next one.
     fn room(&self, is_before: impl Fn(&[Cell], Slot) -> bool) -> EntryPlace {
-        let begins = |chunk: &Chunk| is_before(chunk.cells(0, self.width), chunk.slots[0]);
+        let begins = |chunk: &IndexChunk| is_before(chunk.cells(0, self.width), chunk.slots[0]);
         let Some(chunk) = self.chunks.partition_point(begins).checked_sub(1) else {
             return EntryPlace::START;
         };
@@ -125,7 +125,7 @@ impl SortedEntries {
     ) {
         let EntryPlace { chunk, at } = self.room(is_before);
         if self.chunks.is_empty() {
-            self.chunks.push(Chunk { cells: cells.to_vec(), slots: vec![slot] });
+            self.chunks.push(IndexChunk { cells: cells.to_vec(), slots: vec![slot] });
             return;
         }
         let found = &mut self.chunks[chunk];

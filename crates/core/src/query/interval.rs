@@ -10,7 +10,7 @@ use crate::sql::Operator;
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::time::moment;
 use crate::value::{amount_of, number_of};
-use crate::{Civil, Timestamp, Value};
+use crate::{CivilTime, Timestamp, Value};
 
 /// A boundary between values in the order of all values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,12 +47,12 @@ impl IntervalCut {
 
 /// The values between two boundaries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Interval {
+pub(super) struct ValueInterval {
     pub(super) low: IntervalCut,
     pub(super) high: IntervalCut,
 }
 
-impl Interval {
+impl ValueInterval {
     /// All values, including NULL.
     pub(super) const WHOLE: Self = Self { low: IntervalCut::START, high: IntervalCut::End };
 
@@ -87,21 +87,21 @@ impl Interval {
 
 /// Sorted intervals that do not touch each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Intervals(pub(super) Vec<Interval>);
+pub(super) struct IntervalSet(pub(super) Vec<ValueInterval>);
 
-impl Intervals {
+impl IntervalSet {
     pub(super) fn whole() -> Self {
-        Self(vec![Interval::WHOLE])
+        Self(vec![ValueInterval::WHOLE])
     }
 
     pub(super) fn is_whole(&self) -> bool {
-        *self.0 == [Interval::WHOLE]
+        *self.0 == [ValueInterval::WHOLE]
     }
 
     /// Returns NULL alone, or all values except NULL.
     pub(super) fn null(is_null: bool) -> Self {
-        let some = Interval { low: IntervalCut::ABOVE_NULL, high: IntervalCut::End };
-        Self(vec![if is_null { Interval::point(Cell::NULL) } else { some }])
+        let some = ValueInterval { low: IntervalCut::ABOVE_NULL, high: IntervalCut::End };
+        Self(vec![if is_null { ValueInterval::point(Cell::NULL) } else { some }])
     }
 
     /// Returns the values for which a comparison with a constant holds. It compares as expressions
@@ -125,7 +125,7 @@ impl Intervals {
                 for truth in [false, true] {
                     let boolean = Value::Bool(truth).as_decimal();
                     if holds(boolean.cmp(&number)) {
-                        intervals.push(Interval::point(truth.into()));
+                        intervals.push(ValueInterval::point(truth.into()));
                     }
                 }
                 IntervalCut::Above(Cell::TRUE)
@@ -138,7 +138,7 @@ impl Intervals {
             other => other,
         };
         let (below, above) = around(constant, dictionary);
-        let between = |low, high| Interval { low, high };
+        let between = |low, high| ValueInterval { low, high };
         match (holds(Ordering::Less), holds(Ordering::Equal), holds(Ordering::Greater)) {
             (true, false, true) => {
                 intervals.extend([between(first, below), between(above, IntervalCut::End)]);
@@ -154,7 +154,7 @@ impl Intervals {
             return intervals.with_amounts(operator, written, dictionary);
         }
         let Some(twin) = twin else { return Some(intervals) };
-        let point = Self(vec![Interval::point(twin)]);
+        let point = Self(vec![ValueInterval::point(twin)]);
         if holds(Ordering::Equal) {
             return Some(intervals.or(point, dictionary));
         }
@@ -176,16 +176,16 @@ impl Intervals {
         if is_open_for_texts(operator, constant) {
             // A number begins with a sign or a digit, and `:` follows the digits.
             let [low, high] = ["-", ":"].map(|text| IntervalCut::Below(dictionary.text(text)));
-            return Some(self.or(Self(vec![Interval { low, high }]), dictionary));
+            return Some(self.or(Self(vec![ValueInterval { low, high }]), dictionary));
         }
         let Value::Text(text) = dictionary.value(constant) else { return Some(self) };
         let Some(amount) = amount_of(&text) else { return Some(self) };
         let (low, high) = (IntervalCut::Above(Cell::TRUE), IntervalCut::Below(dictionary.text("")));
         let numbers = Self::compared(operator, dictionary.cell(&amount.into()), dictionary)?;
-        let numbers = numbers.and(&Self(vec![Interval { low, high }]), dictionary);
+        let numbers = numbers.and(&Self(vec![ValueInterval { low, high }]), dictionary);
         let others = vec![
-            Interval { low: IntervalCut::START, high: low },
-            Interval { low: high, high: IntervalCut::End },
+            ValueInterval { low: IntervalCut::START, high: low },
+            ValueInterval { low: high, high: IntervalCut::End },
         ];
         Some(self.and(&Self(others), dictionary).or(numbers, dictionary))
     }
@@ -201,7 +201,7 @@ impl Intervals {
         }
         let low = IntervalCut::Below(dictionary.text(&low));
         let high = high.map_or(IntervalCut::End, |text| IntervalCut::Below(dictionary.text(&text)));
-        Self(vec![Interval { low, high }])
+        Self(vec![ValueInterval { low, high }])
     }
 
     /// Returns the values in either set.
@@ -212,12 +212,14 @@ impl Intervals {
 
     /// Returns the set of these values.
     pub(super) fn points(cells: &[Cell], dictionary: &Dictionary) -> Self {
-        Self(cells.iter().copied().map(Interval::point).collect()).tidy(dictionary)
+        Self(cells.iter().copied().map(ValueInterval::point).collect()).tidy(dictionary)
     }
 
     /// Returns the values in both sets.
     pub(super) fn and(&self, other: &Self, dictionary: &Dictionary) -> Self {
-        let both = |a: &Interval, b: &Interval| a.from(b.low, dictionary).up_to(b.high, dictionary);
+        let both = |a: &ValueInterval, b: &ValueInterval| {
+            a.from(b.low, dictionary).up_to(b.high, dictionary)
+        };
         let all = self.0.iter().flat_map(|a| other.0.iter().map(move |b| both(a, b))).collect();
         Self(all).tidy(dictionary)
     }
@@ -226,7 +228,7 @@ impl Intervals {
         let mut all = self.0;
         all.retain(|interval| !interval.is_empty(dictionary));
         sort::sort(&mut all, |a, b| a.low.compare(b.low, dictionary));
-        let mut tidy: Vec<Interval> = Vec::with_capacity(all.len());
+        let mut tidy: Vec<ValueInterval> = Vec::with_capacity(all.len());
         for next in all {
             match tidy.last_mut() {
                 Some(last) if last.high.compare(next.low, dictionary).is_ge() => {
@@ -248,7 +250,7 @@ impl Intervals {
     /// Returns true if a column with only one kind of values (booleans, numbers or texts) has at
     /// most one of these. `1`, `true` and `'1'` are equal but of different kinds.
     pub(super) fn may_be_single(&self) -> bool {
-        let kind = |interval: &Interval| match interval.value() {
+        let kind = |interval: &ValueInterval| match interval.value() {
             Some(Cell::TRUE | Cell::FALSE) => 0,
             Some(cell) if !cell.is_text() => 1,
             _ => 2,
@@ -312,7 +314,7 @@ fn days_around(prefix: &str) -> Option<(String, String)> {
     let (first_day, last_day) =
         if start.len() < 10 { (1, 31) } else { (number(8, 10, b'0'), number(8, 10, b'0')) };
     let day = |year, month, day, later: i64| {
-        let civil = Civil { year, month, day, micros: 0 };
+        let civil = CivilTime { year, month, day, micros: 0 };
         let micros = civil.micros_since_1970().saturating_add(later * DAY);
         Timestamp::from_micros(micros).to_string()[..10].to_string()
     };
@@ -338,13 +340,13 @@ fn after_prefix(prefix: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Intervals, after_prefix, is_open_for_texts};
+    use super::{IntervalSet, after_prefix, is_open_for_texts};
     use crate::Value;
     use crate::sql::{Operator, binary};
     use crate::value::cell::{Cell, Dictionary};
     use alloc::vec::Vec;
 
-    fn contains(intervals: &Intervals, cell: Cell, dictionary: &Dictionary) -> bool {
+    fn contains(intervals: &IntervalSet, cell: Cell, dictionary: &Dictionary) -> bool {
         intervals.0.iter().any(|interval| {
             !interval.low.is_after(cell, dictionary) && interval.high.is_after(cell, dictionary)
         })
@@ -390,7 +392,8 @@ mod tests {
             Operator::GreaterOrEqual,
         ] {
             for constant in &cells {
-                let intervals = Intervals::compared(operator, *constant, &mut dictionary).unwrap();
+                let intervals =
+                    IntervalSet::compared(operator, *constant, &mut dictionary).unwrap();
                 for cell in &cells {
                     let holds = binary(operator, *cell, *constant, &mut dictionary).unwrap();
                     let (x, y) = (dictionary.value(*cell), dictionary.value(*constant));

@@ -14,27 +14,27 @@ use core::ops::Range;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use super::run::{Compiled, ReadSource, compare};
-use crate::collections::sorted_list::{Sorted, SortedPlace};
-use crate::dataflow::{Moves, Query};
+use super::run::{CompiledQuery, ReadSource, compare};
+use crate::collections::sorted_list::{SortedList, SortedPlace};
+use crate::dataflow::{Dataflow, MovedRows};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{EvaluateError, Key};
+use edits::DeliveredRows;
 pub(crate) use edits::SlotEdit;
-use edits::Told;
 
 /// The fewest rows of the reserve. A higher limit has a reserve of its own size.
 const RESERVE: usize = 256;
 
 /// The cells that a row is shown and sorted with, by its slot.
-type KeptCells = HashMap<Slot, Box<[Cell]>, FixedState>;
+type CachedCells = HashMap<Slot, Box<[Cell]>, FixedState>;
 
 /// The rows of a followed query, and what its reader has of them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ListState {
     /// The first rows that match, as of the last refresh.
-    kept: Sorted<Slot>,
-    cells: KeptCells,
+    kept: SortedList<Slot>,
+    cells: CachedCells,
     /// True if all rows that match are kept.
     is_whole: bool,
     /// The number of rows that match, if the query counts them.
@@ -45,7 +45,7 @@ pub(crate) struct ListState {
     backlog: Option<BTreeMap<Slot, bool>>,
     /// The number of the view's moves that the backlog includes.
     moves: u64,
-    told: Told,
+    told: DeliveredRows,
     /// The number of rows that it has looked at so far.
     pub(crate) examined: usize,
 }
@@ -54,13 +54,13 @@ impl ListState {
     /// Takes note of the changes that the table's last settling found.
     pub(crate) fn follow(
         &mut self,
-        query: &Compiled,
+        query: &CompiledQuery,
         table: &Table,
-        view: Option<&Query>,
+        view: Option<&Dataflow>,
         dictionary: &mut Dictionary,
     ) {
         let Some(mut backlog) = self.backlog.take() else { return };
-        let moves = view.filter(|_| query.has_hidden_order()).map(Query::moves);
+        let moves = view.filter(|_| query.has_hidden_order()).map(Dataflow::moves);
         let Some(shifted) = moves.map_or(Some(&[][..]), |moves| moves.since(self.moves)) else {
             return;
         };
@@ -72,7 +72,7 @@ impl ListState {
             let matched = || before.is_some_and(|row| query.passes(row, dictionary));
             backlog.entry(slot).or_insert_with(matched);
         }
-        self.moves = moves.map_or(0, Moves::count);
+        self.moves = moves.map_or(0, MovedRows::count);
         self.backlog = Some(backlog);
     }
 
@@ -91,7 +91,7 @@ impl ListState {
     /// Brings the rows up to date with the view.
     pub(crate) fn refresh(
         &mut self,
-        query: &Compiled,
+        query: &CompiledQuery,
         source: &mut ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) {
@@ -104,12 +104,12 @@ impl ListState {
     }
 
     /// Returns the number of the query's rows, as of the last refresh.
-    pub(crate) fn len(&self, query: &Compiled) -> usize {
+    pub(crate) fn len(&self, query: &CompiledQuery) -> usize {
         self.kept.len().min(query.range.end).saturating_sub(query.range.start)
     }
 
     /// Returns the rows of the query with these indexes, as of the last refresh.
-    pub(crate) fn slots(&self, query: &Compiled, part: Range<usize>) -> Vec<Slot> {
+    pub(crate) fn slots(&self, query: &CompiledQuery, part: Range<usize>) -> Vec<Slot> {
         let first = query.range.start.saturating_add(part.start);
         let end = query.range.start.saturating_add(part.end).min(query.range.end);
         self.kept.iter_after(first).take(end.saturating_sub(first)).collect()
@@ -118,7 +118,7 @@ impl ListState {
     /// Returns the edits that give the reader the rows of the last refresh, unless it has them.
     pub(crate) fn take_edits(
         &mut self,
-        query: &Compiled,
+        query: &CompiledQuery,
         table: &Table,
         dictionary: &Dictionary,
     ) -> Option<Vec<SlotEdit>> {
@@ -135,7 +135,7 @@ impl ListState {
     fn take_in(
         &mut self,
         backlog: BTreeMap<Slot, bool>,
-        query: &Compiled,
+        query: &CompiledQuery,
         source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) {
@@ -169,7 +169,7 @@ impl ListState {
     fn test(
         &mut self,
         slot: Slot,
-        query: &Compiled,
+        query: &CompiledQuery,
         table: &Table,
         dictionary: &mut Dictionary,
     ) -> bool {
@@ -218,10 +218,15 @@ impl ListState {
         self.kept.find(|other| order.compare(other, &self.cells[&other], slot, cells))
     }
 
-    fn fill(&mut self, query: &Compiled, source: &mut ReadSource<'_>, dictionary: &mut Dictionary) {
+    fn fill(
+        &mut self,
+        query: &CompiledQuery,
+        source: &mut ReadSource<'_>,
+        dictionary: &mut Dictionary,
+    ) {
         let found = query.run_for(0..capacity(query), source, None, dictionary);
         let row = |slot: &Slot| Some((*slot, query.sorted_cells(source, *slot)?.into()));
-        let cells: KeptCells = found.slots.iter().filter_map(row).collect();
+        let cells: CachedCells = found.slots.iter().filter_map(row).collect();
         self.told.compare(&self.cells, &cells, source.table.columns.len());
         self.cells = cells;
         self.kept = found.slots.into_iter().collect();
@@ -235,14 +240,14 @@ impl ListState {
 }
 
 /// Returns the most rows that are kept for a query.
-fn capacity(query: &Compiled) -> usize {
+fn capacity(query: &CompiledQuery) -> usize {
     query.range.end.saturating_add(query.range.len().max(RESERVE))
 }
 
 /// Compares rows as a query sorts them.
 #[derive(Clone, Copy)]
 struct RowOrder<'a> {
-    query: &'a Compiled,
+    query: &'a CompiledQuery,
     table: &'a Table,
     dictionary: &'a Dictionary,
 }

@@ -3,26 +3,26 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::filter::Filter;
-use super::index::{Index, Level};
-use super::interval::Intervals;
-use crate::dataflow::Term;
+use super::filter::QueryFilter;
+use super::index::{IndexLevel, SecondaryIndex};
+use super::interval::IntervalSet;
+use crate::dataflow::TopKSortKey;
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 
 /// The requested order of rows. Equal rows are in the order of their keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ReadOrder {
-    Terms(Vec<Term>),
+    Terms(Vec<TopKSortKey>),
     /// The order of a view that sorts by something else than its columns.
     View,
 }
 
 /// An index, and how well it serves a query.
 #[derive(Debug, Clone)]
-pub(super) struct Match {
+pub(super) struct IndexMatch {
     pub(super) index: usize,
-    pub(super) levels: Vec<Level>,
+    pub(super) levels: Vec<IndexLevel>,
     /// The parts of the filter that need not be checked on the rows.
     pub(super) served: Vec<usize>,
     /// The number of leading levels that have single values only.
@@ -31,7 +31,7 @@ pub(super) struct Match {
     pub(super) is_sorted: bool,
 }
 
-impl Match {
+impl IndexMatch {
     /// Returns true if it selects fewer than all rows.
     pub(super) const fn narrows(&self) -> bool {
         self.points > 0 || self.has_range
@@ -46,20 +46,24 @@ impl Match {
 
 /// The query that an index is chosen for.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Wanted<'a> {
-    pub(super) filter: &'a Filter,
+pub(super) struct IndexRequest<'a> {
+    pub(super) filter: &'a QueryFilter,
     pub(super) order: &'a ReadOrder,
     /// The columns that show the key; empty if they do not show all of it.
     pub(super) key: &'a [usize],
 }
 
-impl Wanted<'_> {
+impl IndexRequest<'_> {
     /// Returns the index that serves best, the first of equally good ones.
-    pub(super) fn best(self, indexes: &[Index], dictionary: &Dictionary) -> Option<Match> {
-        let mut best: Option<Match> = None;
+    pub(super) fn best(
+        self,
+        indexes: &[SecondaryIndex],
+        dictionary: &Dictionary,
+    ) -> Option<IndexMatch> {
+        let mut best: Option<IndexMatch> = None;
         for (number, index) in indexes.iter().enumerate() {
             let found = self.levels(number, &index.columns, dictionary);
-            let worth = best.as_ref().map_or((0, false, false), Match::worth);
+            let worth = best.as_ref().map_or((0, false, false), IndexMatch::worth);
             if found.worth() > worth {
                 best = Some(found);
             }
@@ -67,8 +71,8 @@ impl Wanted<'_> {
         best
     }
 
-    fn levels(self, index: usize, columns: &[usize], dictionary: &Dictionary) -> Match {
-        let mut found = Match {
+    fn levels(self, index: usize, columns: &[usize], dictionary: &Dictionary) -> IndexMatch {
+        let mut found = IndexMatch {
             index,
             levels: Vec::new(),
             served: Vec::new(),
@@ -80,7 +84,7 @@ impl Wanted<'_> {
             let narrows = found.points == found.levels.len();
             let Some(intervals) = self.filter.of_column(*column, dictionary).filter(|_| narrows)
             else {
-                found.levels.push(Level { intervals: Intervals::whole(), downwards: false });
+                found.levels.push(IndexLevel { intervals: IntervalSet::whole(), downwards: false });
                 continue;
             };
             found.served.extend(self.filter.numbers(&[*column]));
@@ -89,9 +93,9 @@ impl Wanted<'_> {
             } else {
                 found.has_range = true;
             }
-            found.levels.push(Level { intervals, downwards: false });
+            found.levels.push(IndexLevel { intervals, downwards: false });
         }
-        found.is_sorted = self.direct(columns, &mut found.levels, Intervals::may_be_single);
+        found.is_sorted = self.direct(columns, &mut found.levels, IntervalSet::may_be_single);
         found
     }
 
@@ -99,8 +103,8 @@ impl Wanted<'_> {
     pub(super) fn direct(
         self,
         columns: &[usize],
-        levels: &mut [Level],
-        is_single: fn(&Intervals) -> bool,
+        levels: &mut [IndexLevel],
+        is_single: fn(&IntervalSet) -> bool,
     ) -> bool {
         let ReadOrder::Terms(terms) = self.order else { return false };
         if terms.iter().any(|term| term.is_collated) {

@@ -8,14 +8,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::{ControlFlow, Range};
 
-use super::cursor::{Cursor, CursorError, LastRow, checksum};
-use super::filter::{self, Filter};
-use super::index::{After, Index};
-use super::interval::Intervals;
-use super::plan::{Access, Explain, Match, ReadOrder, Wanted};
+use super::cursor::{CursorError, LastRow, PageCursor, checksum};
+use super::filter::{self, QueryFilter};
+use super::index::{ResumePoint, SecondaryIndex};
+use super::interval::IntervalSet;
+use super::plan::{Access, Explain, IndexMatch, IndexRequest, ReadOrder};
 use super::{ReadError, Selection};
 use crate::collections::sort;
-use crate::dataflow::{Query, Term};
+use crate::dataflow::{Dataflow, TopKSortKey};
 use crate::sql::{Expr, Function, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
@@ -33,8 +33,8 @@ pub(crate) struct ReadSource<'a> {
     pub(crate) table: &'a Table,
     /// The number of columns that show the key. They are the first ones.
     pub(crate) key_columns: usize,
-    pub(crate) query: Option<&'a Query>,
-    pub(crate) indexes: &'a mut [Index],
+    pub(crate) query: Option<&'a Dataflow>,
+    pub(crate) indexes: &'a mut [SecondaryIndex],
     pub(crate) references: &'a mut ReferenceCache,
 }
 
@@ -48,11 +48,11 @@ impl ReadSource<'_> {
 
 /// A query that is bound to the columns of its view.
 #[derive(Debug, Clone)]
-pub(crate) struct Compiled {
-    filter: Filter,
+pub(crate) struct CompiledQuery {
+    filter: QueryFilter,
     pub(super) order: ReadOrder,
-    /// The columns that the rows are sorted by, among those of [`Compiled::sorted_cells`].
-    pub(super) sort_terms: Vec<Term>,
+    /// The columns that the rows are sorted by, among those of [`CompiledQuery::sorted_cells`].
+    pub(super) sort_terms: Vec<TopKSortKey>,
     /// True if the query keeps the view's own order.
     is_natural: bool,
     /// The indexes of the wanted rows among those that match.
@@ -79,14 +79,14 @@ pub(crate) fn find(
     selection: &Selection,
     source: &mut ReadSource<'_>,
     dictionary: &mut Dictionary,
-) -> Result<(Compiled, Option<Cursor>, FoundRows), ReadError> {
-    let compiled = Compiled::new(selection, source, dictionary)?;
+) -> Result<(CompiledQuery, Option<PageCursor>, FoundRows), ReadError> {
+    let compiled = CompiledQuery::new(selection, source, dictionary)?;
     let after = compiled.open(selection, source)?;
     let found = compiled.run(source, after.as_ref(), dictionary);
     Ok((compiled, after, found))
 }
 
-impl Compiled {
+impl CompiledQuery {
     pub(crate) fn new(
         selection: &Selection,
         source: &ReadSource<'_>,
@@ -95,8 +95,8 @@ impl Compiled {
         let read = &selection.read;
         let columns = &source.table.columns;
         let place = |place| move |problem| ReadError::Sql { place, problem };
-        let filter =
-            Filter::new(selection, source.name, columns, dictionary).map_err(place("where"))?;
+        let filter = QueryFilter::new(selection, source.name, columns, dictionary)
+            .map_err(place("where"))?;
         let order = match (&read.order, source.query.filter(|query| query.ordered().is_some())) {
             (Some(text), _) => {
                 ReadOrder::Terms(terms(text, source.name, columns).map_err(place("order by"))?)
@@ -116,7 +116,7 @@ impl Compiled {
         }
         let sort_terms = match &order {
             ReadOrder::Terms(terms) => terms.clone(),
-            ReadOrder::View => source.query.map(Query::all_terms).unwrap_or_default().to_vec(),
+            ReadOrder::View => source.query.map(Dataflow::all_terms).unwrap_or_default().to_vec(),
         };
         Ok(Self {
             filter,
@@ -133,8 +133,8 @@ impl Compiled {
     pub(crate) fn decode_cursor(
         &self,
         selection: &Selection,
-    ) -> Result<Option<Cursor<LastRow>>, CursorError> {
-        match selection.read.after.as_deref().map(Cursor::decode).transpose()? {
+    ) -> Result<Option<PageCursor<LastRow>>, CursorError> {
+        match selection.read.after.as_deref().map(PageCursor::decode).transpose()? {
             Some(cursor) if cursor.query != self.fingerprint => Err(CursorError::OtherQuery),
             cursor => Ok(cursor),
         }
@@ -145,8 +145,9 @@ impl Compiled {
         &self,
         selection: &Selection,
         source: &ReadSource<'_>,
-    ) -> Result<Option<Cursor>, CursorError> {
-        let Some(Cursor { query, position, digest, last }) = self.decode_cursor(selection)? else {
+    ) -> Result<Option<PageCursor>, CursorError> {
+        let Some(PageCursor { query, position, digest, last }) = self.decode_cursor(selection)?
+        else {
             return Ok(None);
         };
         let last = match last {
@@ -162,7 +163,7 @@ impl Compiled {
         if self.sort_terms.len() != last.terms.len() || source.table.key_width() != last.key.len() {
             return Err(CursorError::OtherQuery);
         }
-        Ok(Some(Cursor { query, position, digest, last }))
+        Ok(Some(PageCursor { query, position, digest, last }))
     }
 
     /// Returns the cursor for the page after some rows, if there are more.
@@ -218,7 +219,7 @@ impl Compiled {
     pub(crate) fn run(
         &self,
         source: &mut ReadSource<'_>,
-        after: Option<&Cursor>,
+        after: Option<&PageCursor>,
         dictionary: &mut Dictionary,
     ) -> FoundRows {
         self.run_for(self.range.clone(), source, after, dictionary)
@@ -229,7 +230,7 @@ impl Compiled {
         &self,
         range: Range<usize>,
         source: &mut ReadSource<'_>,
-        after: Option<&Cursor>,
+        after: Option<&PageCursor>,
         dictionary: &mut Dictionary,
     ) -> FoundRows {
         let key = source.key();
@@ -237,7 +238,7 @@ impl Compiled {
             query: self,
             table: source.table,
             key: &key,
-            after: after.map(|cursor| Last::of(cursor, dictionary)),
+            after: after.map(|cursor| CursorRow::of(cursor, dictionary)),
             end: range.end,
             dictionary,
             slots: Vec::new(),
@@ -262,13 +263,13 @@ impl Compiled {
 }
 
 /// The row at which a cursor stands.
-struct Last {
+struct CursorRow {
     terms: Vec<Cell>,
     key: Vec<Cell>,
 }
 
-impl Last {
-    fn of(cursor: &Cursor, dictionary: &mut Dictionary) -> Self {
+impl CursorRow {
+    fn of(cursor: &PageCursor, dictionary: &mut Dictionary) -> Self {
         Self {
             terms: cursor.last.terms.iter().map(|value| dictionary.cell(value)).collect(),
             key: cursor.last.key.iter().map(|value| dictionary.cell(value)).collect(),
@@ -277,7 +278,7 @@ impl Last {
 
     fn is_before(
         &self,
-        terms: &[Term],
+        terms: &[TopKSortKey],
         row: &[Cell],
         key: &[Cell],
         dictionary: &Dictionary,
@@ -289,11 +290,11 @@ impl Last {
 
 /// The state of a running query.
 struct QueryRun<'r> {
-    query: &'r Compiled,
+    query: &'r CompiledQuery,
     table: &'r Table,
     /// The columns that show the key, or none if they show only a part of it.
     key: &'r [usize],
-    after: Option<Last>,
+    after: Option<CursorRow>,
     /// The index after the last wanted row.
     end: usize,
     dictionary: &'r mut Dictionary,
@@ -324,8 +325,8 @@ impl QueryRun<'_> {
 
     /// Finds the rows in the fastest way available.
     fn find(&mut self, source: &mut ReadSource<'_>) -> Explain {
-        let Compiled { filter, order, is_natural, .. } = self.query;
-        let wanted = Wanted { filter, order, key: self.key };
+        let CompiledQuery { filter, order, is_natural, .. } = self.query;
+        let wanted = IndexRequest { filter, order, key: self.key };
         // Only the view itself can order rows by a column that it does not show.
         let may_sort = *order != ReadOrder::View;
         let by_key = wanted.by_key(self.table, self.dictionary);
@@ -337,7 +338,7 @@ impl QueryRun<'_> {
             return Explain { equal, ..self.explain(Access::Key, &served) };
         }
         // A derived view with an order keeps its rows sorted.
-        let ordered = source.query.filter(|_| *is_natural).and_then(Query::ordered);
+        let ordered = source.query.filter(|_| *is_natural).and_then(Dataflow::ordered);
         let is_kept = ordered.is_some() && (self.after.is_none() || !may_sort);
         match wanted.best(source.indexes, self.dictionary) {
             Some(found) if may_sort && (found.narrows() || !is_kept) => {
@@ -384,9 +385,14 @@ impl QueryRun<'_> {
         slots
     }
 
-    fn by_index(&mut self, wanted: Wanted<'_>, index: &mut Index, mut found: Match) -> Explain {
+    fn by_index(
+        &mut self,
+        wanted: IndexRequest<'_>,
+        index: &mut SecondaryIndex,
+        mut found: IndexMatch,
+    ) -> Explain {
         self.refine(wanted, index, &mut found);
-        let Match { levels, served, points, has_range, is_sorted, .. } = found;
+        let IndexMatch { levels, served, points, has_range, is_sorted, .. } = found;
         let is_checked = served.len() < self.query.filter.parts.len();
         let mut batch = if is_sorted { self.batch(is_checked) } else { usize::MAX };
         let last = self.after.as_ref().filter(|_| is_sorted);
@@ -402,7 +408,7 @@ impl QueryRun<'_> {
             self.check(&slots, &served);
             match slots.last() {
                 Some(slot) if slots.len() == batch && self.slots.len() <= self.end => {
-                    last = Some(After::row(*slot, &index.columns, self.table));
+                    last = Some(ResumePoint::row(*slot, &index.columns, self.table));
                     batch = batch.saturating_mul(4);
                 }
                 _ => break,
@@ -419,32 +425,32 @@ impl QueryRun<'_> {
     /// Removes the values that the index does not contain, and checks again whether its order is
     /// the requested one. For example, `1` may occur as a number or as a boolean, but rarely as
     /// both.
-    fn refine(&self, wanted: Wanted<'_>, index: &mut Index, found: &mut Match) {
+    fn refine(&self, wanted: IndexRequest<'_>, index: &mut SecondaryIndex, found: &mut IndexMatch) {
         let open = index.open(self.table, self.dictionary);
         let mut prefix = Vec::new();
         for level in &mut found.levels[..found.points] {
-            let Intervals(values) = &mut level.intervals;
+            let IntervalSet(values) = &mut level.intervals;
             values.retain(|value| !open.range(&prefix, *value).is_empty());
             match values.as_slice() {
                 [only] => prefix.extend(only.value()),
                 _ => break,
             }
         }
-        found.is_sorted = wanted.direct(&index.columns, &mut found.levels, Intervals::is_single);
+        found.is_sorted = wanted.direct(&index.columns, &mut found.levels, IntervalSet::is_single);
     }
 
     /// Returns the place in an index after the last row. A column that is neither a sort term nor
     /// part of the key has only one value.
-    fn after(&self, last: &Last, columns: &[usize]) -> After {
+    fn after(&self, last: &CursorRow, columns: &[usize]) -> ResumePoint {
         let ReadOrder::Terms(terms) = &self.query.order else {
-            return After { cells: Vec::new(), key: Vec::new() };
+            return ResumePoint { cells: Vec::new(), key: Vec::new() };
         };
         let cell = |column: &usize| {
             let term = terms.iter().position(|term| term.column == *column);
             let part = || self.key.iter().position(|part| part == column);
             term.map(|at| last.terms[at]).or_else(|| part().map(|at| last.key[at]))
         };
-        After { cells: columns.iter().map(cell).collect(), key: last.key.clone() }
+        ResumePoint { cells: columns.iter().map(cell).collect(), key: last.key.clone() }
     }
 
     /// Keeps the rows that meet the condition.
@@ -501,7 +507,7 @@ impl QueryRun<'_> {
 }
 
 /// Parses the terms of an ORDER BY.
-fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<Term>, SqlError> {
+fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<TopKSortKey>, SqlError> {
     let term = |SortTerm { expr, is_downwards, offset, nulls }| {
         if let Some(offset) = nulls {
             return Err(SqlError::unsupported("NULLS; write it in a SELECT", offset));
@@ -514,7 +520,7 @@ fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<Term>, SqlErr
             let construct = "sorting by what is no column; write it in a SELECT";
             return Err(SqlError::unsupported(construct, offset));
         };
-        Ok(Term { column: filter::column(name, view, columns)?, is_downwards, is_collated })
+        Ok(TopKSortKey { column: filter::column(name, view, columns)?, is_downwards, is_collated })
     };
     parse_order(text)?.into_iter().map(term).collect()
 }

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::cursor::{Cursor, LastRow, RowReference, RowValues};
+use super::cursor::{LastRow, PageCursor, RowReference, RowValues};
 use super::{Read, ReadError};
 use crate::sql::bind_parameter;
 use crate::value::cell::{Cell, Dictionary};
@@ -151,8 +151,8 @@ impl Selection {
 
     pub(crate) fn unresolved_reference(&self) -> Option<(Position, RowReference)> {
         let text = self.read.after.as_ref().filter(|_| self.last_row.is_none())?;
-        match Cursor::decode(text).ok()? {
-            Cursor { position, last: LastRow::Reference(row), .. } => Some((position, row)),
+        match PageCursor::decode(text).ok()? {
+            PageCursor { position, last: LastRow::Reference(row), .. } => Some((position, row)),
             _ => None,
         }
     }

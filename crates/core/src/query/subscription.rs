@@ -5,10 +5,10 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::plan::ReadOrder;
-use super::run::{Compiled, ReadSource};
+use super::run::{CompiledQuery, ReadSource};
 use super::{AsOf, ListState, Selection};
 use crate::collections::sort;
-use crate::dataflow::Query;
+use crate::dataflow::Dataflow;
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Delta, Key, Row};
@@ -28,7 +28,7 @@ pub struct Batch {
 pub(crate) struct Subscription {
     pub(crate) selection: Selection,
     /// The number of the view, and the compiled query. None while the view does not exist.
-    pub(crate) at: Option<(usize, Compiled)>,
+    pub(crate) at: Option<(usize, CompiledQuery)>,
     known: KnownRows,
     /// The rows that the subscriber knows from a replaced table, whatever [`KnownRows::Since`] says.
     carried: BTreeMap<Key, Option<Row>>,
@@ -56,7 +56,7 @@ enum Freshness {
 
 impl Subscription {
     /// Creates a subscription whose subscriber knows no rows.
-    pub(crate) fn new(selection: Selection, view: usize, compiled: Compiled) -> Self {
+    pub(crate) fn new(selection: Selection, view: usize, compiled: CompiledQuery) -> Self {
         let mut subscription = Self {
             selection,
             at: None,
@@ -71,7 +71,7 @@ impl Subscription {
     }
 
     /// Attaches it to a view of new definitions, if they have one that its query fits.
-    pub(crate) fn attach(&mut self, at: Option<(usize, Compiled)>) {
+    pub(crate) fn attach(&mut self, at: Option<(usize, CompiledQuery)>) {
         if let Some((_, compiled)) = &at {
             let needs_list = compiled.is_limited() || compiled.has_hidden_order();
             self.list = needs_list.then(|| self.list.take().unwrap_or_default());
@@ -85,7 +85,7 @@ impl Subscription {
     pub(crate) fn follow(
         &mut self,
         table: &Table,
-        query: Option<&Query>,
+        query: Option<&Dataflow>,
         dictionary: &mut Dictionary,
     ) {
         let Some((_, compiled)) = &self.at else { return };
@@ -287,7 +287,7 @@ impl Subscription {
 /// Returns the row with a key, if it meets the condition of a query.
 fn passing_row(
     key: &Key,
-    query: &Compiled,
+    query: &CompiledQuery,
     table: &Table,
     dictionary: &mut Dictionary,
 ) -> Option<Row> {

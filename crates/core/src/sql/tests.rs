@@ -3,7 +3,7 @@ mod forms;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
-use super::{EvaluateError, Inner, Leaf, Reads, Scope, parse_expr, parse_select};
+use super::{EvalScope, EvaluateError, InnerSelect, Leaf, SourceKind, parse_expr, parse_select};
 use crate::value::cell::{Cell, Dictionary};
 
 /// Evaluates an expression and returns the value or the error as a text. `n` is 5, `t` is 'Text',
@@ -22,7 +22,7 @@ fn eval(text: &str) -> String {
 
 struct Names(Dictionary);
 
-impl Scope<Leaf> for Names {
+impl EvalScope<Leaf> for Names {
     fn leaf(&mut self, leaf: &Leaf) -> Result<Cell, EvaluateError> {
         Ok(match leaf {
             Leaf::Name(name) if name.to_string() == "n" => self.0.integer(5),
@@ -347,9 +347,9 @@ fn all_clauses_of_a_select_are_parsed() {
          ORDER BY total DESC, 1 LIMIT 3 OFFSET 2;",
     )
     .unwrap();
-    let [Inner { statement, .. }] = selects.as_slice() else { panic!("one statement") };
+    let [InnerSelect { statement, .. }] = selects.as_slice() else { panic!("one statement") };
     let [select, more] = statement.selects.as_slice() else { panic!("two SELECTs") };
-    assert!(matches!(&select.from.reads, Reads::View(view) if view == "orders"));
+    assert!(matches!(&select.from.reads, SourceKind::View(view) if view == "orders"));
     assert_eq!((select.from.qualifier.as_str(), select.items.len()), ("o", 3));
     assert_eq!((statement.limit, statement.skipped), (Some(3), 2));
     assert!(select.is_distinct && select.filter.is_some() && select.joins[0].is_left);

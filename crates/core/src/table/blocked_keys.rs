@@ -13,12 +13,12 @@ use crate::Position;
 /// A key is identified by the slot of its row. In a view that does not tell the keys of its events,
 /// the number of the stream in the log takes its place.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Aside {
+pub(crate) struct BlockedKeys {
     first: HashMap<u32, Position, FixedState>,
     order: Vec<(Position, u32)>,
 }
 
-impl Aside {
+impl BlockedKeys {
     /// Returns the event behind which the events of a key wait.
     #[inline]
     pub(crate) fn behind(&self, key: u32) -> Option<Position> {

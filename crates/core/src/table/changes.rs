@@ -3,24 +3,24 @@
 use alloc::vec::Vec;
 
 use super::{Slot, present};
-use crate::collections::paged::{List, Pages};
+use crate::collections::paged::{PagedList, PagedRows};
 use crate::value::cell::Cell;
 
 /// Rows by slot, with the cells that they had.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Changes {
+pub(super) struct ChangedRows {
     pub(super) slots: Vec<Slot>,
     /// A row that did not exist has only its first cell here, since a long load adds nearly all rows.
     before: Vec<Cell>,
 }
 
-/// Returns the number of cells that [`Changes`] has for the row at the start of these.
+/// Returns the number of cells that [`ChangedRows`] has for the row at the start of these.
 #[inline]
 fn noted_len(cells: &[Cell], stride: usize) -> usize {
     if cells[0] == Cell::TRUE { stride } else { 1 }
 }
 
-impl Changes {
+impl ChangedRows {
     #[inline]
     pub(super) fn iter(&self, stride: usize) -> impl Iterator<Item = (Slot, &[Cell])> {
         let mut rest = &self.before[..];
@@ -53,7 +53,12 @@ impl Changes {
 
     /// Adds a row as it is now, unless it was already added.
     #[inline]
-    pub(super) fn note(&mut self, slot: Slot, is_there: &mut List<bool>, cells: &Pages<Cell>) {
+    pub(super) fn note(
+        &mut self,
+        slot: Slot,
+        is_there: &mut PagedList<bool>,
+        cells: &PagedRows<Cell>,
+    ) {
         if !is_there[slot as usize] {
             is_there[slot as usize] = true;
             self.add(slot, cells.get(slot as usize).unwrap_or_default());
@@ -81,7 +86,7 @@ impl Changes {
     }
 
     /// Removes all rows, so that they can be noted again.
-    pub(super) fn forget(&mut self, is_there: &mut List<bool>) {
+    pub(super) fn forget(&mut self, is_there: &mut PagedList<bool>) {
         for slot in &self.slots {
             is_there[*slot as usize] = false;
         }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::history::HistoryCursor;
 use super::{ChangedRow, FrozenRows, Slot, Table, present};
-use crate::collections::paged::Pages;
+use crate::collections::paged::PagedRows;
 use crate::value::cell::Cell;
 
 /// Tells the net changes of rows. It shares the memory of the rows that have not changed.
@@ -20,7 +20,7 @@ pub(crate) struct RowCursor {
 impl RowCursor {
     /// Creates the cursor of a reader who has no rows.
     pub(crate) fn new(table: &Table) -> Self {
-        let nothing = FrozenRows { cells: Pages::new(table.stride()), slots: 0 };
+        let nothing = FrozenRows { cells: PagedRows::new(table.stride()), slots: 0 };
         Self { seen: nothing.clone(), target: nothing, pending: Vec::new() }
     }
 
@@ -44,7 +44,7 @@ impl RowCursor {
             tell((slot, self.seen.row(slot), self.target.row(slot)));
         }
         if self.pending.is_empty() {
-            self.seen.cells = Pages::new(table.stride());
+            self.seen.cells = PagedRows::new(table.stride());
             self.pending = Vec::new();
         }
         // The table may have changed since an earlier step.
@@ -55,14 +55,14 @@ impl RowCursor {
 /// Tells the changes of rows event by event, from the first event on.
 #[derive(Debug, Clone)]
 pub(crate) struct EventCursor {
-    cells: Pages<Cell>,
+    cells: PagedRows<Cell>,
     /// The number of changes in the history that `cells` include.
     applied: usize,
 }
 
 impl EventCursor {
     pub(crate) fn new(table: &Table) -> Self {
-        Self { cells: Pages::new(table.stride()), applied: 0 }
+        Self { cells: PagedRows::new(table.stride()), applied: 0 }
     }
 
     /// Returns true if it has told of events that the table does not include.

@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
-use super::{Changes, is_bulk, present};
+use super::{ChangedRows, is_bulk, present};
 use crate::Digest;
-use crate::collections::paged::{List, Pages};
+use crate::collections::paged::{PagedList, PagedRows};
 use crate::value::cell::{Cell, Dictionary};
 
 #[derive(Debug, Clone, Default)]
@@ -12,8 +12,8 @@ pub(super) struct RowsDigest {
     /// The digest at an earlier settling, unless it is quicker to begin anew.
     known: Option<Digest>,
     /// The rows that changed since, as they were then.
-    since: Changes,
-    is_noted: List<bool>,
+    since: ChangedRows,
+    is_noted: PagedList<bool>,
 }
 
 impl RowsDigest {
@@ -24,7 +24,7 @@ impl RowsDigest {
     }
 
     /// Notes the net changes of a settling, after which the table has so many rows.
-    pub(super) fn follow(&mut self, changes: &Changes, stride: usize, rows: usize) {
+    pub(super) fn follow(&mut self, changes: &ChangedRows, stride: usize, rows: usize) {
         if self.known.is_none() || is_bulk(self.since.slots.len() + changes.slots.len(), rows) {
             return self.set(None);
         }
@@ -36,7 +36,11 @@ impl RowsDigest {
     }
 
     /// Returns the digest of the settled rows, if it follows from an earlier one.
-    pub(super) fn kept(&mut self, cells: &Pages<Cell>, dictionary: &Dictionary) -> Option<Digest> {
+    pub(super) fn kept(
+        &mut self,
+        cells: &PagedRows<Cell>,
+        dictionary: &Dictionary,
+    ) -> Option<Digest> {
         let change = |(slot, before)| (Some(before), cells.get(slot as usize));
         let digest =
             changed(self.known?, &mut self.since.iter(cells.width()).map(change), dictionary);
@@ -50,17 +54,17 @@ impl RowsDigest {
 }
 
 /// Returns the digest of all rows.
-pub(super) fn of(cells: &Pages<Cell>, dictionary: &Dictionary) -> Digest {
+pub(super) fn of(cells: &PagedRows<Cell>, dictionary: &Dictionary) -> Digest {
     changed(Digest::default(), &mut cells.rows().map(|row| (None, Some(row))), dictionary)
 }
 
 /// The cells of a row before and after, if its page exists.
-type Change<'a> = (Option<&'a [Cell]>, Option<&'a [Cell]>);
+type DigestChange<'a> = (Option<&'a [Cell]>, Option<&'a [Cell]>);
 
 /// Returns a digest after changes.
 pub(super) fn changed(
     digest: Digest,
-    changes: &mut dyn Iterator<Item = Change<'_>>,
+    changes: &mut dyn Iterator<Item = DigestChange<'_>>,
     dictionary: &Dictionary,
 ) -> Digest {
     let mut buffer = Vec::new();

@@ -19,9 +19,9 @@ use foldhash::fast::FixedState;
 use hashbrown::HashSet;
 
 use super::Slot;
-use super::spilled_history::{AnyBlock, Away};
-use crate::collections::paged::List;
-use crate::encoding::varint::{LENGTH_BYTES, Packed, Unpacker};
+use super::spilled_history::{AnyBlock, SpilledHistory};
+use crate::collections::paged::PagedList;
+use crate::encoding::varint::{LENGTH_BYTES, VarintBuffer, VarintReader};
 use crate::spill::ColdStorage;
 use crate::value::cell::Cell;
 pub(super) use cursor::HistoryCursor;
@@ -39,26 +39,26 @@ const ENDS: u32 = 64;
 
 /// The changes to a table, in order.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct History {
+pub(crate) struct UndoHistory {
     /// The spilled blocks, which come first.
-    away: Away,
+    away: SpilledHistory,
     /// The full blocks after them.
     blocks: Vec<Rc<[u8]>>,
     /// The block that is being filled.
-    open: Packed,
+    open: VarintBuffer,
     /// The event and slot of the last change in the open block.
     last: (u32, Slot),
     /// The first change of each block, and of the open one if it has any.
-    starts: Vec<Start>,
+    starts: Vec<BlockStart>,
     len: usize,
     /// The event of the last change of all.
     end: u32,
     /// The number of changes that the table includes.
     applied: usize,
     /// For each slot, the block of its last change, counted from 1; 0 is none.
-    latest: List<u32>,
+    latest: PagedList<u32>,
     /// The block that was unpacked last. Moving step by step, a view stays in a block for a while.
-    unpacked: Unpacked,
+    unpacked: UnpackedBlock,
     /// The last event that is forgotten. The first block may still have some changes up to it.
     forgotten: u32,
     /// True if nothing is added, since nobody will go back.
@@ -67,7 +67,7 @@ pub(crate) struct History {
 
 /// The first change of a block.
 #[derive(Debug, Clone, Copy)]
-struct Start {
+struct BlockStart {
     /// Its number in the history.
     change: usize,
     event: u32,
@@ -93,7 +93,7 @@ pub(crate) struct RowUpdate {
 
 /// A block that was unpacked.
 #[derive(Debug, Clone, Default)]
-struct Unpacked {
+struct UnpackedBlock {
     /// Its number, if there is one.
     block: Option<usize>,
     /// For each change, its event, its slot, and where its cells end.
@@ -102,7 +102,7 @@ struct Unpacked {
     cells: Vec<(usize, i64)>,
 }
 
-impl History {
+impl UndoHistory {
     /// Returns a history to which nothing is added.
     pub(crate) fn off() -> Self {
         Self { is_off: true, ..Self::default() }
@@ -154,7 +154,7 @@ impl History {
     /// Adds all changes of a later history, of which nothing is spilled. The table then includes as many of them as it did there.
     pub(crate) fn append(&mut self, later: &Self) {
         let applied = self.len + later.applied;
-        let mut unpacked = Unpacked::default();
+        let mut unpacked = UnpackedBlock::default();
         let mut changes = Vec::new();
         for block in 0..later.starts.len() {
             later.unpack(block, &mut unpacked);
@@ -203,7 +203,7 @@ impl History {
 
     #[inline(never)]
     fn begin_block(&mut self, event: u32) {
-        self.starts.push(Start { change: self.len, event });
+        self.starts.push(BlockStart { change: self.len, event });
         self.last = (event, 0);
     }
 
@@ -358,7 +358,7 @@ impl History {
         self.unpacked.block = None;
         let here = block - self.away.len();
         if here < self.blocks.len() {
-            self.open = Packed::from(&*self.blocks[here]);
+            self.open = VarintBuffer::from(&*self.blocks[here]);
             self.blocks.truncate(here);
         }
         let mut reading = BlockReader::new(&self.open, self.starts[block].event);
@@ -370,7 +370,7 @@ impl History {
         self.open.truncate(end);
         self.starts.truncate(block + usize::from(kept > 0));
         self.len = self.applied;
-        let mut unpacked = Unpacked::default();
+        let mut unpacked = UnpackedBlock::default();
         let Some(last) = self.applied.checked_sub(1) else {
             self.end = 0;
             return true;
@@ -383,7 +383,7 @@ impl History {
         can_tell
     }
 
-    /// Sets [`History::latest`] back to the changes that are applied. The others are in the block
+    /// Sets [`UndoHistory::latest`] back to the changes that are applied. The others are in the block
     /// `first` and later ones. Returns false if one of these cannot be read.
     fn unlink(&mut self, first: usize) -> bool {
         for block in (first..self.starts.len()).rev() {
@@ -442,7 +442,7 @@ impl History {
         self.latest.memory()
             + self.blocks_memory()
             + self.blocks.capacity() * size_of::<Rc<[u8]>>()
-            + self.starts.capacity() * size_of::<Start>()
+            + self.starts.capacity() * size_of::<BlockStart>()
             + self.away.memory()
             + self.open.memory()
     }
@@ -462,7 +462,7 @@ impl History {
 
     /// Returns the bytes of a block, its first change and their number. Returns none if it cannot
     /// be read back.
-    fn block(&self, block: usize) -> Option<(AnyBlock<'_>, Start, usize)> {
+    fn block(&self, block: usize) -> Option<(AnyBlock<'_>, BlockStart, usize)> {
         let start = *self.starts.get(block)?;
         let bytes = match block.checked_sub(self.away.len()) {
             Some(here) => AnyBlock::Here(self.blocks.get(here).map_or(&*self.open, |block| block)),
@@ -473,7 +473,7 @@ impl History {
     }
 
     /// Unpacks a block. Returns false if it cannot be read.
-    fn unpack(&self, block: usize, into: &mut Unpacked) -> bool {
+    fn unpack(&self, block: usize, into: &mut UnpackedBlock) -> bool {
         if into.block == Some(block) {
             return true;
         }
@@ -504,7 +504,7 @@ fn is_end(content: i64) -> bool {
     (mixed >> 32) as u32 <= u32::MAX / ENDS
 }
 
-impl Unpacked {
+impl UnpackedBlock {
     fn change(&self, at: usize) -> (u32, Slot, &[(usize, i64)]) {
         let start = at.checked_sub(1).map_or(0, |before| self.changes[before].2);
         let (event, slot, end) = self.changes[at];
@@ -514,7 +514,7 @@ impl Unpacked {
 
 /// Reads the changes of a block one after the other.
 struct BlockReader<'a> {
-    unpacker: Unpacker<'a>,
+    unpacker: VarintReader<'a>,
     /// The event and slot of the last change.
     last: (u32, Slot),
     /// The distance from the last change to the previous one of its slot, in blocks.
@@ -524,7 +524,7 @@ struct BlockReader<'a> {
 impl<'a> BlockReader<'a> {
     /// Creates a reader for a block whose first change is of this event.
     fn new(bytes: &'a [u8], event: u32) -> Self {
-        Self { unpacker: Unpacker::new(bytes, 0), last: (event, 0), link: 0 }
+        Self { unpacker: VarintReader::new(bytes, 0), last: (event, 0), link: 0 }
     }
 
     /// Reads the next change. Returns its event and slot, and calls `cell` for each of its cells.

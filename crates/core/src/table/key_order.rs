@@ -7,17 +7,17 @@ use core::ops::Range;
 
 use super::{Slot, Table, is_bulk};
 use crate::collections::sort;
-use crate::collections::sorted_list::Sorted;
+use crate::collections::sorted_list::SortedList;
 use crate::value::cell::Dictionary;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct KeyOrder {
     /// All slots. Rows that are added or removed do not change it.
-    every: OnceCell<Sorted<Slot>>,
+    every: OnceCell<SortedList<Slot>>,
     /// The same from before the latest slots were added.
-    earlier: RefCell<Sorted<Slot>>,
+    earlier: RefCell<SortedList<Slot>>,
     /// The slots that had rows at the last settling. It is only used if they are few.
-    rows: OnceCell<Sorted<Slot>>,
+    rows: OnceCell<SortedList<Slot>>,
 }
 
 impl KeyOrder {
@@ -61,12 +61,12 @@ impl Table {
     }
 
     /// Takes away the order of the few slots with rows, which is then not kept up to date.
-    pub(crate) fn take_order(&mut self) -> Option<Sorted<Slot>> {
+    pub(crate) fn take_order(&mut self) -> Option<SortedList<Slot>> {
         self.order.rows.take()
     }
 
     /// Puts the order back. The rows must be the same as when it was taken.
-    pub(crate) fn put_order(&mut self, order: Option<Sorted<Slot>>) {
+    pub(crate) fn put_order(&mut self, order: Option<SortedList<Slot>>) {
         self.order.rows = order.map(OnceCell::from).unwrap_or_default();
     }
 
@@ -90,7 +90,7 @@ impl Table {
         self.put_order(Some(order));
     }
 
-    fn put_in_order(&self, order: &mut Sorted<Slot>, slot: Slot, dictionary: &Dictionary) {
+    fn put_in_order(&self, order: &mut SortedList<Slot>, slot: Slot, dictionary: &Dictionary) {
         if let Err(place) = order.find(|other| self.by_key(other, slot, dictionary)) {
             order.insert(place, slot);
         }

@@ -16,7 +16,7 @@ use crate::{Position, Value};
 
 /// The keys of a view that have quarantined events.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Held {
+pub(crate) struct QuarantineEffects {
     pub(crate) keys: Vec<HeldKey>,
     numbers: HashMap<Box<[Cell]>, u32, FixedState>,
     /// The numbers of the keys that are not wholly known.
@@ -31,7 +31,7 @@ pub(crate) struct HeldKey {
     pub(crate) name: Box<[Cell]>,
     /// The effect of all events up to each one that has added to it.
     pub(crate) effects: Vec<(Position, HeldEffect)>,
-    pub(crate) candidates: RefCell<Candidates>,
+    pub(crate) candidates: RefCell<CandidateRows>,
 }
 
 /// The tag of a key whose row stays as it is, since all later events wait.
@@ -51,7 +51,7 @@ pub(crate) struct HeldEffect {
 
 /// A cache of the rows that a key may mean, if it is not wholly known.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Candidates {
+pub(crate) struct CandidateRows {
     /// The rows that fit, among the first `scanned`.
     pub(crate) slots: Vec<Slot>,
     pub(crate) scanned: Slot,
@@ -104,7 +104,7 @@ impl HeldKey {
     }
 }
 
-impl Held {
+impl QuarantineEffects {
     pub(crate) fn get(&self, name: &[Cell]) -> Option<&HeldKey> {
         self.numbers.get(name).map(|number| &self.keys[*number as usize])
     }
@@ -150,7 +150,7 @@ impl Held {
         for number in &self.vague {
             let candidates = self.keys[*number as usize].candidates.get_mut();
             if last < candidates.last {
-                *candidates = Candidates::default();
+                *candidates = CandidateRows::default();
             } else if last < candidates.until {
                 candidates.until = last;
                 candidates.version = None;

@@ -7,14 +7,14 @@ use crate::value::cell::Cell;
 
 /// Changes rows of one view for one event.
 #[derive(Debug)]
-pub(crate) struct Recorder<'a> {
+pub(crate) struct ChangeRecorder<'a> {
     pub(crate) table: &'a mut Table,
     pub(crate) changes: &'a mut Vec<CellChange>,
 }
 
-impl Recorder<'_> {
-    pub(crate) fn reborrow(&mut self) -> Recorder<'_> {
-        Recorder { table: self.table, changes: self.changes }
+impl ChangeRecorder<'_> {
+    pub(crate) fn reborrow(&mut self) -> ChangeRecorder<'_> {
+        ChangeRecorder { table: self.table, changes: self.changes }
     }
 
     /// Puts a row into the table and notes the change, so that it can be undone.

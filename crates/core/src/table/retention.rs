@@ -12,7 +12,7 @@ use crate::{Position, Retain, Timestamp};
 
 /// The queue of a view's rows.
 #[derive(Debug, Clone)]
-pub(crate) struct Retention {
+pub(crate) struct RetentionQueue {
     /// The time that a row stays without a change, in microseconds.
     micros: Option<i64>,
     rows: Option<u64>,
@@ -24,13 +24,13 @@ pub(crate) struct Retention {
     /// The number of existing rows.
     present: u64,
     /// The moment of the event that is being folded.
-    now: Moment,
+    now: RetentionMoment,
 }
 
 /// A change or removal of a row.
 #[derive(Debug, Clone, Copy)]
 struct RetentionEntry {
-    moment: Moment,
+    moment: RetentionMoment,
     slot: Slot,
     is_there: bool,
     /// The number of the row's previous entry.
@@ -41,18 +41,18 @@ struct RetentionEntry {
 
 /// A position in the log, and the clock there.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Moment {
+pub(crate) struct RetentionMoment {
     pub(crate) position: Position,
-    pub(crate) clock: Clock,
+    pub(crate) clock: EventTimeClock,
 }
 
 /// The latest time of all events so far. Before the first event, that is 1970.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Clock {
+pub(crate) struct EventTimeClock {
     micros: i64,
 }
 
-impl Clock {
+impl EventTimeClock {
     pub(crate) const fn from_micros(micros: i64) -> Self {
         Self { micros }
     }
@@ -69,7 +69,7 @@ impl Clock {
     }
 }
 
-impl Retention {
+impl RetentionQueue {
     /// Creates the queue of a view, if the view removes any rows.
     pub(crate) fn new(retain: Retain) -> Option<Self> {
         let Retain { time, rows } = retain;
@@ -78,7 +78,15 @@ impl Retention {
         }
         let micros = time.map(|time| i64::try_from(time.as_micros()).unwrap_or(i64::MAX));
         let (line, last) = (Vec::new(), Vec::new());
-        Some(Self { micros, rows, line, front: 0, last, present: 0, now: Moment::default() })
+        Some(Self {
+            micros,
+            rows,
+            line,
+            front: 0,
+            last,
+            present: 0,
+            now: RetentionMoment::default(),
+        })
     }
 
     /// Returns the limits: microseconds and rows.
@@ -87,7 +95,7 @@ impl Retention {
     }
 
     /// Sets the moment of the next changes.
-    pub(crate) fn begin(&mut self, now: Moment) {
+    pub(crate) fn begin(&mut self, now: RetentionMoment) {
         self.now = now;
     }
 
@@ -139,7 +147,7 @@ impl Retention {
         }
     }
 
-    pub(crate) fn latest(&self) -> Option<Moment> {
+    pub(crate) fn latest(&self) -> Option<RetentionMoment> {
         self.line.last().map(|entry| entry.moment)
     }
 
@@ -152,7 +160,7 @@ impl Retention {
     }
 
     /// Returns the existing rows, in the order in which they would be removed.
-    pub(crate) fn waiting(&self) -> impl Iterator<Item = (Slot, Moment)> {
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = (Slot, RetentionMoment)> {
         let numbered = (1..).zip(&self.line);
         let is_last = |(number, entry): &(u32, &RetentionEntry)| {
             entry.is_there && self.last[entry.slot as usize] == *number

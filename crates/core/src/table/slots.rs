@@ -4,14 +4,14 @@ use hashbrown::HashTable;
 
 use super::Slot;
 use crate::collections::hash_index::mix;
-use crate::collections::paged::List;
+use crate::collections::paged::PagedList;
 use crate::value::cell::Cell;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Slots {
+pub(super) struct KeySlots {
     /// For each text, by its code, the slot of the key that consists of this text alone, plus 1; 0
     /// is none. Keys with very high codes are not here, so that the list stays short.
-    by_text: List<u32>,
+    by_text: PagedList<u32>,
     /// The slots of all other keys.
     others: HashTable<Slot>,
 }
@@ -19,7 +19,7 @@ pub(super) struct Slots {
 /// The number by which a code may exceed twice the number of slots.
 const ROOM: usize = 64;
 
-impl Slots {
+impl KeySlots {
     /// Returns the slot of a key, if it has one. `key` returns the key of a slot.
     #[inline]
     pub(super) fn find<'k>(
@@ -71,7 +71,7 @@ fn hash(key: &[Cell]) -> u64 {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::{ROOM, Slots};
+    use super::{KeySlots, ROOM};
     use crate::value::cell::{Cell, Dictionary};
 
     #[test]
@@ -83,7 +83,7 @@ mod tests {
         let mut cells = [texts[8_999], texts[5_000], texts[0]].to_vec();
         cells.extend((0..100).map(Cell::of_count));
         cells.extend(texts[1..8_000].iter().filter(|text| **text != texts[5_000]));
-        let (mut slots, mut keys) = (Slots::default(), Vec::<Cell>::new());
+        let (mut slots, mut keys) = (KeySlots::default(), Vec::<Cell>::new());
         for cell in cells {
             let key = |slot: u32| core::slice::from_ref(&keys[slot as usize]);
             assert_eq!(slots.find(&[cell], key), None);

@@ -13,10 +13,10 @@ use crate::spill::{ColdStorage, Extent};
 const RUN: usize = 32;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Away {
+pub(super) struct SpilledHistory {
     runs: Vec<BlockRun>,
     /// The runs that were fetched for the move that is under way, by number.
-    fetched: Vec<(usize, Rc<Blocks>)>,
+    fetched: Vec<(usize, Rc<ReloadedBlocks>)>,
 }
 
 #[derive(Debug, Clone)]
@@ -29,14 +29,14 @@ struct BlockRun {
 
 /// A run that was read back: the lengths of the blocks, and then their bytes.
 #[derive(Debug)]
-pub(super) struct Blocks(Vec<u8>);
+pub(super) struct ReloadedBlocks(Vec<u8>);
 
 /// A block, in memory or read back.
 #[derive(Debug)]
 pub(super) enum AnyBlock<'a> {
     Here(&'a [u8]),
     /// The run, and the number of the block in it.
-    Read(Rc<Blocks>, usize),
+    Read(Rc<ReloadedBlocks>, usize),
 }
 
 impl Deref for AnyBlock<'_> {
@@ -50,7 +50,7 @@ impl Deref for AnyBlock<'_> {
     }
 }
 
-impl Blocks {
+impl ReloadedBlocks {
     fn pack(blocks: &[Rc<[u8]>]) -> Vec<u8> {
         let mut out = Vec::new();
         for block in blocks {
@@ -72,7 +72,7 @@ impl Blocks {
     }
 }
 
-impl Away {
+impl SpilledHistory {
     pub(super) fn len(&self) -> usize {
         self.runs.len() * RUN
     }
@@ -82,11 +82,11 @@ impl Away {
         Some(AnyBlock::Read(self.run(number / RUN)?, number % RUN))
     }
 
-    fn run(&self, number: usize) -> Option<Rc<Blocks>> {
+    fn run(&self, number: usize) -> Option<Rc<ReloadedBlocks>> {
         if let Some((_, blocks)) = self.fetched.iter().find(|(fetched, _)| *fetched == number) {
             return Some(Rc::clone(blocks));
         }
-        self.runs.get(number)?.extent.load(Blocks)
+        self.runs.get(number)?.extent.load(ReloadedBlocks)
     }
 
     /// Returns true if a block is spilled and all its changes are of this event or earlier ones.
@@ -129,7 +129,7 @@ impl Away {
     ) -> bool {
         let wanted = (blocks.len() / RUN).div_ceil(2);
         let run = |(number, blocks): (usize, &[Rc<[u8]>])| {
-            let extent = storage.put(&Blocks::pack(blocks))?;
+            let extent = storage.put(&ReloadedBlocks::pack(blocks))?;
             let last = number + RUN - 1;
             let (first, last) = (ends(number, &blocks[0]).0, ends(last, &blocks[RUN - 1]).1);
             Some(BlockRun { first, last, extent })

@@ -13,7 +13,9 @@ use crate::collections::sort;
 use crate::encoding::json::{Json, quote};
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::codec::row_reader::read_row;
-use crate::value::codec::{self, CellEncoding, Datum, FieldSink, NamedDatum, Purpose, SerdeError};
+use crate::value::codec::{
+    self, CellEncoding, Datum, FieldSink, NamedDatum, SerdeError, SerializePurpose,
+};
 use crate::value::interner::is_same;
 use crate::{Decimal, ProjectError, Value};
 
@@ -219,8 +221,9 @@ impl CellSink<'_> {
         }
         // SQL divides integers without a fraction, so a whole decimal stays a decimal. Views of earlier
         // releases keep their integers.
-        let integer =
-            number.to_i64().filter(|_| is_integer && self.layout.purpose == Purpose::TextRow);
+        let integer = number
+            .to_i64()
+            .filter(|_| is_integer && self.layout.purpose == SerializePurpose::TextRow);
         Ok(self.dictionary.cell(&integer.map_or(Value::Decimal(number), Value::Int)))
     }
 

@@ -12,12 +12,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::encoding::json::Json;
-use crate::sql::Nesting;
+use crate::sql::JsonNesting;
 use crate::unwind::catch_panic;
 use crate::value::codec::row_reader::REST_COLUMN;
 use crate::value::codec::{
-    self, Attempt, CellEncoding, Datum, DatumReader, ErrorKind, FieldSink, NamedDatum, Purpose,
-    Requested, SerdeError, probe,
+    self, CellEncoding, Datum, DatumReader, DecodeAttempt, ErrorKind, FieldSink, NamedDatum,
+    RequestedKind, SerdeError, SerializePurpose, probe,
 };
 
 #[derive(Debug)]
@@ -25,7 +25,7 @@ pub(super) struct RowLayout {
     pub(crate) columns: Vec<RowColumn>,
     /// True if the last column is the [`REST_COLUMN`].
     pub(super) has_rest: bool,
-    pub(crate) purpose: Purpose,
+    pub(crate) purpose: SerializePurpose,
     /// The reason why the type cannot be a row, or some of its values cannot.
     pub(crate) problem: Option<String>,
     /// A column in which a float has lost digits.
@@ -73,10 +73,10 @@ impl RowColumn {
 type RoundTrip = fn(DatumReader<'_>) -> Result<usize, SerdeError>;
 
 impl RowLayout {
-    pub(crate) fn of<R: Default + Serialize + DeserializeOwned>(purpose: Purpose) -> Self {
+    pub(crate) fn of<R: Default + Serialize + DeserializeOwned>(purpose: SerializePurpose) -> Self {
         fn columns_of(row: &impl Serialize) -> Result<Vec<RowColumn>, SerdeError> {
             let mut columns = Vec::new();
-            codec::write_fields(row, Purpose::TextRow, &mut columns).map(|()| columns)
+            codec::write_fields(row, SerializePurpose::TextRow, &mut columns).map(|()| columns)
         }
         Self::new(columns_of(&R::default()), purpose, |reader| {
             // A `Deserialize` of the program may not expect the values that are tried here.
@@ -88,22 +88,22 @@ impl RowLayout {
 
     fn new(
         columns: Result<Vec<RowColumn>, SerdeError>,
-        purpose: Purpose,
+        purpose: SerializePurpose,
         round_trip: RoundTrip,
     ) -> Self {
         let unwritable = columns.as_ref().err().map(|error| error.describe("field"));
         let defaults = columns.unwrap_or_default();
         let default = DefaultRow { columns: &defaults, round_trip };
-        let attempt: &mut Attempt<'_> = &mut |reader| round_trip(reader).map(drop);
+        let attempt: &mut DecodeAttempt<'_> = &mut |reader| round_trip(reader).map(drop);
         let unreadable = default.read_with("", None).err().map(|error| {
             let hint = "give a field that is skipped `#[serde(default)]`";
             format!("its default cannot be read back: {}; {hint}", error.describe("field"))
         });
         let has_rest = match codec::requested(Datum::Placeholder, attempt) {
-            Some(Requested::Any) => true,
-            Some(Requested::Map) if purpose == Purpose::NestedRow => true,
+            Some(RequestedKind::Any) => true,
+            Some(RequestedKind::Map) if purpose == SerializePurpose::NestedRow => true,
             // Views of earlier releases keep their columns, so this needs a proof.
-            Some(Requested::Map) => unreadable.is_none() && default.has_other_fields(),
+            Some(RequestedKind::Map) => unreadable.is_none() && default.has_other_fields(),
             _ => false,
         };
         let mut columns: Vec<_> = defaults.iter().map(|it| default.examine(it, purpose)).collect();
@@ -136,11 +136,11 @@ impl RowLayout {
         self.columns.iter().map(|column| column.name.clone())
     }
 
-    pub(super) fn nesting(&self) -> impl Iterator<Item = Nesting> {
+    pub(super) fn nesting(&self) -> impl Iterator<Item = JsonNesting> {
         self.columns.iter().map(|column| match column.encoding {
-            CellEncoding::Plain => Nesting::Plain,
-            CellEncoding::Structured => Nesting::ForSerde,
-            CellEncoding::Nested => Nesting::Nested,
+            CellEncoding::Plain => JsonNesting::Plain,
+            CellEncoding::Structured => JsonNesting::ForSerde,
+            CellEncoding::Nested => JsonNesting::Nested,
         })
     }
 
@@ -180,7 +180,7 @@ impl DefaultRow<'_> {
         Some(self.read_with(name, Some(value)).err()?.kind())
     }
 
-    fn examine(&self, column: &RowColumn, purpose: Purpose) -> RowColumn {
+    fn examine(&self, column: &RowColumn, purpose: SerializePurpose) -> RowColumn {
         let name = &*column.name;
         let refuses = |json| {
             self.refusal(name, Json::from_checked(json).into()) == Some(ErrorKind::InvalidType)
@@ -190,8 +190,8 @@ impl DefaultRow<'_> {
             // A field with `skip_deserializing` asks for nothing.
             None if !is_compound => CellEncoding::Plain,
             _ if refuses("[]") && refuses("{}") => CellEncoding::Plain,
-            _ if purpose == Purpose::NestedRow => CellEncoding::Nested,
-            Some(ErrorKind::Requested(Requested::Any | Requested::RawJson)) => {
+            _ if purpose == SerializePurpose::NestedRow => CellEncoding::Nested,
+            Some(ErrorKind::Requested(RequestedKind::Any | RequestedKind::RawJson)) => {
                 CellEncoding::Structured
             }
             _ => CellEncoding::Plain,

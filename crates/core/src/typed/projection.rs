@@ -18,9 +18,9 @@ use super::layout::RowLayout;
 use super::routes::EventRoutes;
 use crate::command::Message;
 use crate::projection::{AnyProjector, DirectProjector, ProjectorInput};
-use crate::sql::Nesting;
+use crate::sql::JsonNesting;
 use crate::value::cell::{Cell, Dictionary};
-use crate::value::codec::Purpose;
+use crate::value::codec::SerializePurpose;
 use crate::{BatchProjector, Event, ProjectError, Row, RowChange, Rows, Value};
 
 type RowHandler<R> = Box<dyn Fn(&mut R, usize, EventData<'_>) -> Projected + Send>;
@@ -37,13 +37,13 @@ pub struct Projection<R> {
 impl<R: Default + Serialize + DeserializeOwned> Projection<R> {
     /// Creates a view that reads no events yet.
     pub fn new() -> Self {
-        Self { layout: RowLayout::of::<R>(Purpose::TextRow), routes: EventRoutes::new() }
+        Self { layout: RowLayout::of::<R>(SerializePurpose::TextRow), routes: EventRoutes::new() }
     }
 
     /// Gives the view the columns that a [`TableView`](super::TableView) would have. HTTP, JavaScript and
     /// reactions then get its lists and objects as such, instead of as texts with JSON.
     pub fn nested(self) -> Self {
-        Self { layout: RowLayout::of::<R>(Purpose::NestedRow), ..self }
+        Self { layout: RowLayout::of::<R>(SerializePurpose::NestedRow), ..self }
     }
 
     /// Adds a pure function that changes the row for each event of a type. An event whose data is
@@ -163,7 +163,7 @@ impl<R: Default + Serialize + DeserializeOwned> BatchProjector for Projection<R>
     where
         Self: 'static,
     {
-        let nesting = [Nesting::Plain].into_iter().chain(self.layout.nesting()).collect();
+        let nesting = [JsonNesting::Plain].into_iter().chain(self.layout.nesting()).collect();
         Ok(DirectProjector(Rc::new(StreamProjector { projection: self, nesting })))
     }
 }
@@ -178,7 +178,7 @@ impl<R> fmt::Debug for Projection<R> {
 /// A projection in an engine.
 struct StreamProjector<R> {
     projection: Projection<R>,
-    nesting: Vec<Nesting>,
+    nesting: Vec<JsonNesting>,
 }
 
 impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector<R> {
@@ -194,7 +194,7 @@ impl<R: Default + Serialize + DeserializeOwned> AnyProjector for StreamProjector
         &self.projection.routes.event_types
     }
 
-    fn nesting(&self) -> &[Nesting] {
+    fn nesting(&self) -> &[JsonNesting] {
         &self.nesting
     }
 

@@ -9,7 +9,7 @@ use core::ops::Index;
 use serde::de::DeserializeOwned;
 
 use crate::value::codec::row_reader::read_row;
-use crate::value::codec::{self, Attempt, CellEncoding, Datum, NamedDatum, SerdeError};
+use crate::value::codec::{self, CellEncoding, Datum, DecodeAttempt, NamedDatum, SerdeError};
 use crate::{Columns, Engine, ReadError, Row, Value, View};
 
 /// A row with the names of its columns.
@@ -74,7 +74,7 @@ impl NamedRow {
         index.ok_or_else(|| self.error(format!("no column `{column}`")))
     }
 
-    fn read(&self, attempt: &mut Attempt<'_>) -> Result<(), SerdeError> {
+    fn read(&self, attempt: &mut DecodeAttempt<'_>) -> Result<(), SerdeError> {
         let digits: Vec<String> = (0..self.cells.len()).map(|index| self.digits(index)).collect();
         let names = self.columns.names.iter().zip(&digits).enumerate();
         let fields: Vec<NamedDatum<'_>> =

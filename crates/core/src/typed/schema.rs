@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use crate::CommandBus;
 use crate::unwind::catch_panic;
 use crate::value::codec::probe::TypePlace;
-use crate::value::codec::{Attempt, Datum, ErrorKind, Requested};
+use crate::value::codec::{Datum, DecodeAttempt, ErrorKind, RequestedKind};
 
 /// The deepest lists and objects that are described.
 const MAX_SCHEMA_DEPTH: usize = 8;
@@ -33,7 +33,7 @@ impl CommandBus {
         let decider = self.decider(command_type)?;
         let describe = || {
             let _ = decider.try_command_data(command_type, Datum::Null.into())?;
-            let attempt: &mut Attempt<'_> =
+            let attempt: &mut DecodeAttempt<'_> =
                 &mut |data| decider.try_command_data(command_type, data).unwrap_or(Ok(()));
             Some(SchemaFinder { attempt, enclosing: Vec::new() }.command().to_string())
         };
@@ -52,9 +52,9 @@ const fn described(schema: Value, sample: Value) -> DescribedType {
 }
 
 struct SchemaFinder<'a> {
-    attempt: &'a mut Attempt<'a>,
+    attempt: &'a mut DecodeAttempt<'a>,
     /// The types around the current place.
-    enclosing: Vec<Requested>,
+    enclosing: Vec<RequestedKind>,
 }
 
 impl SchemaFinder<'_> {
@@ -71,8 +71,9 @@ impl SchemaFinder<'_> {
         let Some((requested, error)) = place.probe(self.attempt) else {
             return described(json!({}), Value::Null);
         };
-        let is_recursive = matches!(requested, Requested::Struct { .. } | Requested::Enum { .. })
-            && self.enclosing.contains(&requested);
+        let is_recursive =
+            matches!(requested, RequestedKind::Struct { .. } | RequestedKind::Enum { .. })
+                && self.enclosing.contains(&requested);
         if is_recursive || self.enclosing.len() == MAX_SCHEMA_DEPTH {
             return described(json!({}), Value::Null);
         }
@@ -88,7 +89,7 @@ impl SchemaFinder<'_> {
     fn describe_as(
         &mut self,
         place: &TypePlace,
-        requested: Requested,
+        requested: RequestedKind,
         depth: usize,
     ) -> DescribedType {
         let of_type = |name: &str, sample| described(json!({ "type": name }), sample);
@@ -99,36 +100,36 @@ impl SchemaFinder<'_> {
             )
         };
         match requested {
-            Requested::Null | Requested::UnitVariant => of_type("null", Value::Null),
-            Requested::Bool => of_type("boolean", json!(true)),
-            Requested::Signed { bits: bits @ ..64 } => {
+            RequestedKind::Null | RequestedKind::UnitVariant => of_type("null", Value::Null),
+            RequestedKind::Bool => of_type("boolean", json!(true)),
+            RequestedKind::Signed { bits: bits @ ..64 } => {
                 integer(-1 << (bits - 1), (1 << (bits - 1)) - 1)
             }
-            Requested::Unsigned { bits: bits @ ..64 } => integer(0, (1 << bits) - 1),
-            Requested::Signed { .. } => of_type("integer", json!(1)),
-            Requested::Unsigned { .. } => {
+            RequestedKind::Unsigned { bits: bits @ ..64 } => integer(0, (1 << bits) - 1),
+            RequestedKind::Signed { .. } => of_type("integer", json!(1)),
+            RequestedKind::Unsigned { .. } => {
                 described(json!({ "type": "integer", "minimum": 0 }), json!(1))
             }
-            Requested::Float => of_type("number", json!(1)),
-            Requested::RawJson if !self.accepts(place, depth, &json!([])) => {
+            RequestedKind::Float => of_type("number", json!(1)),
+            RequestedKind::RawJson if !self.accepts(place, depth, &json!([])) => {
                 of_type("number", json!(1))
             }
-            Requested::RawJson | Requested::Any => {
+            RequestedKind::RawJson | RequestedKind::Any => {
                 described(json!({}), self.any_sample(place, depth))
             }
-            Requested::Text => self.text(place, depth),
-            Requested::List => {
+            RequestedKind::Text => self.text(place, depth),
+            RequestedKind::List => {
                 let items = self.describe(&place.between("[", "]")).schema;
                 described(json!({ "type": "array", "items": items }), json!([]))
             }
-            Requested::Tuple { len } => self.tuple(place, len),
-            Requested::Struct { fields } => self.object(place, depth, fields),
-            Requested::Map => {
+            RequestedKind::Tuple { len } => self.tuple(place, len),
+            RequestedKind::Struct { fields } => self.object(place, depth, fields),
+            RequestedKind::Map => {
                 let mut found = self.object(place, depth, &[]);
                 found.schema["additionalProperties"] = self.describe(&place.member("1")).schema;
                 found
             }
-            Requested::Enum { variants } => self.variants(place, variants),
+            RequestedKind::Enum { variants } => self.variants(place, variants),
         }
     }
 
@@ -210,7 +211,7 @@ impl SchemaFinder<'_> {
 
     fn variants(&mut self, place: &TypePlace, names: &[&'static str]) -> DescribedType {
         let (units, others): (Vec<&str>, Vec<&str>) = names.iter().partition(|name| {
-            matches!(place.member(name).probe(self.attempt), Some((Requested::UnitVariant, _)))
+            matches!(place.member(name).probe(self.attempt), Some((RequestedKind::UnitVariant, _)))
         });
         let unit = described(json!({ "type": "string", "enum": units }), json!(units.first()));
         if others.is_empty() {

@@ -18,10 +18,10 @@ use super::{AsKey, EventContext, RowKey as _, ViewRow};
 use crate::command::Message;
 use crate::log::message::derived::unsupported_types;
 use crate::projection::{AnyProjector, ProjectorInput};
-use crate::sql::Nesting;
+use crate::sql::JsonNesting;
 use crate::table::Slot;
 use crate::value::cell::Cell;
-use crate::value::codec::Purpose;
+use crate::value::codec::SerializePurpose;
 use crate::{DefineError, DefineProblem, Domain, Engine, ProjectError, Rows, Value};
 
 /// The result of folding an event. An error, such as `Err("no such order".into())`, quarantines the event and
@@ -37,7 +37,7 @@ type TableHandler<R> =
 /// The guide of the crate `everview` has examples.
 pub struct TableView<R> {
     layout: RowLayout,
-    nesting: Vec<Nesting>,
+    nesting: Vec<JsonNesting>,
     routes: EventRoutes<TableHandler<R>>,
 }
 
@@ -46,7 +46,7 @@ impl<R: ViewRow + Default + Serialize> TableView<R> {
     pub fn new<E: Message>(
         project: impl Fn(&mut TableRows<'_, R>, E, &EventContext<'_>) -> Projected + Send + 'static,
     ) -> Self {
-        let layout = RowLayout::of::<R>(Purpose::NestedRow).with_key(R::KEY);
+        let layout = RowLayout::of::<R>(SerializePurpose::NestedRow).with_key(R::KEY);
         Self { nesting: layout.nesting().collect(), layout, routes: EventRoutes::new() }
             .and(project)
     }
@@ -103,7 +103,7 @@ impl<R: ViewRow + Default + Serialize> AnyProjector for TableView<R> {
         &self.routes.event_types
     }
 
-    fn nesting(&self) -> &[Nesting] {
+    fn nesting(&self) -> &[JsonNesting] {
         &self.nesting
     }
 

@@ -3,7 +3,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 
-use super::{Lift, Unusable, wrong};
+use super::{CompiledUpcaster, InvalidUpcaster, wrong};
 use crate::UpcasterProblem;
 
 /// Returns the name and the number of a version such as `OrderPlaced.v1`.
@@ -14,12 +14,12 @@ pub(super) fn numbered(version: &str) -> Option<(&str, u64)> {
     (digits && is_written_so).then(|| Some((name, number.parse().ok()?)))?
 }
 
-pub(super) fn check(steps: &[Lift]) -> Result<(), Unusable> {
+pub(super) fn check(steps: &[CompiledUpcaster]) -> Result<(), InvalidUpcaster> {
     let mut next: BTreeMap<&str, &str> = BTreeMap::new();
-    for Lift { from, to, .. } in steps {
+    for CompiledUpcaster { from, to, .. } in steps {
         if next.insert(from, to).is_some() {
             let problem = UpcasterProblem::Again;
-            return Err(Unusable { from: from.clone(), wrong: wrong(problem) });
+            return Err(InvalidUpcaster { from: from.clone(), wrong: wrong(problem) });
         }
     }
     for &from in next.keys() {
@@ -29,13 +29,13 @@ pub(super) fn check(steps: &[Lift]) -> Result<(), Unusable> {
 }
 
 /// Checks that the upcasters from a version come to an end.
-fn check_end(first: &str, next: &BTreeMap<&str, &str>) -> Result<(), Unusable> {
+fn check_end(first: &str, next: &BTreeMap<&str, &str>) -> Result<(), InvalidUpcaster> {
     let mut at = first;
     let mut passed = BTreeSet::new();
     while let Some(&to) = next.get(at) {
         if !passed.insert(at) {
             let problem = UpcasterProblem::Cycle { from: at.into(), to: to.into() };
-            return Err(Unusable { from: first.into(), wrong: wrong(problem) });
+            return Err(InvalidUpcaster { from: first.into(), wrong: wrong(problem) });
         }
         at = to;
     }
@@ -43,7 +43,7 @@ fn check_end(first: &str, next: &BTreeMap<&str, &str>) -> Result<(), Unusable> {
 }
 
 /// Checks that an upcaster starts from every numbered version of an event but the last.
-fn check_gaps(steps: &[Lift]) -> Result<(), Unusable> {
+fn check_gaps(steps: &[CompiledUpcaster]) -> Result<(), InvalidUpcaster> {
     let mut begun: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
     let mut known: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
     for step in steps {
@@ -66,7 +66,7 @@ fn check_gaps(steps: &[Lift]) -> Result<(), Unusable> {
             let version = |number: u64| format!("{name}.v{number}");
             let to = version(after.copied().unwrap_or(last));
             let problem = UpcasterProblem::Gap { from: version(expected), to };
-            return Err(Unusable { from: version(expected - 1), wrong: wrong(problem) });
+            return Err(InvalidUpcaster { from: version(expected - 1), wrong: wrong(problem) });
         }
     }
     Ok(())

@@ -6,7 +6,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Lookup, UpcastProblem, UpcastScope, Wrong, compile, part, wrong};
+use super::{EventLookup, InvalidPart, UpcastProblem, UpcastScope, compile, part, wrong};
 use crate::encoding::json::{Json, quote};
 use crate::sql::{EvaluateError, Expr, Function};
 use crate::value::cell::Dictionary;
@@ -14,16 +14,16 @@ use crate::{Event, Split, Upcaster, UpcasterProblem};
 
 /// A compiled declared upcaster. All its expressions see the event as it was before.
 #[derive(Debug, Clone)]
-pub(super) struct Recipe {
+pub(super) struct UpcastRecipe {
     rename: Vec<(String, String)>,
     split: Vec<(String, Split)>,
-    default: Vec<(String, Expr<Lookup>)>,
-    compute: Vec<(String, Expr<Lookup>)>,
+    default: Vec<(String, Expr<EventLookup>)>,
+    compute: Vec<(String, Expr<EventLookup>)>,
     remove: Vec<String>,
 }
 
-impl Recipe {
-    pub(super) fn compile(definition: &Upcaster) -> Result<Self, Wrong> {
+impl UpcastRecipe {
+    pub(super) fn compile(definition: &Upcaster) -> Result<Self, InvalidPart> {
         let Upcaster { rename, split, default, compute, remove, .. } = definition;
         let renamed = rename.iter().map(|(_, to)| to);
         let parts = split.iter().flat_map(|(_, split)| &split.into);
@@ -37,7 +37,7 @@ impl Recipe {
             let expr = |(field, text): &(String, String)| {
                 Ok((field.clone(), compile(&format!(".{part}.{field}"), text)?))
             };
-            fields.iter().map(expr).collect::<Result<_, Wrong>>()
+            fields.iter().map(expr).collect::<Result<_, InvalidPart>>()
         };
         Ok(Self {
             rename: rename.clone(),
@@ -119,7 +119,7 @@ fn split_text(
 fn json<'e>(
     verb: &str,
     field: &str,
-    expr: &Expr<Lookup>,
+    expr: &Expr<EventLookup>,
     scope: &mut UpcastScope<'e>,
 ) -> Result<Cow<'e, str>, UpcastProblem> {
     evaluate_json(expr, scope)
@@ -132,11 +132,11 @@ fn json<'e>(
 /// SQL holds objects and lists as texts, and only the expression that gave a text tells whether the
 /// text is JSON. So this function follows the branch that a choice takes for the event.
 fn evaluate_json<'e>(
-    expr: &Expr<Lookup>,
+    expr: &Expr<EventLookup>,
     scope: &mut UpcastScope<'e>,
 ) -> Result<Cow<'e, str>, EvaluateError> {
     match expr {
-        Expr::Leaf(Lookup::Data(name)) => {
+        Expr::Leaf(EventLookup::Data(name)) => {
             Ok(part(scope.event, name).map_or("null", Json::text).into())
         }
         Expr::Case(arms, otherwise) => {
@@ -167,14 +167,14 @@ fn evaluate_json<'e>(
     }
 }
 
-const fn makes_json(expr: &Expr<Lookup>) -> bool {
+const fn makes_json(expr: &Expr<EventLookup>) -> bool {
     matches!(expr, Expr::Call(Function::Part | Function::Json(..), _))
 }
 
 /// Returns true if an expression may give an object or a list in another way than by one copied field.
-fn may_compute_json(expr: &Expr<Lookup>) -> bool {
-    let may_be_json = |branch: &Expr<Lookup>| {
-        matches!(branch, Expr::Leaf(Lookup::Data(_))) || may_compute_json(branch)
+fn may_compute_json(expr: &Expr<EventLookup>) -> bool {
+    let may_be_json = |branch: &Expr<EventLookup>| {
+        matches!(branch, Expr::Leaf(EventLookup::Data(_))) || may_compute_json(branch)
     };
     match expr {
         Expr::Case(arms, otherwise) => {
@@ -190,7 +190,8 @@ fn may_compute_json(expr: &Expr<Lookup>) -> bool {
 /// Returns true if an earlier release may have made other data with an upcaster. Those releases wrote
 /// computed objects and lists as texts, and lost a field that was renamed to one that is renamed or split.
 pub(crate) fn is_corrected(upcaster: &Upcaster) -> bool {
-    let Ok(Recipe { rename, split, default, compute, .. }) = Recipe::compile(upcaster) else {
+    let Ok(UpcastRecipe { rename, split, default, compute, .. }) = UpcastRecipe::compile(upcaster)
+    else {
         return false;
     };
     let is_moved_on = |name: &String| {

@@ -2,7 +2,7 @@ use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{Code, Coded, Unusable, Upcasters};
+use super::{InvalidUpcaster, RustUpcaster, UpcastFn, Upcasters};
 use crate::{Epoch, Log, NewEvent, Position, Split, Upcaster};
 
 fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
@@ -16,9 +16,11 @@ fn to(version: &str) -> Upcaster {
 fn compile(upcasters: &[(&str, Upcaster)]) -> Result<Upcasters, String> {
     let declared: Vec<_> =
         upcasters.iter().map(|(from, upcaster)| ((*from).into(), upcaster.clone())).collect();
-    Upcasters::compile(&declared, &[]).map_err(|Unusable { from, wrong: (place, problem) }| {
-        alloc::format!("{from}{place}: {problem}")
-    })
+    Upcasters::compile(&declared, &[]).map_err(
+        |InvalidUpcaster { from, wrong: (place, problem) }| {
+            alloc::format!("{from}{place}: {problem}")
+        },
+    )
 }
 
 /// Returns the type and data of an event after its conversion, or the error.
@@ -207,13 +209,14 @@ fn an_event_that_cannot_be_converted_is_refused_with_the_reason() {
 
 #[test]
 fn an_upcaster_may_be_written_in_rust() {
-    let code: Code = Rc::new(|event| match &*event.data {
+    let code: UpcastFn = Rc::new(|event| match &*event.data {
         "{}" => Err("nothing to lift".into()),
         "[]" => Ok("{".into()),
         data => Ok(alloc::format!(" {{\"was\":{data}}} ")),
     });
     let mut upcasters =
-        Upcasters::compile(&[], &[Coded { from: "A".into(), to: "B".into(), code }]).unwrap();
+        Upcasters::compile(&[], &[RustUpcaster { from: "A".into(), to: "B".into(), code }])
+            .unwrap();
     assert_eq!(lift(&mut upcasters, "A", "7"), r#"B {"was":7}"#);
     assert_eq!(lift(&mut upcasters, "A", "{}"), "from `A` to `B`: nothing to lift");
     assert!(

@@ -16,11 +16,11 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
 use super::collation;
-use super::interner::{Texts, hash};
+use super::interner::{Interner, hash};
 use super::time::{TEXT_BYTES, moment};
 use crate::value::number_of;
 use crate::{Decimal, Timestamp, Value};
-use lists::{Lists, ListsMark};
+use lists::{ListTexts, ListsMark};
 
 /// A value in a table. The lowest three bits are its kind, and the others are the value or its
 /// code.
@@ -50,7 +50,7 @@ const SCALE_BITS: u32 = 5;
 /// [`Timestamp`]. It is above the bits of all codes.
 const NAMES_MOMENT: u64 = 1 << 44;
 
-/// This bit is set in the cell of a text whose code is one of [`Lists`].
+/// This bit is set in the cell of a text whose code is one of [`ListTexts`].
 const IS_LIST: u64 = 1 << 43;
 
 impl Cell {
@@ -167,9 +167,9 @@ impl From<bool> for Cell {
 /// The texts and large numbers of the tables, each stored once. They stay as long as the views.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Dictionary {
-    texts: Texts,
+    texts: Interner,
     /// A text is here or in `texts`, wherever it came first.
-    lists: Lists,
+    lists: ListTexts,
     numbers: Vec<Value>,
     /// The last text that looked like a moment. Reading one takes long, and it often comes again.
     last_moment: Cell,
@@ -201,7 +201,7 @@ pub(crate) struct DictionaryMark {
 }
 
 impl Dictionary {
-    /// Prepares for texts that are soon added, see [`Texts::touch_all`].
+    /// Prepares for texts that are soon added, see [`Interner::touch_all`].
     pub(crate) fn expect<'a>(&self, texts: impl Iterator<Item = &'a str>) {
         self.texts.touch_all(texts.map(str::as_bytes));
     }

@@ -27,8 +27,8 @@ use crate::Decimal;
 use crate::encoding::json::{Json, quote};
 pub use de::DatumReader;
 pub use error::SerdeError;
-pub(crate) use error::{ErrorKind, Requested};
-pub(crate) use ser::{FieldSink, Purpose, write_field, write_fields};
+pub(crate) use error::{ErrorKind, RequestedKind};
+pub(crate) use ser::{FieldSink, SerializePurpose, write_field, write_fields};
 
 /// The name by which `serde_json` recognises JSON text that it has to pass on as it is.
 pub(crate) const RAW_JSON: &str = "$serde_json::private::RawValue";
@@ -149,10 +149,10 @@ enum Fallback {
 }
 
 /// One attempt to deserialize. It stores the value itself, so that the code around it is not generic.
-pub(crate) type Attempt<'a> = dyn FnMut(DatumReader<'_>) -> Result<(), SerdeError> + 'a;
+pub(crate) type DecodeAttempt<'a> = dyn FnMut(DatumReader<'_>) -> Result<(), SerdeError> + 'a;
 
 /// Reads a datum exactly, or else with the first fallback that the type accepts.
-pub(crate) fn read(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Result<(), SerdeError> {
+pub(crate) fn read(datum: Datum<'_>, attempt: &mut DecodeAttempt<'_>) -> Result<(), SerdeError> {
     let mut result = attempt(datum.into());
     for fallback in [Fallback::TypedKeys, Fallback::JsonCells, Fallback::Floats] {
         result = result.or_else(|_| attempt(DatumReader { datum, fallback: Some(fallback) }));
@@ -163,7 +163,7 @@ pub(crate) fn read(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Result<(), Se
 /// Lets `run` make its attempts with `decode`, and returns the value of the one that has succeeded.
 pub(crate) fn decoding<T>(
     decode: impl Fn(DatumReader<'_>) -> Result<T, SerdeError>,
-    run: impl FnOnce(&mut Attempt<'_>) -> Result<(), SerdeError>,
+    run: impl FnOnce(&mut DecodeAttempt<'_>) -> Result<(), SerdeError>,
 ) -> Result<T, SerdeError> {
     let mut value = None;
     run(&mut |reader| decode(reader).map(|decoded| value = Some(decoded)))?;
@@ -178,7 +178,10 @@ pub(crate) fn decode<T: serde::de::DeserializeOwned>(
 }
 
 /// Returns what a type asks for at the [`Datum::Placeholder`] within a datum.
-pub(crate) fn requested(datum: Datum<'_>, attempt: &mut Attempt<'_>) -> Option<Requested> {
+pub(crate) fn requested(
+    datum: Datum<'_>,
+    attempt: &mut DecodeAttempt<'_>,
+) -> Option<RequestedKind> {
     match attempt(datum.into()).err()?.kind() {
         ErrorKind::Requested(requested) => Some(requested),
         _ => None,

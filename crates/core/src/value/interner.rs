@@ -6,17 +6,17 @@ use alloc::vec::Vec;
 
 use twox_hash::XxHash64;
 
-use crate::collections::hash_index::{Hashed, TOUCHED_TOGETHER, mix};
-use crate::collections::paged::{List, narrow};
+use crate::collections::hash_index::{HashIndex, TOUCHED_TOGETHER, mix};
+use crate::collections::paged::{PagedList, narrow};
 use crate::encoding::json::starts_with;
 
 /// Texts by code. Codes count from 0, in the order in which the texts were added.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Texts {
+pub(crate) struct Interner {
     /// The first texts, which copies share.
-    shared: Rc<Layer>,
+    shared: Rc<InternerLayer>,
     /// The texts after them.
-    own: Layer,
+    own: InternerLayer,
 }
 
 /// Some of the texts, numbered from 0.
@@ -24,10 +24,10 @@ pub(crate) struct Texts {
 /// They lie one after the other in chunks. So a short text costs little more than its bytes, and a
 /// full chunk never moves.
 #[derive(Debug, Clone, Default)]
-struct Layer {
+struct InternerLayer {
     chunks: Vec<String>,
-    places: List<TextSpan>,
-    codes: Hashed,
+    places: PagedList<TextSpan>,
+    codes: HashIndex,
 }
 
 /// The place of a text in the chunks.
@@ -42,7 +42,7 @@ struct TextSpan {
 const CHUNK_BYTES: usize = 1 << 16;
 const WHOLE: u16 = u16::MAX;
 
-impl Texts {
+impl Interner {
     pub(crate) fn len(&self) -> usize {
         self.shared.len() + self.own.len()
     }
@@ -92,18 +92,18 @@ impl Texts {
         self.own.codes.touch_all(&hashes[..count]);
     }
 
-    /// Adds a text that is not there, which is not found until [`Texts::put_index`].
+    /// Adds a text that is not there, which is not found until [`Interner::put_index`].
     pub(crate) fn push(&mut self, text: &str) {
         self.own.places.push(store(&mut self.own.chunks, text));
     }
 
     /// Returns the index of texts that were never shared.
-    pub(crate) fn into_index(self) -> Hashed {
+    pub(crate) fn into_index(self) -> HashIndex {
         self.own.codes
     }
 
     /// Takes the index of the same texts.
-    pub(crate) fn put_index(&mut self, index: Hashed) {
+    pub(crate) fn put_index(&mut self, index: HashIndex) {
         self.own.codes = index;
     }
 
@@ -161,7 +161,7 @@ impl Texts {
     }
 }
 
-impl Layer {
+impl InternerLayer {
     fn len(&self) -> usize {
         self.places.len()
     }
@@ -293,11 +293,11 @@ mod tests {
     use alloc::string::String;
     use alloc::vec::Vec;
 
-    use super::Texts;
+    use super::Interner;
 
     #[test]
     fn texts_keep_their_codes_however_long_they_are() {
-        let mut texts = Texts::default();
+        let mut texts = Interner::default();
         let mut all: Vec<String> = (0..3_000).map(|n| format!("text {n}")).collect();
         let lens = [0, 1, 65_534, 65_535, 2, 65_536, 3, 200_000];
         all.extend(lens.map(|len| "x".repeat(len)));
@@ -327,7 +327,7 @@ mod tests {
 
     #[test]
     fn a_long_text_that_is_removed_leaves_no_memory_behind() {
-        let mut texts = Texts::default();
+        let mut texts = Interner::default();
         texts.add("stays");
         for length in 100_000..100_020 {
             texts.add(&"x".repeat(length));
@@ -338,7 +338,7 @@ mod tests {
 
     #[test]
     fn copies_share_the_texts_that_were_there() {
-        let mut texts = Texts::default();
+        let mut texts = Interner::default();
         let name = |n: usize| format!("text {n}");
         for n in 0..1_000 {
             texts.add(&name(n));

@@ -273,7 +273,7 @@ fn civil_from_days(days: i64) -> (i64, i64, i64) {
 
 /// A date and a time of day in UTC.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Civil {
+pub(crate) struct CivilTime {
     pub(crate) year: i64,
     pub(crate) month: i64,
     pub(crate) day: i64,
@@ -281,7 +281,7 @@ pub(crate) struct Civil {
     pub(crate) micros: i64,
 }
 
-impl Civil {
+impl CivilTime {
     /// Returns the date and time of a number of microseconds since 1970.
     pub(crate) fn of(micros: i64) -> Self {
         let (year, month, day) = civil_from_days(micros.div_euclid(MICROS_PER_DAY));

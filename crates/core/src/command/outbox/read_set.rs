@@ -17,7 +17,7 @@ use crate::{Digest, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, 
 
 /// The inputs of a decision, and its events.
 #[derive(Debug, Clone)]
-pub(super) struct Grounds {
+pub(super) struct ReadSet {
     /// The [`StreamSummary::digest`] before the command.
     pub(super) stream: Digest,
     pub(super) lookups: Vec<RowLookup>,
@@ -114,9 +114,9 @@ impl<'a, 'e> RecordingStore<'a, 'e> {
     }
 
     /// Returns the grounds of an outcome, unless it comes from events that the log had before.
-    pub(super) fn finish(self, stream: Digest, outcome: &Outcome) -> Option<Grounds> {
+    pub(super) fn finish(self, stream: Digest, outcome: &Outcome) -> Option<ReadSet> {
         let events = if let Outcome::Rejected(_) = outcome { Vec::new() } else { self.events? };
-        Some(Grounds { stream, lookups: self.lookups.into_inner(), events })
+        Some(ReadSet { stream, lookups: self.lookups.into_inner(), events })
     }
 }
 

@@ -3,11 +3,13 @@
 use alloc::vec::Vec;
 
 use super::list::ListEntries;
-use super::multiset::{Bag, CountedValue};
+use super::multiset::{CountedValue, Multiset};
 use super::{part, percentile, variance};
-use crate::collections::paged::Pages;
+use crate::collections::paged::PagedRows;
 use crate::dataflow::{Operand, RowScope};
-use crate::sql::{Aggregation, Choice, EvaluateError, Expr, Function, JsonFunction, ListForm};
+use crate::sql::{
+    Aggregation, EvaluateError, Expr, Function, JsonFunction, ListForm, PercentileChoice,
+};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 
@@ -22,20 +24,20 @@ pub(super) struct Collector {
 
 /// The state of a collector for all groups.
 #[derive(Debug, Clone)]
-pub(super) struct Collected {
+pub(super) struct CollectorState {
     /// The values of a percentile, or the numbers of a list's entries.
-    pub(super) bag: Bag,
+    pub(super) bag: Multiset,
     /// For each group, the counts of a percentile or the sums of a spread.
-    pub(super) totals: Pages<u32>,
+    pub(super) totals: PagedRows<u32>,
     /// For each group, the value at its percentile.
-    pub(super) marks: Pages<Cell>,
+    pub(super) marks: PagedRows<Cell>,
 }
 
-impl Collected {
+impl CollectorState {
     pub(super) fn new(aggregate: Aggregation) -> Self {
         let is_spread = matches!(aggregate, Aggregation::Spread(_));
-        let totals = Pages::new(if is_spread { variance::TOTALS } else { percentile::TOTALS });
-        Self { bag: Bag::default(), totals, marks: Pages::new(1) }
+        let totals = PagedRows::new(if is_spread { variance::TOTALS } else { percentile::TOTALS });
+        Self { bag: Multiset::default(), totals, marks: PagedRows::new(1) }
     }
 
     pub(super) fn share(&mut self, other: &Self) {
@@ -50,7 +52,7 @@ impl Collector {
         Self { aggregate, argument, cells: Vec::new(), entries: ListEntries::default() }
     }
 
-    pub(super) fn bytes(&self, held: &Collected) -> usize {
+    pub(super) fn bytes(&self, held: &CollectorState) -> usize {
         2 * held.bag.len() * size_of::<CountedValue>()
             + held.totals.memory()
             + held.marks.memory()
@@ -64,7 +66,7 @@ impl Collector {
         let Aggregation::List(list) = self.aggregate else {
             let cell = self.argument.evaluate(scope)?;
             let is_chosen = matches!(self.aggregate,
-                Aggregation::Percentile(percentile) if percentile.choice != Choice::Interpolated);
+                Aggregation::Percentile(percentile) if percentile.choice != PercentileChoice::Interpolated);
             let operation = self.aggregate.name();
             part(cell, !is_chosen, scope.dictionary).map_err(|error| match error {
                 EvaluateError::Type { expected, found, .. } => {
@@ -104,7 +106,7 @@ impl Collector {
     #[inline(never)]
     pub(super) fn add(
         &mut self,
-        held: &mut Collected,
+        held: &mut CollectorState,
         (group, sign): (Slot, i64),
         key: &[Cell],
         dictionary: &Dictionary,
@@ -123,7 +125,7 @@ impl Collector {
     #[inline(never)]
     pub(super) fn result(
         &self,
-        held: &Collected,
+        held: &CollectorState,
         group: Slot,
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {

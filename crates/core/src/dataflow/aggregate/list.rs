@@ -4,7 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use super::multiset::Bag;
+use super::multiset::Multiset;
 use crate::encoding::json::quote;
 use crate::sql::{EvaluateError, ListAggregate, ListForm, fits};
 use crate::table::{Slot, Table};
@@ -27,7 +27,7 @@ impl ListEntries {
     /// Adds the entry of a row with a key to a group. With a sign of -1, removes it.
     pub(super) fn add(
         &mut self,
-        (list, bag): (ListAggregate, &mut Bag),
+        (list, bag): (ListAggregate, &mut Multiset),
         (group, sign): (Slot, i64),
         [cells, key]: [&[Cell]; 2],
         dictionary: &Dictionary,
@@ -62,7 +62,7 @@ impl ListEntries {
     pub(super) fn result(
         &self,
         (list, is_json): (ListAggregate, bool),
-        bag: &Bag,
+        bag: &Multiset,
         group: Slot,
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {

@@ -2,11 +2,11 @@
 
 use core::cmp::Ordering;
 
-use crate::collections::sorted_list::{Sorted, SortedPlace};
+use crate::collections::sorted_list::{SortedList, SortedPlace};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 
-pub(super) type Bag = Sorted<CountedValue>;
+pub(super) type Multiset = SortedList<CountedValue>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct CountedValue {
@@ -23,7 +23,7 @@ pub(super) fn compare(a: Cell, b: Cell, dictionary: &Dictionary) -> Ordering {
     dictionary.compare(a, b).then_with(by_kind)
 }
 
-impl Bag {
+impl Multiset {
     /// Returns the place before the values of a group or, with `Less`, after them.
     pub(super) fn edge(&self, group: Slot, within: Ordering) -> SortedPlace {
         self.find(|held| held.group.cmp(&group).then(within)).unwrap_or_else(|place| place)

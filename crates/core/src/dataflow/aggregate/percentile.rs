@@ -1,9 +1,9 @@
 //! Percentiles. Each group marks the value at its percentile, and knows how many lie below that. A
 //! change moves the mark by one or two values, so no group is ever counted through.
 
-use super::collector::Collected;
+use super::collector::CollectorState;
 use super::multiset::compare;
-use crate::sql::{Choice, Percentile};
+use crate::sql::{Percentile, PercentileChoice};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Decimal, Value};
@@ -11,7 +11,7 @@ use crate::{Decimal, Value};
 /// The totals of a group: the number of its values, and of those below the mark.
 pub(super) const TOTALS: usize = 2;
 
-impl Collected {
+impl CollectorState {
     /// Adds a value to a group. With a sign of -1, removes it.
     pub(super) fn add_ranked(
         &mut self,
@@ -68,7 +68,7 @@ impl Collected {
         else {
             return Some(Cell::NULL);
         };
-        if percentile.choice != Choice::Interpolated {
+        if percentile.choice != PercentileChoice::Interpolated {
             return Some(mark);
         }
         let (rank, rest) = position(percentile, count);
@@ -89,9 +89,11 @@ fn position(Percentile { fraction, choice, is_downwards }: Percentile, count: u3
     let (whole, last) = (u128::from(Percentile::WHOLE), u128::from(count - 1));
     let fraction = u128::from(fraction);
     let at = match choice {
-        Choice::Interpolated => fraction * last,
-        Choice::Former => fraction * last / whole * whole,
-        Choice::Reaching => (fraction * (last + 1)).div_ceil(whole).saturating_sub(1) * whole,
+        PercentileChoice::Interpolated => fraction * last,
+        PercentileChoice::Former => fraction * last / whole * whole,
+        PercentileChoice::Reaching => {
+            (fraction * (last + 1)).div_ceil(whole).saturating_sub(1) * whole
+        }
     };
     let at = if is_downwards { last * whole - at } else { at };
     (u32::try_from(at / whole).unwrap_or(0), u64::try_from(at % whole).unwrap_or(0))

@@ -4,9 +4,9 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::collector::Collected;
+use super::collector::CollectorState;
 use crate::Value;
-use crate::sql::Spread;
+use crate::sql::VarianceKind;
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 
@@ -23,7 +23,7 @@ pub(super) const TOTALS: usize = 2 * PARTS + 1;
 
 const BILLION: u32 = 1_000_000_000;
 
-impl Collected {
+impl CollectorState {
     /// Adds a number to a group. With a sign of -1, removes it.
     pub(super) fn add_squared(
         &mut self,
@@ -43,7 +43,7 @@ impl Collected {
     /// Returns the spread of a group, or `None` if it overflows.
     pub(super) fn spread(
         &self,
-        Spread { is_root, is_sample }: Spread,
+        VarianceKind { is_root, is_sample }: VarianceKind,
         group: Slot,
         dictionary: &mut Dictionary,
     ) -> Option<Cell> {

@@ -5,7 +5,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::dataflow::Operand;
-use crate::dataflow::join::Bounds;
+use crate::dataflow::join::RangeExprs;
 use crate::sql::{Expr, Function, Operator};
 use crate::value::cell::Cell;
 
@@ -28,15 +28,15 @@ pub(super) struct Conjunct {
 
 /// The number of each source's first column.
 #[derive(Clone, Copy)]
-pub(super) struct Starts<'a>(pub(super) &'a [usize]);
+pub(super) struct SourceOffsets<'a>(pub(super) &'a [usize]);
 
 /// An expression over the sources before a join and one over the joined source.
 pub(super) type ComparedPair<'e> = [&'e Expr<Operand>; 2];
 
 /// A comparison across a join.
-pub(super) type Comparison<'e> = (Operator, ComparedPair<'e>);
+pub(super) type JoinComparison<'e> = (Operator, ComparedPair<'e>);
 
-impl Starts<'_> {
+impl SourceOffsets<'_> {
     pub(super) fn source(self, column: usize) -> usize {
         self.0.partition_point(|start| *start <= column).saturating_sub(1)
     }
@@ -144,7 +144,11 @@ impl Starts<'_> {
     }
 
     /// Returns the comparison of other sources with `source` that an expression is.
-    pub(super) fn comparison(self, expr: &Expr<Operand>, source: usize) -> Option<Comparison<'_>> {
+    pub(super) fn comparison(
+        self,
+        expr: &Expr<Operand>,
+        source: usize,
+    ) -> Option<JoinComparison<'_>> {
         let Expr::Binary(operator, a, b) = expr else { return None };
         let mirrored = operator.mirrored()?;
         if self.are_apart([a, b], source) {
@@ -166,7 +170,7 @@ impl Starts<'_> {
         expr: &Expr<Operand>,
         source: usize,
         known: &[ComparedPair<'_>],
-    ) -> Option<Vec<[Bounds; 2]>> {
+    ) -> Option<Vec<[RangeExprs; 2]>> {
         let mut all = Vec::new();
         for branch in expr.operands(Operator::Or) {
             if let Expr::In(first, rest) = branch {
@@ -191,7 +195,7 @@ impl Starts<'_> {
 
 /// Returns the bounds of both sides that narrow most: those of an equality, or else of two
 /// inequalities that enclose one value, or else of any.
-pub(super) fn bounds(comparisons: &[Comparison<'_>]) -> Option<[Bounds; 2]> {
+pub(super) fn bounds(comparisons: &[JoinComparison<'_>]) -> Option<[RangeExprs; 2]> {
     let (mut less, mut greater) = (Vec::new(), Vec::new());
     for (operator, sides) in comparisons.iter().take(MAX_COMPARED) {
         match operator {

@@ -1,11 +1,11 @@
 //! Finds the columns that identify a row, so that grouping by them allows its other columns.
 
-use super::names::{Input, SelectNames};
+use super::names::{SelectInput, SelectNames};
 use crate::dataflow::Operand;
 use crate::dataflow::unnest::Unnest;
 use crate::sql::Expr;
 
-impl Input<'_> {
+impl SelectInput<'_> {
     /// Returns the columns that identify a row, by their indexes among those of all sources.
     fn identifying(&self) -> impl Iterator<Item = usize> {
         let columns = (0..u64::BITS as usize).filter(|column| self.identity >> column & 1 == 1);

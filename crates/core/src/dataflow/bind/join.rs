@@ -6,15 +6,15 @@ use alloc::string::ToString as _;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::conditions::{Conjunct, Starts, bounds, for_each_column};
+use super::conditions::{Conjunct, SourceOffsets, bounds, for_each_column};
 use super::join_order::JoinGraph;
-use super::{Branch, SelectNames, SourceShape, names};
-use crate::dataflow::join::{Join, JoinParts, SideParts};
+use super::{SelectBranch, SelectNames, SourceShape, names};
+use crate::dataflow::join::{JoinOperator, JoinParts, SideParts};
 use crate::dataflow::{JOINED, Operand, ResultPlan};
 use crate::sql::{Expr, JoinConstraint, Operator, Select, SqlError};
 
 /// The joins of a SELECT as they are written, over the columns of all its inputs.
-pub(super) struct Joins {
+pub(super) struct WrittenJoins {
     /// The conditions of ON and USING, each with the source that it joins.
     on: Vec<(usize, Expr<Operand>)>,
     /// For each source, true if its join is not an inner one.
@@ -26,7 +26,7 @@ pub(super) struct Joins {
 
 /// The conditions that a join may use to find fewer pairs, and those that it has to check.
 #[derive(Clone, Default)]
-struct Assigned<'a> {
+struct AssignedConditions<'a> {
     usable: Vec<&'a Conjunct>,
     /// For each side, the conditions on its rows alone.
     filters: [Vec<&'a Conjunct>; 2],
@@ -34,7 +34,7 @@ struct Assigned<'a> {
 }
 
 /// The columns that joins carry.
-struct Carried {
+struct CarriedColumns {
     /// For each column of the sources, the number of times that it is read, and its number in a
     /// joined row.
     uses: Vec<usize>,
@@ -43,7 +43,7 @@ struct Carried {
     columns: Vec<usize>,
 }
 
-impl Joins {
+impl WrittenJoins {
     pub(super) fn bind(select: &Select, names: &mut SelectNames<'_>) -> Result<Self, SqlError> {
         let (mut on, mut is_left, mut kept_right) = (Vec::new(), vec![false], Vec::new());
         let later = names.inputs.split_off(1);
@@ -80,7 +80,7 @@ impl Joins {
 
     /// Adds the joins to the branch and renumbers the columns, so that joins carry only the columns
     /// in use.
-    pub(super) fn finish(self, branch: &mut Branch, shapes: &[SourceShape<'_>]) {
+    pub(super) fn finish(self, branch: &mut SelectBranch, shapes: &[SourceShape<'_>]) {
         let (mut starts, mut width) = (Vec::new(), 0);
         for shape in shapes {
             starts.push(width);
@@ -90,9 +90,9 @@ impl Joins {
         let mut count = |expr: &Expr<Operand>| for_each_column(expr, &mut |at| uses[at] += 1);
         for_each_expr(branch, &mut |expr| count(expr));
         self.on.iter().for_each(|(_, on)| count(on));
-        let graph = self.graph(branch, shapes, Starts(&starts));
+        let graph = self.graph(branch, shapes, SourceOffsets(&starts));
         let order = graph.order();
-        let mut carried = Carried { uses, numbers: vec![0; width], columns: Vec::new() };
+        let mut carried = CarriedColumns { uses, numbers: vec![0; width], columns: Vec::new() };
         branch.places = vec![0; shapes.len()];
         branch.reads = vec![Vec::new(); shapes.len()];
         for (place, &source) in order.iter().enumerate() {
@@ -130,15 +130,15 @@ impl Joins {
                     parts.key_order.extend(*start..start + shape.key_width);
                 }
             }
-            branch.joins.push(Join::new(parts));
+            branch.joins.push(JoinOperator::new(parts));
         }
     }
 
     fn graph<'a>(
         self,
-        branch: &Branch,
+        branch: &SelectBranch,
         shapes: &'a [SourceShape<'a>],
-        starts: Starts<'a>,
+        starts: SourceOffsets<'a>,
     ) -> JoinGraph<'a> {
         let (Self { on, mut is_left, kept_right, written }, mut conditions) = (self, Vec::new());
         for (source, on) in &on {
@@ -166,8 +166,12 @@ impl Joins {
 }
 
 /// Returns the conditions for the join at each place. The first place has no join.
-fn assign<'a>(graph: &'a JoinGraph<'_>, order: &[usize], places: &[usize]) -> Vec<Assigned<'a>> {
-    let mut all = vec![Assigned::default(); order.len() + 1];
+fn assign<'a>(
+    graph: &'a JoinGraph<'_>,
+    order: &[usize],
+    places: &[usize],
+) -> Vec<AssignedConditions<'a>> {
+    let mut all = vec![AssignedConditions::default(); order.len() + 1];
     for condition in &graph.conditions {
         let Conjunct { sources, clause, is_written, .. } = condition;
         let last = sources.iter().map(|source| places[*source]).max().unwrap_or(0);
@@ -199,7 +203,7 @@ fn assign<'a>(graph: &'a JoinGraph<'_>, order: &[usize], places: &[usize]) -> Ve
     all
 }
 
-impl Carried {
+impl CarriedColumns {
     /// Gives the columns of an expression their numbers in a joined row, counted from `start`.
     fn renumber(&self, expr: &mut Expr<Operand>, start: usize) {
         expr.for_each_leaf_mut(&mut |operand| {
@@ -214,7 +218,7 @@ impl Carried {
         &self,
         graph: &JoinGraph<'_>,
         source: usize,
-        Assigned { usable, filters, checked }: &Assigned<'_>,
+        AssignedConditions { usable, filters, checked }: &AssignedConditions<'_>,
         borders: [usize; 3],
     ) -> JoinParts {
         let (mut equal, mut others, mut orderings) = (Vec::new(), Vec::new(), Vec::new());
@@ -272,7 +276,7 @@ impl Carried {
 }
 
 /// Calls `see` with each expression of a branch over the columns of the sources.
-fn for_each_expr(branch: &mut Branch, see: &mut dyn FnMut(&mut Expr<Operand>)) {
+fn for_each_expr(branch: &mut SelectBranch, see: &mut dyn FnMut(&mut Expr<Operand>)) {
     match &mut branch.plan {
         ResultPlan::Each(filter) => filter.iter_mut().chain(&mut branch.items.exprs).for_each(see),
         ResultPlan::Unnest(_) => branch.items.exprs.iter_mut().for_each(see),

@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use super::SourceShape;
-use super::conditions::{ComparedPair, Conjunct, Starts, bounds};
+use super::conditions::{ComparedPair, Conjunct, SourceOffsets, bounds};
 use crate::dataflow::Operand;
 use crate::sql::{Expr, Operator};
 
@@ -16,7 +16,7 @@ const MAX_ORDERED: usize = 64;
 /// The sources of a SELECT and the conditions between them.
 pub(super) struct JoinGraph<'a> {
     pub(super) shapes: &'a [SourceShape<'a>],
-    pub(super) starts: Starts<'a>,
+    pub(super) starts: SourceOffsets<'a>,
     pub(super) conditions: Vec<Conjunct>,
     /// For each source, true if rows without a partner in it stay.
     pub(super) is_left: Vec<bool>,
@@ -29,7 +29,7 @@ pub(super) struct JoinGraph<'a> {
 
 /// The way in which a source finds its partners among those before it, from the worst to the best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Linkage {
+enum JoinLinkage {
     AllPairs,
     Range,
     Equality,
@@ -51,7 +51,7 @@ impl JoinGraph<'_> {
             let link = |next| self.link(next, &[*first], None);
             !self.is_left[*first]
                 && self.is_ready(*first, &[])
-                && (0..count).any(|next| link(next) > Some(Linkage::Range))
+                && (0..count).any(|next| link(next) > Some(JoinLinkage::Range))
         };
         let mut order = self.single_rows();
         if order.is_empty() {
@@ -65,8 +65,8 @@ impl JoinGraph<'_> {
             .max_by_key(|(link, _)| *link)
         {
             order.push(next);
-            if link != Linkage::ToItsKey {
-                grain = (link == Linkage::ToTheirKey).then_some(next);
+            if link != JoinLinkage::ToItsKey {
+                grain = (link == JoinLinkage::ToTheirKey).then_some(next);
             }
         }
         order
@@ -98,11 +98,11 @@ impl JoinGraph<'_> {
     }
 
     /// Returns none if the source cannot be the next one.
-    fn link(&self, source: usize, joined: &[usize], grain: Option<usize>) -> Option<Linkage> {
+    fn link(&self, source: usize, joined: &[usize], grain: Option<usize>) -> Option<JoinLinkage> {
         if joined.contains(&source) || !self.is_ready(source, joined) {
             return None;
         }
-        let (mut equal, mut link) = (Vec::new(), Linkage::AllPairs);
+        let (mut equal, mut link) = (Vec::new(), JoinLinkage::AllPairs);
         for Conjunct { expr, sources, clause, .. } in &self.conditions {
             if !self.serves(*clause, source)
                 || !sources.contains(&source)
@@ -112,19 +112,21 @@ impl JoinGraph<'_> {
             }
             match self.starts.comparison(expr, source) {
                 Some((Operator::Equal, sides)) => equal.push(sides),
-                Some(other) if bounds(&[other]).is_some() => link = Linkage::Range,
-                None if self.starts.branches(expr, source, &[]).is_some() => link = Linkage::Range,
+                Some(other) if bounds(&[other]).is_some() => link = JoinLinkage::Range,
+                None if self.starts.branches(expr, source, &[]).is_some() => {
+                    link = JoinLinkage::Range
+                }
                 _ => {}
             }
         }
         Some(if self.has_key(&equal, source) {
-            Linkage::ToItsKey
+            JoinLinkage::ToItsKey
         } else if grain.is_some_and(|grain| self.has_key(&equal, grain)) {
-            Linkage::ToTheirKey
+            JoinLinkage::ToTheirKey
         } else if equal.is_empty() {
             link
         } else {
-            Linkage::Equality
+            JoinLinkage::Equality
         })
     }
 

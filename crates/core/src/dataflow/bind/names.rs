@@ -6,17 +6,17 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::Value;
-use crate::dataflow::aggregate::Aggregates;
-use crate::dataflow::{Operand, Term};
+use crate::dataflow::aggregate::AggregateStates;
+use crate::dataflow::{Operand, TopKSortKey};
 use crate::sql::{
-    Aggregation, Expr, Function, HIDDEN, Leaf, MAX_COLUMNS, Name, Nesting, OF_EACH, PathStep,
-    Select, SelectItem, SqlError, SqlProblem, too_many_columns,
+    Aggregation, Expr, Function, HIDDEN, JsonNesting, Leaf, MAX_COLUMNS, OF_EACH, PathStep,
+    QualifiedName, Select, SelectItem, SqlError, SqlProblem, too_many_columns,
 };
 use crate::value::cell::Dictionary;
 
 /// A source of the SELECT.
 #[derive(Debug)]
-pub(super) struct Input<'a> {
+pub(super) struct SelectInput<'a> {
     pub(super) qualifier: String,
     pub(super) columns: &'a [String],
     /// The number of columns of the sources before it.
@@ -29,7 +29,7 @@ pub(super) struct Input<'a> {
     pub(super) identity: u64,
 }
 
-impl Input<'_> {
+impl SelectInput<'_> {
     /// Returns true if a name without a qualifier can refer to this column.
     fn is_plain(&self, column: usize) -> bool {
         !self.is_helper && !self.merged.contains(&column)
@@ -38,7 +38,7 @@ impl Input<'_> {
 
 /// Resolves the names of a `SELECT`, and collects its aggregates.
 pub(super) struct SelectNames<'a> {
-    pub(super) inputs: Vec<Input<'a>>,
+    pub(super) inputs: Vec<SelectInput<'a>>,
     dictionary: &'a mut Dictionary,
     /// The position of the SELECT in the text.
     offset: usize,
@@ -46,22 +46,22 @@ pub(super) struct SelectNames<'a> {
     pub(super) aliases: Option<(Vec<String>, Vec<Expr<Leaf>>)>,
     /// The expressions to group by, if the SELECT has groups.
     pub(super) group: Option<Vec<Expr<Operand>>>,
-    pub(super) aggregates: Aggregates,
+    pub(super) aggregates: AggregateStates,
     /// The pairs of columns that USING merged in a RIGHT or FULL JOIN, in which the first may be missing.
     pub(super) stand_ins: Vec<[usize; 2]>,
     /// The extent to which each column of the sources is JSON.
-    pub(super) nesting: Vec<Nesting>,
+    pub(super) nesting: Vec<JsonNesting>,
     /// The order of the first source.
-    pub(super) order: Option<&'a [Term]>,
+    pub(super) order: Option<&'a [TopKSortKey]>,
 }
 
 impl<'a> SelectNames<'a> {
     pub(super) fn new(
-        inputs: Vec<Input<'a>>,
+        inputs: Vec<SelectInput<'a>>,
         dictionary: &'a mut Dictionary,
         offset: usize,
     ) -> Self {
-        let (aliases, group, aggregates) = (None, None, Aggregates::default());
+        let (aliases, group, aggregates) = (None, None, AggregateStates::default());
         Self {
             inputs,
             dictionary,
@@ -101,7 +101,7 @@ impl<'a> SelectNames<'a> {
             match item {
                 SelectItem::Everything(of, offset) => {
                     let of = of.as_ref();
-                    let is_meant = |input: &&Input<'_>| match of {
+                    let is_meant = |input: &&SelectInput<'_>| match of {
                         Some(of) => input.qualifier.eq_ignore_ascii_case(of),
                         None => !input.is_helper,
                     };
@@ -112,7 +112,7 @@ impl<'a> SelectNames<'a> {
                             self.inputs.iter().map(|input| input.qualifier.clone()).collect();
                         let steps =
                             vec![PathStep::Field(name.clone()), PathStep::Field("*".into())];
-                        let name = Name { steps, offset: *offset };
+                        let name = QualifiedName { steps, offset: *offset };
                         return Err(SqlError::unknown_column(&name, &known));
                     }
                     for input in self.inputs.iter().filter(is_meant) {
@@ -128,7 +128,7 @@ impl<'a> SelectNames<'a> {
                             if of.is_some() || !self.stand_ins.iter().any(is_it) {
                                 steps.insert(0, PathStep::Field(input.qualifier.clone()));
                             }
-                            let leaf = Leaf::Name(Name { steps, offset: *offset });
+                            let leaf = Leaf::Name(QualifiedName { steps, offset: *offset });
                             add(name, Expr::Leaf(leaf), *offset)?;
                         }
                     }
@@ -161,14 +161,14 @@ impl<'a> SelectNames<'a> {
         }
     }
 
-    fn alias(&self, name: &Name) -> Option<&Expr<Leaf>> {
+    fn alias(&self, name: &QualifiedName) -> Option<&Expr<Leaf>> {
         let (columns, exprs) = self.aliases.as_ref()?;
         let [PathStep::Field(field)] = name.steps.as_slice() else { return None };
         Some(&exprs[find(columns, field)?])
     }
 
     /// Returns the index of a column among those of all sources.
-    pub(super) fn column(&self, name: &Name) -> Result<usize, SqlError> {
+    pub(super) fn column(&self, name: &QualifiedName) -> Result<usize, SqlError> {
         if name.over().is_some() {
             let construct = "a window function here; name it in a SELECT in FROM";
             return Err(SqlError::unsupported(construct, name.offset));
@@ -188,8 +188,9 @@ impl<'a> SelectNames<'a> {
             [PathStep::Field(view), PathStep::Field(field)] => (Some(view), Some(field)),
             _ => (None, None),
         };
-        let is_meant =
-            |input: &&Input<'_>| view.is_none_or(|view| input.qualifier.eq_ignore_ascii_case(view));
+        let is_meant = |input: &&SelectInput<'_>| {
+            view.is_none_or(|view| input.qualifier.eq_ignore_ascii_case(view))
+        };
         let mut found = self.inputs.iter().filter(is_meant).filter_map(|input| {
             let column = find(input.columns, field?)?;
             let is_meant = view.is_some() || input.is_plain(column);
@@ -222,14 +223,14 @@ impl<'a> SelectNames<'a> {
     }
 
     /// Returns the names of the columns that an earlier source has too.
-    pub(super) fn shared(&self, input: &Input<'_>) -> Vec<Name> {
+    pub(super) fn shared(&self, input: &SelectInput<'_>) -> Vec<QualifiedName> {
         let is_shared = |name: &&String| {
             self.inputs
                 .iter()
                 .any(|other| find(other.columns, name).is_some_and(|column| other.is_plain(column)))
         };
         let shared = input.columns.iter().filter(is_shared);
-        shared.map(|name| Name::of(vec![name.clone()], self.offset)).collect()
+        shared.map(|name| QualifiedName::of(vec![name.clone()], self.offset)).collect()
     }
 
     /// Returns the value of a column that is named without its view.
@@ -250,7 +251,7 @@ impl<'a> SelectNames<'a> {
     /// result column with this name.
     fn resolve(
         &mut self,
-        name: &Name,
+        name: &QualifiedName,
         bind: fn(&mut Self, &Expr<Leaf>) -> Result<Expr<Operand>, SqlError>,
     ) -> Result<Expr<Operand>, SqlError> {
         let error = match self.column(name) {
@@ -309,7 +310,7 @@ impl<'a> SelectNames<'a> {
     fn place(&self, expr: &Expr<Leaf>) -> usize {
         let mut place = None;
         expr.for_each_leaf(&mut |leaf| {
-            let (Leaf::Name(Name { offset, .. }) | Leaf::Aggregate(_, _, offset)) = leaf;
+            let (Leaf::Name(QualifiedName { offset, .. }) | Leaf::Aggregate(_, _, offset)) = leaf;
             place = place.or(Some(*offset));
         });
         place.unwrap_or(self.offset)

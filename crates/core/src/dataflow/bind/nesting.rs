@@ -7,8 +7,8 @@ use super::{SelectNames, SourceShape};
 use crate::dataflow::Operand;
 use crate::dataflow::unnest::Unnest;
 use crate::sql::{
-    Expr, Function, JsonFunction, Leaf, ListAggregate, Name, Nesting, OverFunction, Select,
-    SqlError, VALUE_AS_JSON,
+    Expr, Function, JsonFunction, JsonNesting, Leaf, ListAggregate, OverFunction, QualifiedName,
+    Select, SqlError, VALUE_AS_JSON,
 };
 
 impl<'a> SelectNames<'a> {
@@ -18,17 +18,17 @@ impl<'a> SelectNames<'a> {
         for shape in shapes {
             let end = self.nesting.len() + shape.columns.len();
             self.nesting.extend_from_slice(shape.nesting);
-            self.nesting.resize(end, Nesting::Plain);
+            self.nesting.resize(end, JsonNesting::Plain);
         }
     }
 
-    fn nesting_of(&self, name: &Name) -> Nesting {
+    fn nesting_of(&self, name: &QualifiedName) -> JsonNesting {
         let column = self.column(name).ok();
         column.and_then(|column| self.nesting.get(column).copied()).unwrap_or_default()
     }
 
     /// Does the same for a name in the columns of a SELECT, which may stand for a window function.
-    fn nesting_in(&self, select: &Select, name: &Name) -> Nesting {
+    fn nesting_in(&self, select: &Select, name: &QualifiedName) -> JsonNesting {
         let Some(over) = name.over().and_then(|number| select.over(number)) else {
             return self.nesting_of(name);
         };
@@ -37,18 +37,18 @@ impl<'a> SelectNames<'a> {
             OverFunction::Lag(..) | OverFunction::First | OverFunction::Last
         );
         let chosen = over.argument.as_ref().filter(|_| is_chosen);
-        chosen.map_or(Nesting::Plain, |chosen| chosen.nesting(&|name| self.nesting_of(name)))
+        chosen.map_or(JsonNesting::Plain, |chosen| chosen.nesting(&|name| self.nesting_of(name)))
     }
 
     /// Returns the extent to which each of the columns of a SELECT is JSON.
-    pub(super) fn nestings(&self, select: &Select, items: &[Expr<Leaf>]) -> Vec<Nesting> {
+    pub(super) fn nestings(&self, select: &Select, items: &[Expr<Leaf>]) -> Vec<JsonNesting> {
         let part = Unnest::of(items);
         let of_item = |(column, item): (usize, &Expr<Leaf>)| {
             match (part, item.nesting(&|name| self.nesting_in(select, name))) {
-                (Some(Unnest::Elements), _) if column == 1 => Nesting::Element,
-                (Some(Unnest::Elements), _) if column == 1 + VALUE_AS_JSON => Nesting::Text,
+                (Some(Unnest::Elements), _) if column == 1 => JsonNesting::Element,
+                (Some(Unnest::Elements), _) if column == 1 + VALUE_AS_JSON => JsonNesting::Text,
                 // No other view has the column with the element as JSON.
-                (None, Nesting::Element) => Nesting::Plain,
+                (None, JsonNesting::Element) => JsonNesting::Plain,
                 (_, nesting) => nesting,
             }
         };
@@ -88,13 +88,13 @@ impl<'a> SelectNames<'a> {
             if let Expr::Leaf(Leaf::Name(name)) = argument
                 && !is_grouped
                 && function.bit(index) != 0
-                && self.nesting_of(name) == Nesting::Element
+                && self.nesting_of(name) == JsonNesting::Element
             {
                 let column = self.column(name)?;
                 let input = self.inputs.iter().rfind(|input| input.start <= column);
                 let Some(input) = input else { continue };
                 let json = input.columns[column - input.start + VALUE_AS_JSON].clone();
-                *name = Name::of(vec![input.qualifier.clone(), json], name.offset);
+                *name = QualifiedName::of(vec![input.qualifier.clone(), json], name.offset);
             }
         }
         let marked = function.over(&arguments, &|name| self.nesting_of(name));
@@ -113,7 +113,7 @@ impl<'a> SelectNames<'a> {
         );
         let value = arguments.first().filter(|_| is_parsing)?;
         let is_json = matches!(value, Expr::Call(Function::Part | Function::Json(..), _));
-        if is_json || value.nesting(&|name| self.nesting_of(name)) != Nesting::Nested {
+        if is_json || value.nesting(&|name| self.nesting_of(name)) != JsonNesting::Nested {
             return None;
         }
         let mut arguments = arguments.clone();

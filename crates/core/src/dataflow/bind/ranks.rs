@@ -4,23 +4,28 @@
 
 use alloc::string::String;
 
-use super::{Query, names};
+use super::{Dataflow, names};
 use crate::Value;
 use crate::sql::{
-    Expr, FromItem, HIDDEN, Inner, JoinConstraint, Leaf, Operator, PathStep, Reads, Select,
-    SelectItem, Statement,
+    Expr, FromItem, HIDDEN, InnerSelect, JoinConstraint, Leaf, Operator, PathStep, Select,
+    SelectItem, SourceKind, Statement,
 };
 
 /// The most SELECTs that may hand a rank on before one limits it.
 const MOST_BETWEEN: usize = 8;
 
-impl Query {
+impl Dataflow {
     /// Hides the rows whose ranks the later `selects` do not read. It is the query of the one with
     /// the number `inner`, and has these columns.
-    pub(crate) fn limit_ranks(&mut self, selects: &[Inner], inner: usize, columns: &[String]) {
+    pub(crate) fn limit_ranks(
+        &mut self,
+        selects: &[InnerSelect],
+        inner: usize,
+        columns: &[String],
+    ) {
         if let Some(overs) = self.result.overs_mut() {
             overs.limit_ranks(&|column| {
-                Rank { inner, name: &columns[column], columns }.highest(selects, MOST_BETWEEN)
+                RankColumn { inner, name: &columns[column], columns }.highest(selects, MOST_BETWEEN)
             });
         }
     }
@@ -28,22 +33,24 @@ impl Query {
 
 /// A column of a nested SELECT that is a rank.
 #[derive(Clone, Copy)]
-struct Rank<'a> {
+struct RankColumn<'a> {
     inner: usize,
     name: &'a str,
     /// All columns of that SELECT. Where they are unknown, only the exact name is recognised.
     columns: &'a [String],
 }
 
-impl<'a> Rank<'a> {
+impl<'a> RankColumn<'a> {
     /// Returns the highest rank that any SELECT reads, or `None` if one of them has no limit.
     #[cold]
-    fn highest(self, selects: &'a [Inner], between: usize) -> Option<i64> {
+    fn highest(self, selects: &'a [InnerSelect], between: usize) -> Option<i64> {
         let mut highest = None;
-        for (number, Inner { statement, .. }) in selects.iter().enumerate().skip(self.inner + 1) {
+        for (number, InnerSelect { statement, .. }) in
+            selects.iter().enumerate().skip(self.inner + 1)
+        {
             for select in &statement.selects {
                 for (place, source) in select.sources().enumerate() {
-                    if !matches!(source.reads, Reads::Inner(read) if read == self.inner) {
+                    if !matches!(source.reads, SourceKind::Inner(read) if read == self.inner) {
                         continue;
                     }
                     let later = || {

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{Operand, Overs, SqlError, Top, Wide};
-use crate::dataflow::top_k::Term;
+use super::{Operand, SqlError, TopK, WideRowPlan, WindowFunctions};
+use crate::dataflow::top_k::TopKSortKey;
 use crate::dataflow::window_fn::OverColumn;
 use crate::sql::{Expr, Leaf, OverCall, Select, first_over};
 
@@ -13,10 +13,10 @@ const VALUES: usize = 1 << 30;
 /// Binds the window functions in these columns, if there are any. Also returns the index of the
 /// first expression that defines partitions.
 pub(super) fn bind(
-    wide: &mut Wide<'_>,
+    wide: &mut WideRowPlan<'_>,
     select: &Select,
     items: &[Expr<Leaf>],
-) -> Result<Option<(Overs, usize)>, SqlError> {
+) -> Result<Option<(WindowFunctions, usize)>, SqlError> {
     if select.overs.is_empty() {
         return Ok(None);
     }
@@ -39,7 +39,7 @@ pub(super) fn bind(
         }
     }
     let partitions = wide.exprs.len();
-    let mut orders: Vec<(Top, Vec<OverColumn>)> = Vec::new();
+    let mut orders: Vec<(TopK, Vec<OverColumn>)> = Vec::new();
     for (call, (terms, column)) in select.overs.iter().zip(bound) {
         let known = orders.iter_mut().find(|(top, columns)| {
             top.terms() == terms && select.overs[columns[0].number].partition == call.partition
@@ -53,7 +53,7 @@ pub(super) fn bind(
             let expr = wide.names.over_row(expr)?;
             wide.exprs.push(expr);
         }
-        let top = Top::new((start..wide.exprs.len()).collect(), terms, None);
+        let top = TopK::new((start..wide.exprs.len()).collect(), terms, None);
         orders.push((top, Vec::from([column])));
     }
     let width = wide.exprs.len();
@@ -64,11 +64,11 @@ pub(super) fn bind(
             }
         });
     }
-    Ok(Some((Overs::new(orders, computed), partitions)))
+    Ok(Some((WindowFunctions::new(orders, computed), partitions)))
 }
 
 /// Returns the terms of ORDER BY. Names in it mean columns of the sources first.
-fn order(wide: &mut Wide<'_>, call: &OverCall) -> Result<Vec<Term>, SqlError> {
+fn order(wide: &mut WideRowPlan<'_>, call: &OverCall) -> Result<Vec<TopKSortKey>, SqlError> {
     let mut terms = Vec::new();
     for term in &call.order {
         let expr = wide.names.over_row(&term.expr)?;
@@ -79,7 +79,7 @@ fn order(wide: &mut Wide<'_>, call: &OverCall) -> Result<Vec<Term>, SqlError> {
 
 /// Returns the expression of a column over a row and the values of the window functions.
 fn over_values(
-    wide: &mut Wide<'_>,
+    wide: &mut WideRowPlan<'_>,
     select: &Select,
     item: &Expr<Leaf>,
 ) -> Result<Expr<Operand>, SqlError> {

@@ -6,8 +6,8 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
 use super::NO_PARTNER;
-use super::side::{Side, SideParts};
-use crate::dataflow::delta_batch::Stream;
+use super::side::{JoinSide, SideParts};
+use crate::dataflow::delta_batch::DeltaBatch;
 use crate::dataflow::{Operand, QueryContext, RowScope};
 use crate::sql::Expr;
 use crate::table::Slot;
@@ -30,7 +30,7 @@ pub(in crate::dataflow) struct JoinParts {
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Pairing {
+pub(super) struct PairMatcher {
     pub(super) residual: Option<Expr<Operand>>,
     /// The numbers of the pairs, by which a further join recognises them.
     numbers: Option<HashMap<(Slot, Slot), Slot, FixedState>>,
@@ -40,14 +40,14 @@ pub(super) struct Pairing {
 
 /// One of the two rows of a pair, before and after.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Half<'a> {
+pub(super) struct PairHalf<'a> {
     pub(super) slot: Slot,
     pub(super) key: &'a [Cell],
     pub(super) before: Option<&'a [Cell]>,
     pub(super) after: Option<&'a [Cell]>,
 }
 
-impl Half<'_> {
+impl PairHalf<'_> {
     /// Returns 1 if the row comes, -1 if it goes, and 0 if it stays.
     pub(super) fn growth(self) -> i64 {
         i64::from(self.after.is_some()) - i64::from(self.before.is_some())
@@ -55,7 +55,7 @@ impl Half<'_> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum PairVerdict {
     NoPair,
     Pair,
     /// The condition could not be computed. The pair is left out but counts as a partner, because
@@ -63,13 +63,13 @@ pub(super) enum Verdict {
     Unknown,
 }
 
-impl Verdict {
+impl PairVerdict {
     pub(super) fn counts(self) -> bool {
         self != Self::NoPair
     }
 }
 
-impl Pairing {
+impl PairMatcher {
     pub(super) fn new(residual: Option<Expr<Operand>>, is_last: bool, stage: u16) -> Self {
         let numbers = (!is_last).then(HashMap::default);
         Self { residual, numbers, stage, row: Vec::new() }
@@ -82,10 +82,10 @@ impl Pairing {
     /// Returns whether two rows were a pair, and whether they are one now.
     pub(super) fn judge(
         &mut self,
-        left: Half<'_>,
-        right: Half<'_>,
+        left: PairHalf<'_>,
+        right: PairHalf<'_>,
         context: &mut QueryContext<'_>,
-    ) -> (Verdict, Verdict) {
+    ) -> (PairVerdict, PairVerdict) {
         context.work += 1;
         let was = self.holds(left.before, right.before, context);
         let is = self.holds(left.after, right.after, context);
@@ -98,7 +98,7 @@ impl Pairing {
                 &[left.after, right.after],
             );
         }
-        (was.unwrap_or(Verdict::Unknown), is.unwrap_or(Verdict::Unknown))
+        (was.unwrap_or(PairVerdict::Unknown), is.unwrap_or(PairVerdict::Unknown))
     }
 
     fn holds(
@@ -106,27 +106,27 @@ impl Pairing {
         left: Option<&[Cell]>,
         right: Option<&[Cell]>,
         context: &mut QueryContext<'_>,
-    ) -> Result<Verdict, crate::EvaluateError> {
-        let (Some(left), Some(right)) = (left, right) else { return Ok(Verdict::NoPair) };
-        let Some(residual) = &self.residual else { return Ok(Verdict::Pair) };
+    ) -> Result<PairVerdict, crate::EvaluateError> {
+        let (Some(left), Some(right)) = (left, right) else { return Ok(PairVerdict::NoPair) };
+        let Some(residual) = &self.residual else { return Ok(PairVerdict::Pair) };
         self.row.clear();
         self.row.extend_from_slice(left);
         self.row.extend_from_slice(right);
         let mut scope = RowScope { row: &self.row, dictionary: context.dictionary };
         let holds = residual.is_true("ON", &mut scope)?;
-        Ok(if holds { Verdict::Pair } else { Verdict::NoPair })
+        Ok(if holds { PairVerdict::Pair } else { PairVerdict::NoPair })
     }
 
     /// Adds the change of a pair to `out`, if there is one.
     pub(super) fn tell(
         &mut self,
-        left: Half<'_>,
-        right: Half<'_>,
-        (was, is): (Verdict, Verdict),
-        out: &mut Stream,
+        left: PairHalf<'_>,
+        right: PairHalf<'_>,
+        (was, is): (PairVerdict, PairVerdict),
+        out: &mut DeltaBatch,
     ) {
         let rows = |verdict, left, right| match (verdict, left, right) {
-            (Verdict::Pair, Some(left), Some(right)) => Some([left, right]),
+            (PairVerdict::Pair, Some(left), Some(right)) => Some([left, right]),
             _ => None,
         };
         let before = rows(was, left.before, right.before);
@@ -138,7 +138,12 @@ impl Pairing {
     }
 
     /// Adds the change of a left row without partners. The columns of the right side are NULL.
-    pub(super) fn tell_alone(&mut self, left: Half<'_>, right: &Side, out: &mut Stream) {
+    pub(super) fn tell_alone(
+        &mut self,
+        left: PairHalf<'_>,
+        right: &JoinSide,
+        out: &mut DeltaBatch,
+    ) {
         let (key, row) = right.nobody();
         let slot = self.number(left.slot, NO_PARTNER);
         out.push(
@@ -151,7 +156,12 @@ impl Pairing {
 
     /// Adds the coming or going of a right row without partners.
     #[inline(never)]
-    pub(super) fn tell_right_alone(&mut self, left: &Side, right: Half<'_>, out: &mut Stream) {
+    pub(super) fn tell_right_alone(
+        &mut self,
+        left: &JoinSide,
+        right: PairHalf<'_>,
+        out: &mut DeltaBatch,
+    ) {
         let (key, row) = left.nobody();
         let slot = self.number(NO_PARTNER, right.slot);
         let [before, after] = [right.before, right.after].map(|it| it.map(|right| [row, right]));

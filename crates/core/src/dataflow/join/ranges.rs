@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use crate::collections::paged::Pages;
+use crate::collections::paged::PagedRows;
 use crate::dataflow::{Operand, RowScope};
 use crate::sql::Expr;
 use crate::table::Slot;
@@ -14,11 +14,11 @@ use crate::value::cell::{Cell, Dictionary};
 
 /// The expressions for the start and the end of a row's range. Two rows can be a pair only if
 /// neither starts after the other's end. A side has a start if the other one has an end.
-pub(in crate::dataflow) type Bounds = [Option<Expr<Operand>>; 2];
+pub(in crate::dataflow) type RangeExprs = [Option<Expr<Operand>>; 2];
 
 /// The range of a row. If its side has only one bound, the other one equals it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Range {
+pub(super) struct JoinRange {
     start: Cell,
     end: Cell,
     /// `<` is an order among numbers and among texts, but not across them. So each combination of
@@ -31,27 +31,27 @@ const UNORDERED: u8 = 4;
 const CLASSES: u8 = 5;
 
 /// The least end and the greatest start of the ranges that are searched for.
-pub(super) type Window = [Option<Cell>; 2];
+pub(super) type RangeProbe = [Option<Cell>; 2];
 
 /// A row in an AVL tree that is sorted by start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct RangeNode {
-    range: Range,
+    range: JoinRange,
     /// The greatest end in this subtree.
     reach: Cell,
     children: [Option<Slot>; 2],
     height: u8,
 }
 
-/// The trees for one pair of [`Bounds`]: one for each set of join values and each class.
+/// The trees for one pair of [`RangeExprs`]: one for each set of join values and each class.
 #[derive(Debug, Clone)]
-pub(super) struct Ranges {
-    nodes: Pages<RangeNode>,
-    roots: Pages<Option<Slot>>,
+pub(super) struct IntervalTrees {
+    nodes: PagedRows<RangeNode>,
+    roots: PagedRows<Option<Slot>>,
 }
 
-impl Range {
-    pub(super) fn of(bounds: &Bounds, scope: &mut RowScope<'_>) -> Self {
+impl JoinRange {
+    pub(super) fn of(bounds: &RangeExprs, scope: &mut RowScope<'_>) -> Self {
         let mut cells = [None; 2];
         for (cell, bound) in cells.iter_mut().zip(bounds) {
             *cell = bound.as_ref().map(|bound| bound.evaluate(scope).unwrap_or(Cell::TRUE));
@@ -84,19 +84,19 @@ impl Range {
         self == other && self.class != Some(UNORDERED)
     }
 
-    pub(super) fn window(self, bounds: &Bounds) -> Window {
+    pub(super) fn window(self, bounds: &RangeExprs) -> RangeProbe {
         [bounds[0].as_ref().map(|_| self.start), bounds[1].as_ref().map(|_| self.end)]
     }
 
     /// Returns the window between two ranges of one bound, if they have an order.
-    pub(super) fn between(self, other: Self, dictionary: &Dictionary) -> Option<Window> {
+    pub(super) fn between(self, other: Self, dictionary: &Dictionary) -> Option<RangeProbe> {
         self.comparable().filter(|_| self.class == other.class)?;
         let [a, b] = [Some(self.start), Some(other.start)];
         Some(if compare(self.start, other.start, dictionary).is_le() { [a, b] } else { [b, a] })
     }
 
     /// Returns true if its row can be a pair with a row of the other side.
-    pub(super) fn meets(self, bounds: &Bounds, other: Self, dictionary: &Dictionary) -> bool {
+    pub(super) fn meets(self, bounds: &RangeExprs, other: Self, dictionary: &Dictionary) -> bool {
         let [low, high] = self.window(bounds);
         self.class.is_some()
             && other.class.is_some()
@@ -106,9 +106,9 @@ impl Range {
     }
 }
 
-impl Ranges {
+impl IntervalTrees {
     pub(super) const fn new() -> Self {
-        Self { nodes: Pages::new(1), roots: Pages::new(1) }
+        Self { nodes: PagedRows::new(1), roots: PagedRows::new(1) }
     }
 
     pub(super) fn share(&mut self, other: &Self) {
@@ -120,7 +120,7 @@ impl Ranges {
         self.nodes.memory() + self.roots.memory()
     }
 
-    pub(super) fn range(&self, slot: Slot) -> Range {
+    pub(super) fn range(&self, slot: Slot) -> JoinRange {
         self.node(Some(slot)).range
     }
 
@@ -128,7 +128,7 @@ impl Ranges {
     /// compared with `range`. Returns the number of rows that were looked at.
     pub(super) fn search(
         &self,
-        (number, range, window): (u32, Range, Window),
+        (number, range, window): (u32, JoinRange, RangeProbe),
         dictionary: &Dictionary,
         found: &mut Vec<Slot>,
     ) -> u64 {
@@ -143,7 +143,7 @@ impl Ranges {
     fn collect(
         &self,
         at: Option<Slot>,
-        window @ [low, high]: Window,
+        window @ [low, high]: RangeProbe,
         dictionary: &Dictionary,
         found: &mut Vec<Slot>,
     ) -> u64 {
@@ -166,7 +166,7 @@ impl Ranges {
     /// Moves a row from the join values `was` to the join values `is` and to a new range.
     pub(super) fn put(
         &mut self,
-        (slot, range): (Slot, Range),
+        (slot, range): (Slot, JoinRange),
         [was, is]: [Option<u32>; 2],
         dictionary: &Dictionary,
     ) {
@@ -175,7 +175,7 @@ impl Ranges {
             return;
         }
         self.toggle_in(was, slot, dictionary);
-        let range = if is.is_some() { range } else { Range::default() };
+        let range = if is.is_some() { range } else { JoinRange::default() };
         *self.node_mut(slot) = RangeNode { range, ..RangeNode::default() };
         self.toggle_in(is, slot, dictionary);
     }

@@ -8,9 +8,9 @@ use core::hash::BuildHasher as _;
 use foldhash::fast::FixedState;
 use hashbrown::HashTable;
 
-use super::pairing::Half;
-use super::ranges::{Bounds, Range, Ranges};
-use crate::collections::paged::Pages;
+use super::pairing::PairHalf;
+use super::ranges::{IntervalTrees, JoinRange, RangeExprs};
+use crate::collections::paged::PagedRows;
 use crate::dataflow::delta_batch::StreamChange;
 use crate::dataflow::{Operand, QueryContext, RowScope};
 use crate::sql::{EvaluateError, Expr};
@@ -29,19 +29,19 @@ pub(in crate::dataflow) struct SideParts {
     /// The expressions for the join values.
     pub(in crate::dataflow) equal: Vec<Expr<Operand>>,
     /// If there are any, a pair has to meet in one of these ranges.
-    pub(in crate::dataflow) bounds: Vec<Bounds>,
+    pub(in crate::dataflow) bounds: Vec<RangeExprs>,
 }
 
 /// A row of the other side that a changed row may have been a pair with, or may be one with now.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Meeting {
+pub(super) struct PartnerRow {
     pub(super) partner: Slot,
     was: bool,
     is: bool,
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Side {
+pub(super) struct JoinSide {
     pub(super) key_width: usize,
     pub(super) width: usize,
     pub(super) parts: SideParts,
@@ -53,36 +53,36 @@ pub(super) struct Side {
     /// The join values of the changed row.
     arriving: Vec<Cell>,
     /// The ranges of the changed row.
-    ranges: Vec<Range>,
+    ranges: Vec<JoinRange>,
     /// True if the changed row has the same effect as before on each pair that it stays in.
     is_quiet: bool,
     /// The presence of the changed row after the change.
-    presence: Presence,
+    presence: RowPresence,
     /// A key and a row of NULLs, which stand for a missing partner.
     nobody: Vec<Cell>,
 }
 
-/// The part of [`Side`] that depends on the rows.
+/// The part of [`JoinSide`] that depends on the rows.
 #[derive(Debug, Clone)]
 pub(super) struct SideState {
     /// The key and the cells of each row.
-    cells: Pages<Cell>,
-    links: Pages<Link>,
+    cells: PagedRows<Cell>,
+    links: PagedRows<RowLink>,
     /// The first row for each set of join values, by their number.
-    firsts: Pages<Option<Slot>>,
-    ranges: Vec<Ranges>,
+    firsts: PagedRows<Option<Slot>>,
+    ranges: Vec<IntervalTrees>,
 }
 
 /// The presence of a row, and its neighbours among the rows with the same join values.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Link {
-    presence: Presence,
+struct RowLink {
+    presence: RowPresence,
     next: Option<Slot>,
     previous: Option<Slot>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Presence {
+enum RowPresence {
     #[default]
     Absent,
     /// The row exists but matches nothing, because a join value is NULL.
@@ -91,7 +91,7 @@ enum Presence {
     Linked(u32),
 }
 
-impl Presence {
+impl RowPresence {
     const fn number(self) -> Option<u32> {
         match self {
             Self::Linked(number) => Some(number),
@@ -113,7 +113,7 @@ impl SideState {
 
 const HASHER: FixedState = FixedState::with_seed(0);
 
-impl Side {
+impl JoinSide {
     pub(super) fn new(parts: SideParts) -> Self {
         let (key_width, width) = (parts.key_width, parts.matters.len());
         Self {
@@ -122,16 +122,16 @@ impl Side {
             common: Vec::new(),
             numbers: HashTable::new(),
             state: SideState {
-                cells: Pages::new(key_width + width),
-                links: Pages::new(1),
-                firsts: Pages::new(1),
-                ranges: parts.bounds.iter().map(|_| Ranges::new()).collect(),
+                cells: PagedRows::new(key_width + width),
+                links: PagedRows::new(1),
+                firsts: PagedRows::new(1),
+                ranges: parts.bounds.iter().map(|_| IntervalTrees::new()).collect(),
             },
             parts,
             ranges: Vec::new(),
             is_quiet: false,
             arriving: Vec::new(),
-            presence: Presence::Absent,
+            presence: RowPresence::Absent,
             nobody: vec![Cell::NULL; key_width + width],
         }
     }
@@ -147,15 +147,15 @@ impl Side {
     pub(super) fn bytes(&self) -> usize {
         let SideState { cells, links, firsts, ranges } = &self.state;
         let values = self.common.capacity() * size_of::<Cell>() + self.numbers.allocation_size();
-        let ranges: usize = ranges.iter().map(Ranges::bytes).sum();
+        let ranges: usize = ranges.iter().map(IntervalTrees::bytes).sum();
         cells.memory() + links.memory() + firsts.memory() + ranges + values
     }
 
-    fn link_of(&self, slot: Slot) -> Link {
-        self.state.links.get(slot as usize).map_or_else(Link::default, |link| link[0])
+    fn link_of(&self, slot: Slot) -> RowLink {
+        self.state.links.get(slot as usize).map_or_else(RowLink::default, |link| link[0])
     }
 
-    fn link_mut(&mut self, slot: Slot) -> &mut Link {
+    fn link_mut(&mut self, slot: Slot) -> &mut RowLink {
         &mut self.state.links.get_mut(slot as usize)[0]
     }
 
@@ -175,7 +175,7 @@ impl Side {
     }
 
     /// Computes the join values of a changed row. The stored row stays as it was until
-    /// [`Side::settle`].
+    /// [`JoinSide::settle`].
     pub(super) fn arrive(
         &mut self,
         change: StreamChange<'_>,
@@ -183,11 +183,11 @@ impl Side {
         context: &mut QueryContext<'_>,
     ) {
         self.is_quiet = false;
-        let computed = change.after.map_or(Ok(Presence::Absent), |row| {
+        let computed = change.after.map_or(Ok(RowPresence::Absent), |row| {
             let scope = &mut RowScope { row, dictionary: context.dictionary };
             let passes = self.passes(scope);
             if passes == Some(false) {
-                return Ok(Presence::Absent);
+                return Ok(RowPresence::Absent);
             }
             let presence = self.compute(scope)?;
             if passes.is_some() && presence == self.link_of(change.slot).presence {
@@ -202,7 +202,7 @@ impl Side {
         });
         let error = computed.as_ref().err().cloned();
         context.record(stage, error, &[change.key], &[change.after]);
-        self.presence = computed.unwrap_or(Presence::Absent);
+        self.presence = computed.unwrap_or(RowPresence::Absent);
     }
 
     /// Returns false if a filter rejects a row. Otherwise returns none if one cannot be computed.
@@ -218,7 +218,7 @@ impl Side {
         passes
     }
 
-    fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<Presence, EvaluateError> {
+    fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<RowPresence, EvaluateError> {
         self.arriving.clear();
         for expr in &self.parts.equal {
             let cell = expr.evaluate(scope)?;
@@ -226,22 +226,22 @@ impl Side {
         }
         self.ranges.clear();
         for bounds in &self.parts.bounds {
-            self.ranges.push(Range::of(bounds, scope));
+            self.ranges.push(JoinRange::of(bounds, scope));
         }
         let has_null = self.arriving.iter().any(|cell| cell.is_null());
-        Ok(if has_null { Presence::Single } else { Presence::Linked(self.number()) })
+        Ok(if has_null { RowPresence::Single } else { RowPresence::Linked(self.number()) })
     }
 
     /// Returns the new row of a change, unless it cannot be joined.
     pub(super) fn arriving<'c>(&self, change: StreamChange<'c>) -> Option<&'c [Cell]> {
-        change.after.filter(|_| self.presence != Presence::Absent)
+        change.after.filter(|_| self.presence != RowPresence::Absent)
     }
 
-    /// Returns a stored row as a [`Half`] that does not change.
-    pub(super) fn standing(&self, slot: Slot) -> Half<'_> {
+    /// Returns a stored row as a [`PairHalf`] that does not change.
+    pub(super) fn standing(&self, slot: Slot) -> PairHalf<'_> {
         let (key, row) = self.stored(slot);
-        let row = (self.link_of(slot).presence != Presence::Absent).then_some(row);
-        Half { slot, key, before: row, after: row }
+        let row = (self.link_of(slot).presence != RowPresence::Absent).then_some(row);
+        PairHalf { slot, key, before: row, after: row }
     }
 
     /// Returns a number above the slots of all rows.
@@ -250,10 +250,14 @@ impl Side {
     }
 
     /// Returns the changed row as it is in a meeting.
-    pub(super) fn half<'a>(&'a self, change: StreamChange<'a>, meeting: Meeting) -> Half<'a> {
+    pub(super) fn half<'a>(
+        &'a self,
+        change: StreamChange<'a>,
+        meeting: PartnerRow,
+    ) -> PairHalf<'a> {
         let StreamChange { slot, key, after, .. } = change;
         let before = meeting.was.then(|| self.stored(slot).1);
-        Half { slot, key, before, after: after.filter(|_| meeting.is) }
+        PairHalf { slot, key, before, after: after.filter(|_| meeting.is) }
     }
 
     /// Returns true if the changed row changes none of its pairs.
@@ -268,7 +272,7 @@ impl Side {
         &self,
         (slot, needs_all): (Slot, bool),
         other: &Self,
-        meetings: &mut Vec<Meeting>,
+        meetings: &mut Vec<PartnerRow>,
         context: &mut QueryContext<'_>,
     ) {
         let (was, is) = (self.link_of(slot).presence.number(), self.presence.number());
@@ -284,8 +288,8 @@ impl Side {
             context.work += ranges.search((number, new, window), context.dictionary, &mut found);
             for partner in found {
                 let meets =
-                    |own: Range| own.meets(bounds, ranges.range(partner), context.dictionary);
-                meetings.push(Meeting { partner, was: meets(old), is: meets(new) });
+                    |own: JoinRange| own.meets(bounds, ranges.range(partner), context.dictionary);
+                meetings.push(PartnerRow { partner, was: meets(old), is: meets(new) });
             }
             return;
         }
@@ -302,7 +306,7 @@ impl Side {
         &self,
         (slot, stays, is_old): (Slot, bool, bool),
         other: &Self,
-        meetings: &mut Vec<Meeting>,
+        meetings: &mut Vec<PartnerRow>,
         context: &mut QueryContext<'_>,
     ) {
         let number = if is_old { self.link_of(slot).presence } else { self.presence }.number();
@@ -313,7 +317,7 @@ impl Side {
         if all.is_empty() {
             let rows = core::iter::successors(other.first(number), |at| other.link_of(*at).next);
             let (was, is) = (is_old, stays || !is_old);
-            meetings.extend(rows.map(|partner| Meeting { partner, was, is }));
+            meetings.extend(rows.map(|partner| PartnerRow { partner, was, is }));
         }
         let dictionary = &*context.dictionary;
         let own = |index: usize, is_old| {
@@ -333,7 +337,7 @@ impl Side {
                 let is_both = stays && meets(partner, all.len(), !is_old);
                 // A partner is listed once: for the first range in which it is met.
                 if (is_old || !is_both) && !meets(partner, index, is_old) {
-                    meetings.push(Meeting { partner, was: is_old, is: is_both || !is_old });
+                    meetings.push(PartnerRow { partner, was: is_old, is: is_both || !is_old });
                 }
             }
         }
@@ -400,11 +404,11 @@ impl Side {
         if was == is {
             return;
         }
-        if let Presence::Linked(number) = was {
+        if let RowPresence::Linked(number) = was {
             self.unlink(slot, number);
         }
         self.link_mut(slot).presence = is;
-        if let Presence::Linked(number) = is {
+        if let RowPresence::Linked(number) = is {
             self.link(slot, number);
         }
     }
@@ -419,7 +423,7 @@ impl Side {
     }
 
     fn unlink(&mut self, slot: Slot, number: u32) {
-        let Link { next, previous, .. } = self.link_of(slot);
+        let RowLink { next, previous, .. } = self.link_of(slot);
         if let Some(next) = next {
             self.link_mut(next).previous = previous;
         }

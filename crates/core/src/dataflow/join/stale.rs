@@ -3,14 +3,14 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::Join;
-use super::side::Side;
+use super::JoinOperator;
+use super::side::JoinSide;
 use crate::dataflow::stale::{FailedRows, pick};
-use crate::stale::{Pattern, ROW_WORK, StaleSearch, WantedRows, may_be_same, unknown};
+use crate::stale::{ROW_WORK, StaleSearch, ValuePattern, WantedRows, may_be_same, unknown};
 use crate::value::cell::Cell;
 use crate::{StaleRow, Value};
 
-impl Join {
+impl JoinOperator {
     pub(in crate::dataflow) const fn left_width(&self) -> usize {
         self.left.width
     }
@@ -37,7 +37,7 @@ impl Join {
             pairs.extend(self.alone(1, &pair.with(keys.1.into(), cells.1.into()), search));
             pairs.push(pair);
         }
-        let mut missing_left: Vec<(Pattern, StaleRow)> = Vec::new();
+        let mut missing_left: Vec<(ValuePattern, StaleRow)> = Vec::new();
         for (side, mut rows) in rows.into_iter().enumerate() {
             rows.extend(failed(self.pairing.stage + u16::from(side == 1), search));
             for row in rows {
@@ -95,7 +95,7 @@ fn paired(side: usize, row: &StaleRow, partner: &StaleRow) -> StaleRow {
     row.with([&*left.key, &*right.key].concat(), [&*left.cells, &*right.cells].concat())
 }
 
-impl Side {
+impl JoinSide {
     /// Returns its rows with some join values, as stale as a row of the other side.
     fn partners(
         &self,

@@ -3,9 +3,9 @@
 use alloc::collections::BTreeSet;
 
 use super::values::OverValues;
-use crate::dataflow::aggregate::Sum;
-use crate::dataflow::top_k::{Ground, ResultCells, Top};
-use crate::sql::{Aggregation, EvaluateError, Frame, OverFunction};
+use crate::dataflow::aggregate::ExactSum;
+use crate::dataflow::top_k::{ResultCells, SortContext, TopK};
+use crate::sql::{Aggregation, EvaluateError, OverFunction, WindowFrame};
 use crate::table::{Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 
@@ -15,7 +15,7 @@ pub(in crate::dataflow) struct OverColumn {
     pub(in crate::dataflow) function: OverFunction,
     /// The column of the row that it reads.
     pub(in crate::dataflow) argument: Option<usize>,
-    pub(in crate::dataflow) frame: Frame,
+    pub(in crate::dataflow) frame: WindowFrame,
     /// Its number among all window functions of the query.
     pub(in crate::dataflow) number: usize,
     /// The column of the result that is its value and nothing else.
@@ -30,7 +30,7 @@ impl OverColumn {
     pub(super) fn reach(&self) -> Option<i64> {
         match (self.function, self.frame) {
             (OverFunction::Lag(rows), _) => Some(rows),
-            (_, Frame::Rows(rows)) if self.fineness().is_none() => i64::try_from(rows).ok(),
+            (_, WindowFrame::Rows(rows)) if self.fineness().is_none() => i64::try_from(rows).ok(),
             _ => None,
         }
     }
@@ -54,14 +54,15 @@ impl OverColumn {
     pub(super) fn row_bytes(&self) -> usize {
         let sums = matches!(self.function, OverFunction::Aggregate(aggregate)
             if !matches!(aggregate, Aggregation::Min | Aggregation::Max));
-        2 * size_of::<Cell>() + if sums && self.reach().is_none() { size_of::<Sum>() } else { 0 }
+        2 * size_of::<Cell>()
+            + if sums && self.reach().is_none() { size_of::<ExactSum>() } else { 0 }
     }
 }
 
 /// The computation of one function after some changes.
-pub(super) struct Pass<'a> {
+pub(super) struct WindowPass<'a> {
     pub(super) function: &'a OverColumn,
-    pub(super) order: &'a Top,
+    pub(super) order: &'a TopK,
     pub(super) rows: &'a ResultCells,
     pub(super) table: &'a Table,
     pub(super) dictionary: &'a mut Dictionary,
@@ -72,9 +73,9 @@ pub(super) struct Pass<'a> {
     pub(super) work: &'a mut u64,
 }
 
-impl Pass<'_> {
-    pub(super) fn ground(&self) -> Ground<'_> {
-        Ground { rows: self.rows, table: self.table, dictionary: self.dictionary }
+impl WindowPass<'_> {
+    pub(super) fn ground(&self) -> SortContext<'_> {
+        SortContext { rows: self.rows, table: self.table, dictionary: self.dictionary }
     }
 
     /// Returns the value that the function reads in a row. `COUNT(*)` counts each row.

@@ -5,20 +5,20 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use super::pass::Pass;
-use super::values::Running;
+use super::pass::WindowPass;
+use super::values::RunningState;
 use crate::dataflow::aggregate::part;
 use crate::dataflow::top_k::RowAt;
-use crate::sql::{Aggregation, EvaluateError, Frame, OverFunction};
+use crate::sql::{Aggregation, EvaluateError, OverFunction, WindowFrame};
 use crate::table::Slot;
 use crate::value::cell::Cell;
 
-impl Pass<'_> {
+impl WindowPass<'_> {
     /// Goes on from each mark until a row has the state that it had. `marks` are the places of the
     /// `marked` rows, in order.
     pub(super) fn run(&mut self, marks: &[RowAt], marked: &BTreeSet<Slot>) {
         let (function, order) = (self.function, self.order);
-        let reads_peers = function.frame == Frame::ToEqual
+        let reads_peers = function.frame == WindowFrame::ToEqual
             && matches!(function.function, OverFunction::Last | OverFunction::Aggregate(_));
         let (mut marks, mut passed) = (marks.iter().copied().peekable(), Vec::new());
         let mut resumed: Option<RowAt> = None;
@@ -77,9 +77,9 @@ impl Pass<'_> {
     }
 
     /// Returns the state in a row, from that in the row before it.
-    fn advance(&mut self, before: Option<RowAt>, row: RowAt) -> Running {
+    fn advance(&mut self, before: Option<RowAt>, row: RowAt) -> RunningState {
         let earlier = before.map(|before| self.values.running(before.slot, self.function.number));
-        let Running { mut cell, mut sum } = earlier.unwrap_or_default();
+        let RunningState { mut cell, mut sum } = earlier.unwrap_or_default();
         let own = self.argument(row.slot);
         match self.function.function {
             OverFunction::RowNumber | OverFunction::Rank | OverFunction::DenseRank => {
@@ -103,7 +103,7 @@ impl Pass<'_> {
                 }
             }
         }
-        Running { cell, sum }
+        RunningState { cell, sum }
     }
 
     /// Returns the rank of a row, from the `earlier` one of the row before it.
@@ -119,7 +119,7 @@ impl Pass<'_> {
         }
     }
 
-    fn value(&mut self, Running { cell, sum }: Running) -> Result<Cell, EvaluateError> {
+    fn value(&mut self, RunningState { cell, sum }: RunningState) -> Result<Cell, EvaluateError> {
         match self.function.function {
             OverFunction::Aggregate(Aggregation::Min | Aggregation::Max) => Ok(cell),
             OverFunction::Aggregate(aggregate) => {

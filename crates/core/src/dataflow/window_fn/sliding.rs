@@ -5,13 +5,13 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::pass::Pass;
-use crate::dataflow::aggregate::{Sum, part};
+use super::pass::WindowPass;
+use crate::dataflow::aggregate::{ExactSum, part};
 use crate::dataflow::top_k::RowAt;
 use crate::sql::{Aggregation, EvaluateError, OverFunction};
 use crate::value::cell::{Cell, Dictionary};
 
-impl Pass<'_> {
+impl WindowPass<'_> {
     /// Computes the rows that have a mark within their reach. The marks are in order.
     pub(super) fn slide(&mut self, marks: &[RowAt], reach: i64) {
         let rows = usize::try_from(reach.unsigned_abs()).unwrap_or(usize::MAX);
@@ -35,7 +35,7 @@ impl Pass<'_> {
                 cells.push(self.argument(row.slot));
                 next = self.order.after(row);
             }
-            let mut moving = Moving::default();
+            let mut moving = SlidingAggregate::default();
             for place in if reach < 0 { 0..last + 1 } else { first..slots.len() } {
                 let frame = place.saturating_sub(rows)..place + 1;
                 let value = match self.function.function {
@@ -65,18 +65,18 @@ impl Pass<'_> {
 
 /// An aggregate over frames that only move forwards.
 #[derive(Debug, Default)]
-struct Moving {
+struct SlidingAggregate {
     /// The rows that were added, and those of them that were removed again.
     end: usize,
     start: usize,
-    sum: Sum,
+    sum: ExactSum,
     /// The last row that could not be summed.
     error: Option<(usize, EvaluateError)>,
     /// The rows that are or may become the extreme one, the extreme one first.
     best: VecDeque<usize>,
 }
 
-impl Moving {
+impl SlidingAggregate {
     fn sum(
         &mut self,
         frame: Range<usize>,

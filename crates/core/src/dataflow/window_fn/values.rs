@@ -5,34 +5,34 @@ use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::collections::paged::Pages;
-use crate::dataflow::aggregate::Sum;
+use crate::collections::paged::PagedRows;
+use crate::dataflow::aggregate::ExactSum;
 use crate::sql::EvaluateError;
 use crate::table::Slot;
 use crate::value::cell::Cell;
 
 #[derive(Debug, Clone)]
 pub(super) struct OverValues {
-    /// The value of each function, and then the cell of its [`Running`].
-    cells: Pages<Cell>,
+    /// The value of each function, and then the cell of its [`RunningState`].
+    cells: PagedRows<Cell>,
     /// The sums of each function. Those that sum nothing have no pages.
-    sums: Vec<Pages<Sum>>,
+    sums: Vec<PagedRows<ExactSum>>,
     /// Why there is no value, by row and function.
     errors: Rc<BTreeMap<(Slot, usize), EvaluateError>>,
 }
 
 /// The state of a function after the rows of a partition up to one of them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Running {
+pub(super) struct RunningState {
     /// The rank, or the first, last or extreme value. Beside a sum, the last value that could not
     /// be added.
     pub(super) cell: Cell,
-    pub(super) sum: Sum,
+    pub(super) sum: ExactSum,
 }
 
 impl OverValues {
     pub(super) fn new(functions: usize) -> Self {
-        let (cells, sums) = (Pages::new(2 * functions), vec![Pages::new(1); functions]);
+        let (cells, sums) = (PagedRows::new(2 * functions), vec![PagedRows::new(1); functions]);
         Self { cells, sums, errors: Rc::default() }
     }
 
@@ -80,14 +80,19 @@ impl OverValues {
         is_other_error || known != Some(cell)
     }
 
-    pub(super) fn running(&self, slot: Slot, function: usize) -> Running {
+    pub(super) fn running(&self, slot: Slot, function: usize) -> RunningState {
         let cell = self.cells.get(slot as usize).map(|cells| cells[self.sums.len() + function]);
         let sum = self.sums[function].get(slot as usize).map(|sums| sums[0]);
-        Running { cell: cell.unwrap_or_default(), sum: sum.unwrap_or_default() }
+        RunningState { cell: cell.unwrap_or_default(), sum: sum.unwrap_or_default() }
     }
 
     /// Sets the state of a function in a row. Returns true if it changed.
-    pub(super) fn set_running(&mut self, slot: Slot, function: usize, running: Running) -> bool {
+    pub(super) fn set_running(
+        &mut self,
+        slot: Slot,
+        function: usize,
+        running: RunningState,
+    ) -> bool {
         let known = self.running(slot, function);
         if known.cell != running.cell {
             self.cells.get_mut(slot as usize)[self.sums.len() + function] = running.cell;

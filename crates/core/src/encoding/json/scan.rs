@@ -43,13 +43,13 @@ pub enum JsonProblem {
 
 /// A value that was just scanned.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Scanned<'a> {
+pub(crate) struct ScannedValue<'a> {
     pub(crate) json: Json<'a>,
     /// True if it is a string without escapes.
     plain: bool,
 }
 
-impl<'a> Scanned<'a> {
+impl<'a> ScannedValue<'a> {
     pub(crate) fn as_str(self) -> Option<Cow<'a, str>> {
         if self.plain {
             let text = self.json.text();
@@ -59,7 +59,7 @@ impl<'a> Scanned<'a> {
     }
 }
 
-impl<'a> From<Json<'a>> for Scanned<'a> {
+impl<'a> From<Json<'a>> for ScannedValue<'a> {
     fn from(json: Json<'a>) -> Self {
         Self { json, plain: false }
     }
@@ -67,7 +67,7 @@ impl<'a> From<Json<'a>> for Scanned<'a> {
 
 /// Reads the values of a text one after the other.
 #[derive(Debug, Clone)]
-pub(crate) struct Scanner<'a> {
+pub(crate) struct JsonScanner<'a> {
     bytes: &'a [u8],
     /// The same bytes as a text, from which values are cut. It is empty if they are only measured.
     text: &'a str,
@@ -76,7 +76,7 @@ pub(crate) struct Scanner<'a> {
     begun: bool,
 }
 
-impl<'a> Scanner<'a> {
+impl<'a> JsonScanner<'a> {
     pub(crate) const fn new(text: &'a str) -> Self {
         Self { bytes: text.as_bytes(), text, at: 0, begun: false }
     }
@@ -126,7 +126,7 @@ impl<'a> Scanner<'a> {
         if self.at < self.bytes.len() { Err(self.unexpected("the end")) } else { Ok(()) }
     }
 
-    pub(crate) fn spanned_value(&mut self) -> Result<Scanned<'a>, JsonError> {
+    pub(crate) fn spanned_value(&mut self) -> Result<ScannedValue<'a>, JsonError> {
         self.space();
         let start = self.at;
         let mut plain = false;
@@ -136,7 +136,7 @@ impl<'a> Scanner<'a> {
             _ => self.value()?,
         }
         let json = Json::from_checked(&self.text[start..self.at]);
-        Ok(Scanned { json, plain })
+        Ok(ScannedValue { json, plain })
     }
 
     /// Reads the next field's name if it is this one. `field` has the quotes, the colon and, except
@@ -398,14 +398,14 @@ fn plain_run<const ONLY_ASCII: bool>(bytes: &[u8]) -> usize {
 
 /// Returns the length of the JSON value at the start of `bytes`, if it is valid and nested at most so deep.
 pub(crate) fn value_len(bytes: &[u8], max_depth: usize) -> Option<usize> {
-    let mut scanner = Scanner { bytes, ..Scanner::new("") };
+    let mut scanner = JsonScanner { bytes, ..JsonScanner::new("") };
     scanner.value_within(max_depth).ok()?;
     is_utf8(&bytes[..scanner.at]).then_some(scanner.at)
 }
 
 /// Returns the length of the string at the start of `bytes` with its quotes, and true if it has no escapes.
 pub(crate) fn string_len(bytes: &[u8]) -> Option<(usize, bool)> {
-    let mut scanner = Scanner { bytes, ..Scanner::new("") };
+    let mut scanner = JsonScanner { bytes, ..JsonScanner::new("") };
     let is_plain = scanner.string("a string").ok()?;
     is_utf8(&bytes[..scanner.at]).then_some((scanner.at, is_plain))
 }

@@ -5,12 +5,12 @@ use super::scan::plain_bytes;
 /// Steps from value to value. The text is known to be valid, so nothing is checked again. With an
 /// invalid text, the iteration would merely end early.
 #[derive(Debug, Clone)]
-pub(super) struct Walker<'a> {
+pub(super) struct JsonWalker<'a> {
     text: &'a str,
     at: usize,
 }
 
-impl<'a> Walker<'a> {
+impl<'a> JsonWalker<'a> {
     /// Creates a walker after the first byte of `text` if that is the bracket `open`, otherwise at
     /// the end.
     pub(super) fn inside(text: &'a str, open: u8) -> Self {

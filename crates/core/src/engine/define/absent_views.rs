@@ -3,8 +3,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::engine::{Engine, Program};
-use crate::sql::{Reads, parse_select};
+use crate::engine::{Engine, RustCode};
+use crate::sql::{SourceKind, parse_select};
 use crate::{Definitions, ViewDefinition, dataflow};
 
 impl Engine {
@@ -27,7 +27,7 @@ impl Engine {
     }
 }
 
-impl Program {
+impl RustCode {
     /// Returns the views that would be absent with these definitions.
     pub(super) fn absent_views(&self, definitions: &Definitions) -> Vec<String> {
         let mut absent = self.server_views.clone();
@@ -53,7 +53,7 @@ fn sources(view: &ViewDefinition) -> Vec<String> {
     let mut names = Vec::new();
     for select in parse_select(sql).iter().flatten() {
         for (reads, _) in dataflow::sources(&select.statement) {
-            if let Reads::View(name) = reads {
+            if let SourceKind::View(name) = reads {
                 names.push(name.clone());
             }
         }

@@ -6,8 +6,8 @@
 use alloc::vec::Vec;
 
 use crate::OverBudget;
-use crate::dataflow::{Query, QueryOutput};
-use crate::engine::{Fold, ViewState, Views};
+use crate::dataflow::{Dataflow, QueryOutput};
+use crate::engine::{FoldStrategy, ViewSet, ViewState};
 use crate::table::{FrozenRows, Slot, Table};
 
 /// The number of rows that are read between two looks at the work that is left.
@@ -15,12 +15,17 @@ const STEP_ROWS: Slot = 8;
 
 /// The sources that new derived views have begun to read, each with the slot of its next row.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Deriving(Vec<(FrozenRows, Slot)>);
+pub(crate) struct Backfill(Vec<(FrozenRows, Slot)>);
 
-impl Deriving {
+impl Backfill {
     /// Goes on for about so much work, in compared pairs of rows. Returns true if the new views
     /// are up to date. `current` has the tables of the views that did not change.
-    pub(crate) fn advance(&mut self, views: &mut Views, current: &[ViewState], work: u64) -> bool {
+    pub(crate) fn advance(
+        &mut self,
+        views: &mut ViewSet,
+        current: &[ViewState],
+        work: u64,
+    ) -> bool {
         let (inputs, mut left) = (views.new_inputs(), work);
         let step = if work == u64::MAX { Slot::MAX } else { STEP_ROWS };
         for (number, &(view, input)) in
@@ -61,16 +66,18 @@ impl Deriving {
 
 /// A change of a query, from one of its sources.
 type QueryUpdate<'a> =
-    dyn FnMut(&mut Query, &Table, &mut QueryOutput<'_>) -> Result<(), OverBudget> + 'a;
+    dyn FnMut(&mut Dataflow, &Table, &mut QueryOutput<'_>) -> Result<(), OverBudget> + 'a;
 
-impl Views {
+impl ViewSet {
     /// Returns each new derived view with the number of each of its sources, sources first.
     fn new_inputs(&self) -> Vec<(usize, usize)> {
         let inputs = |&view: &usize| {
             let count = match &self.all[view] {
-                ViewState { fold: Fold::Query { sources, .. }, is_elsewhere: false, .. } => {
-                    sources.len()
-                }
+                ViewState {
+                    fold: FoldStrategy::Query { sources, .. },
+                    is_elsewhere: false,
+                    ..
+                } => sources.len(),
                 _ => 0,
             };
             (0..count).map(move |input| (view, input))
@@ -80,8 +87,11 @@ impl Views {
 
     fn source_index(&self, view: usize, input: usize) -> usize {
         match &self.all[view].fold {
-            Fold::Query { sources, .. } => sources[input],
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => view,
+            FoldStrategy::Query { sources, .. } => sources[input],
+            FoldStrategy::Declared(_)
+            | FoldStrategy::Projector(_)
+            | FoldStrategy::Batched(_)
+            | FoldStrategy::Copied(_) => view,
         }
     }
 
@@ -98,7 +108,9 @@ impl Views {
     ) {
         let (source, budget) = (self.source_index(index, input), self.budget.bytes());
         let Ok([view, source]) = self.all.get_disjoint_mut([index, source]) else { return };
-        let (Fold::Query { query, .. }, None) = (&mut view.fold, view.failure) else { return };
+        let (FoldStrategy::Query { query, .. }, None) = (&mut view.fold, view.failure) else {
+            return;
+        };
         let source = source.with_rows(current);
         let mut output =
             QueryOutput { table: &mut view.table, dictionary: &mut self.dictionary, budget };

@@ -6,7 +6,7 @@
 //!
 //! A view whose definition did not change is not folded again. Its table moves to the new views,
 //! which is possible because all tables share one dictionary. Derived views are computed from the
-//! rows of their sources at the end ([`Deriving`]).
+//! rows of their sources at the end ([`Backfill`]).
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -14,9 +14,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem::swap;
 
-use super::backfill::Deriving;
+use super::backfill::Backfill;
 use crate::engine::{
-    Engine, EventBatch, Fold, INTERPRETER, Kinds, Program, Quarantined, Timeline, ViewState, Views,
+    Engine, EventBatch, EventTypes, FoldStrategy, INTERPRETER, Quarantined, RustCode, Timeline,
+    ViewSet, ViewState,
 };
 use crate::{DefineError, DefineProblem, Definitions, OverBudget, Position, Upcaster};
 
@@ -47,13 +48,13 @@ pub struct Rehearsal {
 
 /// A set of views that is not in use, with its progress.
 #[derive(Debug, Clone)]
-pub(crate) struct Build {
+pub(crate) struct ViewBuild {
     pub(crate) definitions: Definitions,
-    pub(crate) views: Views,
+    pub(crate) views: ViewSet,
     pub(crate) timeline: Timeline,
     /// True if these views were in use before.
     is_previous: bool,
-    deriving: Deriving,
+    deriving: Backfill,
 }
 
 impl Engine {
@@ -75,8 +76,8 @@ impl Engine {
     fn prepare(
         &mut self,
         definitions: &Definitions,
-        program: &Program,
-    ) -> Result<Box<Build>, DefineError> {
+        program: &RustCode,
+    ) -> Result<Box<ViewBuild>, DefineError> {
         let mut build = self.compile(definitions, program)?;
         let base = self.log.base();
         let is_folded = |view: &&ViewState| !view.is_elsewhere && !view.is_derived();
@@ -96,14 +97,14 @@ impl Engine {
     fn compile(
         &mut self,
         definitions: &Definitions,
-        program: &Program,
-    ) -> Result<Box<Build>, DefineError> {
-        let mut build = Build {
+        program: &RustCode,
+    ) -> Result<Box<ViewBuild>, DefineError> {
+        let mut build = ViewBuild {
             definitions: definitions.clone(),
-            views: Views::new(self.limits),
+            views: ViewSet::new(self.limits),
             timeline: Timeline::new(self.log.base()),
             is_previous: false,
-            deriving: Deriving::default(),
+            deriving: Backfill::default(),
         };
         build.views.budget = self.views.budget;
         // Definitions that were accepted once stay valid whatever events there are.
@@ -116,9 +117,9 @@ impl Engine {
     }
 
     /// Marks the new views that are the same as a current one.
-    fn find_unchanged(&self, build: &mut Build, program: &Program) {
+    fn find_unchanged(&self, build: &mut ViewBuild, program: &RustCode) {
         let lifted = self.lifted_otherwise(build, program);
-        let Build { definitions, views, .. } = build;
+        let ViewBuild { definitions, views, .. } = build;
         let is_table = |index: &usize| !views.all[*index].is_derived();
         let tables: Vec<usize> = (0..views.all.len()).filter(is_table).collect();
         for &index in tables.iter().chain(&views.derived) {
@@ -128,10 +129,16 @@ impl Engine {
                 || self.definitions.view(view.definition()) == definitions.view(view.definition());
             let is_lifted_so = || !lifted.iter().any(|name| view.clauses(name).is_some());
             let is_unchanged = match (&known.fold, &view.fold) {
-                (Fold::Declared(_), Fold::Declared(_)) => is_defined_so() && is_lifted_so(),
-                (Fold::Projector(a), Fold::Projector(b)) => Rc::ptr_eq(a, b) && is_lifted_so(),
-                (Fold::Batched(a), Fold::Batched(b)) => Rc::ptr_eq(a, b) && is_lifted_so(),
-                (Fold::Query { .. }, Fold::Query { sources, .. }) => {
+                (FoldStrategy::Declared(_), FoldStrategy::Declared(_)) => {
+                    is_defined_so() && is_lifted_so()
+                }
+                (FoldStrategy::Projector(a), FoldStrategy::Projector(b)) => {
+                    Rc::ptr_eq(a, b) && is_lifted_so()
+                }
+                (FoldStrategy::Batched(a), FoldStrategy::Batched(b)) => {
+                    Rc::ptr_eq(a, b) && is_lifted_so()
+                }
+                (FoldStrategy::Query { .. }, FoldStrategy::Query { sources, .. }) => {
                     is_defined_so() && sources.iter().all(|source| views.all[*source].is_elsewhere)
                 }
                 _ => false,
@@ -141,7 +148,7 @@ impl Engine {
     }
 
     /// Returns the event types whose upcasters differ between the current and the new views.
-    fn lifted_otherwise(&self, build: &Build, program: &Program) -> Vec<String> {
+    fn lifted_otherwise(&self, build: &ViewBuild, program: &RustCode) -> Vec<String> {
         let (now, then) = (&self.definitions.upcasters, &build.definitions.upcasters);
         let changed = |these: &[(String, Upcaster)], those: &[(String, Upcaster)]| -> Vec<String> {
             let changed = these.iter().filter(|upcaster| !those.contains(upcaster));
@@ -194,9 +201,9 @@ impl Engine {
         let Some(build) = &mut self.building else { return Progress { done: total, total } };
         let events = u64::try_from(events).unwrap_or(u64::MAX);
         let done = build.timeline.folded.get().saturating_add(events).min(total);
-        let (log, Build { views, timeline, .. }) = (&self.log, &mut **build);
+        let (log, ViewBuild { views, timeline, .. }) = (&self.log, &mut **build);
         let (is_last, playhead) = (done == total, self.timeline.position);
-        let go = |views: &mut Views| {
+        let go = |views: &mut ViewSet| {
             (is_last && timeline.folded == target
                 || views.seek_tables(Position::new(done), log, timeline))
                 && (!is_last || views.seek_tables(playhead, log, timeline))
@@ -224,7 +231,7 @@ impl Engine {
     }
 
     /// Replaces the current views, at the same playhead.
-    fn swap(&mut self, mut build: Build) {
+    fn swap(&mut self, mut build: ViewBuild) {
         let stays = |name: &str| build.views.find(name).is_some_and(|view| view.is_elsewhere);
         self.subscriptions.detach(&mut self.views, stays);
         build.views.take_over(&mut self.views, |view| view.is_elsewhere);
@@ -240,7 +247,7 @@ impl Engine {
 
     /// Keeps the replaced views, so that the definition can be undone. Their derived views would be
     /// computed again.
-    fn keep_for_undo(&mut self, mut before: Build) {
+    fn keep_for_undo(&mut self, mut before: ViewBuild) {
         let program = self.program.clone();
         self.previous = self.compile(&before.definitions, &program).ok().map(|mut build| {
             let is_own = |view: &ViewState| !view.is_elsewhere && !view.is_derived();
@@ -252,7 +259,7 @@ impl Engine {
     }
 
     /// Rebuilds the views after something was registered.
-    pub(super) fn rebuild(&mut self, program: Program) -> Result<(), DefineError> {
+    pub(super) fn rebuild(&mut self, program: RustCode) -> Result<(), DefineError> {
         let build = self.prepare(&self.definitions.clone(), &program)?;
         self.program = program;
         let beside = [self.building.replace(build), self.previous.take()];
@@ -265,7 +272,7 @@ impl Engine {
     }
 
     /// Starts a build again. Returns `None` if its views conflict with the registered ones.
-    fn begin_again(&mut self, build: &Build) -> Option<Box<Build>> {
+    fn begin_again(&mut self, build: &ViewBuild) -> Option<Box<ViewBuild>> {
         let mut again = self.prepare(&build.definitions, &self.program.clone()).ok()?;
         again.is_previous = build.is_previous;
         Some(again)
@@ -307,7 +314,7 @@ impl Engine {
         let mark = self.views.dictionary.mark();
         self.program.interpreter = Some(&INTERPRETER);
         let rehearsal = self.prepare(definitions, &self.program.clone()).map(|mut build| {
-            let Build { views, timeline, .. } = &mut *build;
+            let ViewBuild { views, timeline, .. } = &mut *build;
             let (log, last) = (&self.log, self.timeline.folded);
             self.views.lend_to(views, |views| views.seek_tables(last, log, timeline));
             for view in views.all.iter_mut().filter(|view| view.is_elsewhere) {
@@ -332,15 +339,15 @@ impl Engine {
     }
 }
 
-impl Build {
+impl ViewBuild {
     /// Starts at the position of other views that have the same tables.
-    fn go_on(&mut self, timeline: &Timeline, views: &Views) {
+    fn go_on(&mut self, timeline: &Timeline, views: &ViewSet) {
         self.timeline = timeline.clone();
         self.views.retaining.go_on(&views.retaining);
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns the error for a view that has failed, if there is one.
     pub(crate) fn error(&self) -> Option<DefineError> {
         let failed = self.all.iter().filter_map(|view| Some((view, view.failure?)));
@@ -370,7 +377,7 @@ impl Views {
             }
         }
         // These caches belong to views that were folded elsewhere.
-        self.kinds = Kinds::default();
+        self.kinds = EventTypes::default();
         self.checkpoints.clear();
         self.batch = EventBatch::default();
     }
@@ -382,7 +389,7 @@ impl Views {
 
 impl ViewState {
     pub(crate) fn is_derived(&self) -> bool {
-        matches!(self.fold, Fold::Query { .. })
+        matches!(self.fold, FoldStrategy::Query { .. })
     }
 
     /// Exchanges the folded data with a view of the same definition.
@@ -391,7 +398,7 @@ impl ViewState {
         swap(&mut self.quarantine, &mut other.quarantine);
         (self.bytes, self.failure, self.is_outdated) =
             (other.bytes, other.failure, other.is_outdated);
-        if let (Fold::Query { query, .. }, Fold::Query { query: others, .. }) =
+        if let (FoldStrategy::Query { query, .. }, FoldStrategy::Query { query: others, .. }) =
             (&mut self.fold, &mut other.fold)
         {
             swap(query, others);

@@ -4,10 +4,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::engine::{Engine, Fold, Timeline, ViewState, Views};
-use crate::log::Seen;
-use crate::table::{Clock, Slot};
-use crate::upcast::Lifted;
+use crate::engine::{Engine, FoldStrategy, Timeline, ViewSet, ViewState};
+use crate::log::DedupWindow;
+use crate::table::{EventTimeClock, Slot};
+use crate::upcast::UpcastEvent;
 use crate::{DefineError, Epoch, EvaluateError, Event, Key, Log, Position, UpcastError, Value};
 
 /// Some views and all that they read, directly or through other views and nested SELECTs.
@@ -38,14 +38,14 @@ impl Engine {
     /// stream has a version. Returns none if the engine has events.
     pub fn skipped_to(&self, position: Position, (stream, version): (&str, u64)) -> Option<Self> {
         let mut engine = (self.head() == Position::START).then(|| self.clone())?;
-        let seen = Seen::new(self.limits.duplicate_window);
+        let seen = DedupWindow::new(self.limits.duplicate_window);
         engine.log = Log::resumed(position, Epoch::default(), seen, [(stream.into(), version)], []);
         engine.timeline = Timeline::new(position);
-        engine.views.retaining.restore(position, Clock::default());
+        engine.views.retaining.restore(position, EventTimeClock::default());
         Some(engine)
     }
 
-    pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<Lifted>, UpcastError> {
+    pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<UpcastEvent>, UpcastError> {
         self.views.upcasters.lift(event)
     }
 
@@ -73,7 +73,7 @@ impl Engine {
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns true for each view with one of these names, and for each view that they read.
     pub(crate) fn basis_of(&self, names: &[&str]) -> Vec<bool> {
         let mut is_in = vec![false; self.all.len()];
@@ -126,7 +126,7 @@ impl<'a> Basis<'a> {
     /// Returns the errors of the derived views, each after the name of its view and its key.
     pub fn errors(&self) -> impl Iterator<Item = (&'a str, &'a Key, &'a EvaluateError)> {
         let queries = self.views().filter_map(|view| match &view.fold {
-            Fold::Query { query, .. } => Some((view.definition(), query)),
+            FoldStrategy::Query { query, .. } => Some((view.definition(), query)),
             _ => None,
         });
         queries.flat_map(|(name, query)| query.errors().map(move |(key, error)| (name, key, error)))

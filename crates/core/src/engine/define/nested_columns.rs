@@ -5,19 +5,19 @@ use alloc::vec::Vec;
 
 use crate::Columns;
 use crate::dataflow::SourceShape;
-use crate::engine::{Engine, Fold, View, ViewState};
+use crate::engine::{Engine, FoldStrategy, View, ViewState};
 use crate::query::bind_aggregates;
-use crate::sql::Nesting;
+use crate::sql::JsonNesting;
 use crate::value::cell::Dictionary;
 
 impl ViewState {
-    pub(crate) fn nesting(&self) -> &[Nesting] {
+    pub(crate) fn nesting(&self) -> &[JsonNesting] {
         match &self.fold {
-            Fold::Declared(declared) => &declared.nesting,
-            Fold::Query { query, .. } => &query.nesting,
-            Fold::Copied(shape) => &shape.nesting,
-            Fold::Projector(projector) => projector.nesting(),
-            Fold::Batched(_) => &[],
+            FoldStrategy::Declared(declared) => &declared.nesting,
+            FoldStrategy::Query { query, .. } => &query.nesting,
+            FoldStrategy::Copied(shape) => &shape.nesting,
+            FoldStrategy::Projector(projector) => projector.nesting(),
+            FoldStrategy::Batched(_) => &[],
         }
     }
 
@@ -25,22 +25,24 @@ impl ViewState {
         Columns {
             names: Arc::clone(&self.table.columns),
             nested: nested(self.nesting()),
-            structured: columns_with(self.nesting(), Nesting::ForSerde),
+            structured: columns_with(self.nesting(), JsonNesting::ForSerde),
         }
     }
 
     /// Returns what a query over the view needs to know of it.
     pub(crate) fn shape(&self) -> SourceShape<'_> {
         let order = match &self.fold {
-            Fold::Query { query, .. } => query.order(),
-            Fold::Copied(shape) => shape.order.as_deref(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => Some(&[][..]),
+            FoldStrategy::Query { query, .. } => query.order(),
+            FoldStrategy::Copied(shape) => shape.order.as_deref(),
+            FoldStrategy::Declared(_) | FoldStrategy::Projector(_) | FoldStrategy::Batched(_) => {
+                Some(&[][..])
+            }
         };
         let (columns, key_width) = (&self.table.columns, self.table.key_width());
         let key_columns = if self.key_columns == key_width { key_width } else { 0 };
         let identity = match &self.fold {
-            Fold::Query { query, .. } => query.identity,
-            Fold::Copied(shape) => shape.identity,
+            FoldStrategy::Query { query, .. } => query.identity,
+            FoldStrategy::Copied(shape) => shape.identity,
             _ if key_columns < u64::BITS as usize => (1 << key_columns) - 1,
             _ => 0,
         };
@@ -77,10 +79,10 @@ impl Engine {
     }
 }
 
-pub(crate) fn nested(nesting: &[Nesting]) -> Vec<usize> {
-    columns_with(nesting, Nesting::Nested)
+pub(crate) fn nested(nesting: &[JsonNesting]) -> Vec<usize> {
+    columns_with(nesting, JsonNesting::Nested)
 }
 
-fn columns_with(nesting: &[Nesting], wanted: Nesting) -> Vec<usize> {
+fn columns_with(nesting: &[JsonNesting], wanted: JsonNesting) -> Vec<usize> {
     (0..nesting.len()).filter(|column| nesting[*column] == wanted).collect()
 }

@@ -12,8 +12,8 @@ use alloc::vec::Vec;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use crate::dataflow::{Query, QueryOutput};
-use crate::engine::{Engine, Fold, ViewState, Views};
+use crate::dataflow::{Dataflow, QueryOutput};
+use crate::engine::{Engine, FoldStrategy, ViewSet, ViewState};
 use crate::table::{ChangedRow, FrozenRows, Slot, Table};
 use crate::value::cell::Cell;
 use crate::{Key, OverBudget, Row};
@@ -28,23 +28,23 @@ pub struct Doubt {
     keys: BTreeSet<(String, Key)>,
     has_other_keys: bool,
     /// The views without the doubtful rows, and the views with the rows that may be missing.
-    variants: [Option<Variant>; 2],
+    variants: [Option<ViewVariant>; 2],
 }
 
 /// The rows that a variant has in a table in place of the real ones.
-type Replaced = BTreeMap<Slot, Option<Vec<Cell>>>;
+type ReplacedRows = BTreeMap<Slot, Option<Vec<Cell>>>;
 
 /// Numbers by watched view and row.
 type RowCounts = HashMap<(usize, Vec<Cell>), i64, FixedState>;
 
 /// The views as they would be with some other rows.
 #[derive(Debug)]
-struct Variant {
+struct ViewVariant {
     identity: Rc<()>,
     /// The real rows at the last update, of each view that is needed.
     seen: Vec<Option<FrozenRows>>,
-    replaced: Vec<Replaced>,
-    derived: Vec<Option<(Query, Table)>>,
+    replaced: Vec<ReplacedRows>,
+    derived: Vec<Option<(Dataflow, Table)>>,
     /// For a watched view and a row, how much more often the real view has it.
     surplus: RowCounts,
 }
@@ -76,7 +76,7 @@ impl Doubt {
     pub fn update(&mut self, engine: &mut Engine) -> Result<bool, OverBudget> {
         let (views, names) = (&mut engine.views, self.views.iter().map(String::as_str));
         let names: Vec<&str> = names.collect();
-        let is_stale = |variant: &mut Variant| !Rc::ptr_eq(&variant.identity, &views.identity);
+        let is_stale = |variant: &mut ViewVariant| !Rc::ptr_eq(&variant.identity, &views.identity);
         let mut has_changed = core::mem::take(&mut self.has_other_keys);
         if self.variants.iter_mut().flatten().any(is_stale) {
             (self.variants, has_changed) = ([None, None], true);
@@ -85,10 +85,10 @@ impl Doubt {
             if has_changed { replacements(views, &self.keys).map(Some) } else { [None, None] };
         let watched: Vec<_> = names.iter().map(|name| views.index(name)).collect();
         for (variant, wanted) in self.variants.iter_mut().zip(&mut wanted) {
-            if wanted.as_ref().is_some_and(|wanted| wanted.iter().all(Replaced::is_empty)) {
+            if wanted.as_ref().is_some_and(|wanted| wanted.iter().all(ReplacedRows::is_empty)) {
                 *variant = None;
             } else if variant.is_some() || wanted.is_some() {
-                let variant = variant.get_or_insert_with(|| Variant::new(views, &names));
+                let variant = variant.get_or_insert_with(|| ViewVariant::new(views, &names));
                 match variant.update(views, wanted.take(), &watched) {
                     Ok(is_other) => has_changed |= is_other,
                     Err(reason) => {
@@ -119,8 +119,9 @@ impl Doubt {
 }
 
 /// Returns the replaced rows of each view, for both variants.
-fn replacements(views: &mut Views, keys: &BTreeSet<(String, Key)>) -> [Vec<Replaced>; 2] {
-    let [mut without, mut with] = [(); 2].map(|()| alloc::vec![Replaced::new(); views.all.len()]);
+fn replacements(views: &mut ViewSet, keys: &BTreeSet<(String, Key)>) -> [Vec<ReplacedRows>; 2] {
+    let [mut without, mut with] =
+        [(); 2].map(|()| alloc::vec![ReplacedRows::new(); views.all.len()]);
     for (name, key) in keys {
         let Some(index) = views.index(name) else { continue };
         let ViewState { table, fold, .. } = &mut views.all[index];
@@ -132,7 +133,7 @@ fn replacements(views: &mut Views, keys: &BTreeSet<(String, Key)>) -> [Vec<Repla
             key.iter().map(|it| views.dictionary.cell(&it.canonical())).collect();
         let slot = table.slot(&cells);
         without[index].insert(slot, None);
-        if let (Fold::Declared(declared), None, Some(_)) =
+        if let (FoldStrategy::Declared(declared), None, Some(_)) =
             (fold, table.row(slot), table.aside.behind(slot))
         {
             with[index].insert(slot, Some(declared.new_row(table.key(slot))));
@@ -141,18 +142,18 @@ fn replacements(views: &mut Views, keys: &BTreeSet<(String, Key)>) -> [Vec<Repla
     [without, with]
 }
 
-impl Variant {
-    fn new(views: &Views, names: &[&str]) -> Self {
+impl ViewVariant {
+    fn new(views: &ViewSet, names: &[&str]) -> Self {
         let is_in = views.basis_of(names);
         let needed = || views.all.iter().zip(&is_in).map(|(view, is_in)| is_in.then_some(view));
         let copy = |view: &ViewState| match &view.fold {
-            Fold::Query { query, .. } => Some(((**query).clone(), view.table.clone())),
+            FoldStrategy::Query { query, .. } => Some(((**query).clone(), view.table.clone())),
             _ => None,
         };
         Self {
             identity: Rc::clone(&views.identity),
             seen: needed().map(|view| Some(view?.table.frozen())).collect(),
-            replaced: alloc::vec![Replaced::new(); is_in.len()],
+            replaced: alloc::vec![ReplacedRows::new(); is_in.len()],
             derived: needed().map(|view| copy(view?)).collect(),
             surplus: RowCounts::default(),
         }
@@ -162,8 +163,8 @@ impl Variant {
     /// if the surplus has changed.
     fn update(
         &mut self,
-        Views { all, derived: order, dictionary, budget, .. }: &mut Views,
-        wanted: Option<Vec<Replaced>>,
+        ViewSet { all, derived: order, dictionary, budget, .. }: &mut ViewSet,
+        wanted: Option<Vec<ReplacedRows>>,
         watched: &[Option<usize>],
     ) -> Result<bool, OverBudget> {
         let Self { seen, replaced, derived, surplus, .. } = self;
@@ -179,7 +180,7 @@ impl Variant {
             }
         }
         for &index in &*order {
-            let (Fold::Query { sources, .. }, Some((mut query, mut table))) =
+            let (FoldStrategy::Query { sources, .. }, Some((mut query, mut table))) =
                 (&all[index].fold, derived[index].take())
             else {
                 continue;
@@ -237,8 +238,8 @@ impl Variant {
 fn table_changes<'a>(
     table: &'a Table,
     seen: &'a FrozenRows,
-    replaced: &'a Replaced,
-    wanted: Option<&'a Replaced>,
+    replaced: &'a ReplacedRows,
+    wanted: Option<&'a ReplacedRows>,
 ) -> Vec<ChangedRow<'a>> {
     let mut slots: BTreeSet<Slot> = table.changes_since(seen).map(|(slot, ..)| slot).collect();
     slots.extend(wanted.into_iter().flat_map(|wanted| wanted.keys().chain(replaced.keys())));

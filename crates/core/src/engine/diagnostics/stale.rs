@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use crate::dataflow::QueryView;
 use crate::engine::query::row_range::RowRange;
-use crate::engine::{Engine, Fold, ViewState};
+use crate::engine::{Engine, FoldStrategy, ViewState};
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
 use crate::table::{FROZEN, HeldEffect, HeldKey, LOOSE, Slot};
 use crate::value::cell::{Cell, Dictionary};
@@ -86,7 +86,7 @@ impl Engine {
                 .everything(troubled.cause(troubled.table.held.keys.first().map(HeldKey::first)));
         }
         let mut rows = Vec::new();
-        if let (Fold::Query { sources, query, .. }, Some(interpreter)) =
+        if let (FoldStrategy::Query { sources, query, .. }, Some(interpreter)) =
             (&view.fold, self.views.interpreter)
         {
             let tables: Vec<_> = sources.iter().map(|source| &all[*source].table).collect();
@@ -120,7 +120,7 @@ impl Engine {
 impl ViewState {
     fn has_trouble(&self) -> bool {
         match &self.fold {
-            Fold::Query { query, .. } => query.errors().next().is_some(),
+            FoldStrategy::Query { query, .. } => query.errors().next().is_some(),
             _ => !self.table.held.keys.is_empty(),
         }
     }
@@ -146,7 +146,7 @@ impl ViewState {
     /// Returns the row that a key has before its first event.
     fn new_row(&self, key: &[Cell]) -> Vec<Cell> {
         let mut row = match &self.fold {
-            Fold::Declared(declared) => declared.new_row(key),
+            FoldStrategy::Declared(declared) => declared.new_row(key),
             _ => key.to_vec(),
         };
         // The events might have kept a row that has expired since.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use crate::engine::Engine;
-use crate::sql::{Leaf, Name, PathStep, parse_expr};
+use crate::sql::{Leaf, PathStep, QualifiedName, parse_expr};
 use crate::suggest::{closest, is_alike};
 use crate::{Clause, Position, TableDefinition, ViewDefinition};
 
@@ -28,7 +28,7 @@ pub struct Unmatched {
 
 /// A field that no event has, with the most similar one that events have.
 #[derive(Debug, Default)]
-struct Missing {
+struct UnmatchedField {
     closest: Option<String>,
 }
 
@@ -172,7 +172,7 @@ impl Engine {
         }
         expr.for_each_leaf(&mut |leaf| {
             let Leaf::Name(name) = leaf else { return };
-            let Some(Missing { closest }) = self.missing_field(name, types) else { return };
+            let Some(UnmatchedField { closest }) = self.missing_field(name, types) else { return };
             let (view, place, name) = (view.to_string(), place.to_string(), name.to_string());
             let is_new = |known: &Unmatched| known.view != view || known.name != name;
             if unmatched.iter().all(is_new) {
@@ -182,16 +182,16 @@ impl Engine {
     }
 
     /// Returns the missing field with the most similar one, or `None` if an event has the field.
-    fn missing_field(&self, name: &Name, types: &[&str]) -> Option<Missing> {
+    fn missing_field(&self, name: &QualifiedName, types: &[&str]) -> Option<UnmatchedField> {
         let (PathStep::Field(root), path) = name.steps.split_first()? else { return None };
         let is = |name: &str| root.eq_ignore_ascii_case(name);
         let [first, ..] = path else {
             let is_missing =
                 is("time") && !self.log.has_times() || is("subject") && !self.log.has_subjects();
-            return is_missing.then_some(Missing::default());
+            return is_missing.then_some(UnmatchedField::default());
         };
         if is("extension") && path.len() == 1 {
-            return (!self.log.has_attribute(first)).then_some(Missing::default());
+            return (!self.log.has_attribute(first)).then_some(UnmatchedField::default());
         }
         if !root.eq_ignore_ascii_case("data") || self.log.has_field(types, path) {
             return None;
@@ -200,14 +200,14 @@ impl Engine {
         let Some((depth, PathStep::Field(last))) =
             path.iter().enumerate().nth(known.depth).filter(|_| !known.names.is_empty())
         else {
-            return Some(Missing::default());
+            return Some(UnmatchedField::default());
         };
         let found = closest(last, known.names.iter().map(String::as_str));
         let closest = found.map(|found| {
             let steps = name.steps[..=depth].iter().cloned().chain([PathStep::Field(found.into())]);
-            Name { steps: steps.collect(), offset: 0 }.to_string()
+            QualifiedName { steps: steps.collect(), offset: 0 }.to_string()
         });
-        Some(Missing { closest })
+        Some(UnmatchedField { closest })
     }
 }
 

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use crate::engine::snapshot::corrections::{is_local, may_be_local};
-use crate::engine::{Engine, Fold, ViewState};
+use crate::engine::{Engine, FoldStrategy, ViewState};
 use crate::{OverBudget, Position, Timestamp, Value};
 
 /// The number of rows that are looked at.
@@ -159,8 +159,11 @@ impl Engine {
     fn read_by<'a>(&'a self, view: &'a ViewState) -> Vec<&'a ViewState> {
         let own = self.views.all.iter().filter(|part| part.definition() == view.name);
         let sources = own.flat_map(|part| match &part.fold {
-            Fold::Query { sources, .. } => sources.as_slice(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => &[],
+            FoldStrategy::Query { sources, .. } => sources.as_slice(),
+            FoldStrategy::Declared(_)
+            | FoldStrategy::Projector(_)
+            | FoldStrategy::Batched(_)
+            | FoldStrategy::Copied(_) => &[],
         });
         sources.map(|source| &self.views.all[*source]).chain([view]).collect()
     }
@@ -211,6 +214,6 @@ impl Engine {
 }
 
 fn rust_types(view: &ViewState) -> Vec<Concern> {
-    let Fold::Projector(projector) = &view.fold else { return Vec::new() };
+    let FoldStrategy::Projector(projector) = &view.fold else { return Vec::new() };
     projector.notices().into_iter().map(|problem| Concern::RustType { problem }).collect()
 }

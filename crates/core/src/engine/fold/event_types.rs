@@ -6,7 +6,7 @@ use crate::log::NameTable;
 
 /// The event types that have occurred, or that upcasters convert to. Each has a number.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Kinds {
+pub(crate) struct EventTypes {
     names: NameTable,
     all: Vec<EventKind>,
 }
@@ -20,7 +20,7 @@ pub(crate) struct EventKind {
     pub(super) is_lifted: bool,
 }
 
-impl Kinds {
+impl EventTypes {
     /// Returns the number of an event type. `look` is called for a new one.
     pub(crate) fn named(&mut self, name: &str, look: impl FnOnce() -> EventKind) -> u32 {
         let number = self.names.add(name, 0);

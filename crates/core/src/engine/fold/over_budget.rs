@@ -2,8 +2,8 @@
 
 use alloc::string::ToString as _;
 
-use crate::dataflow::Query;
-use crate::engine::{Engine, Fold, Quarantine, ViewState, Views};
+use crate::dataflow::Dataflow;
+use crate::engine::{Engine, FoldStrategy, Quarantine, ViewSet, ViewState};
 use crate::table::Table;
 use crate::{OverBudget, ReadError, ViewSize};
 
@@ -35,13 +35,13 @@ impl Engine {
             is_nested: view.outer_view.is_some(),
             rows: view.table.len() as u64,
             bytes: view.bytes,
-            pairs: view.fold.query().map_or(0, Query::max_pairs),
+            pairs: view.fold.query().map_or(0, Dataflow::max_pairs),
             failure: view.failure,
         })
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns an error if a view has failed.
     pub(crate) fn check(&self, view: usize) -> Result<(), ReadError> {
         let view = &self.all[view];
@@ -79,7 +79,7 @@ impl Views {
         self.fail_definition(view, reason);
         for number in 0..self.derived.len() {
             let view = &self.all[self.derived[number]];
-            if let (Fold::Query { sources, .. }, None) = (&view.fold, view.failure)
+            if let (FoldStrategy::Query { sources, .. }, None) = (&view.fold, view.failure)
                 && sources.iter().any(|source| self.all[*source].failure.is_some())
             {
                 self.fail_definition(self.derived[number], OverBudget::Source);
@@ -109,7 +109,7 @@ impl ViewState {
         for index in &mut self.indexes {
             index.forget();
         }
-        if let Fold::Query { query, .. } = &mut self.fold {
+        if let FoldStrategy::Query { query, .. } = &mut self.fold {
             query.drop_state();
         }
     }

@@ -4,8 +4,8 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::collections::sort;
-use crate::engine::snapshot::blob::{Blob, Writer};
-use crate::engine::{Engine, RestoreError, Views};
+use crate::engine::snapshot::blob::{BlobReader, BlobWriter};
+use crate::engine::{Engine, RestoreError, ViewSet};
 use crate::{Position, ProjectError};
 
 /// An event that a view set aside. The view stays as it was before the event; other keys and other
@@ -85,7 +85,7 @@ impl Quarantine {
     }
 
     /// Writes the events for a snapshot or an image.
-    pub(crate) fn write(&self, out: &mut Writer) {
+    pub(crate) fn write(&self, out: &mut BlobWriter) {
         out.list(self.all.iter(), |out, position| out.number(position.get()));
         out.list(self.kept.iter(), |out, refused| {
             out.number(refused.position.get());
@@ -96,11 +96,12 @@ impl Quarantine {
 
     /// Reads the events of a view, in a log that ends at `head`.
     pub(crate) fn read(
-        blob: &mut Blob<'_, RestoreError>,
+        blob: &mut BlobReader<'_, RestoreError>,
         view: &str,
         head: Position,
     ) -> Result<Self, RestoreError> {
-        let position = |blob: &mut Blob<'_, RestoreError>| match Position::new(blob.number()?) {
+        let position = |blob: &mut BlobReader<'_, RestoreError>| match Position::new(blob.number()?)
+        {
             position if position <= head => Ok(position),
             _ => Err(blob.damaged("a position beyond the head")),
         };
@@ -125,7 +126,7 @@ impl Quarantine {
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns the events whose errors are kept, in order.
     pub(crate) fn quarantine(&self) -> Vec<&Quarantined> {
         let mut all: Vec<&Quarantined> =

@@ -2,24 +2,26 @@
 
 use alloc::vec::Vec;
 
-use crate::engine::snapshot::blob::{Blob, Writer};
-use crate::engine::{RestoreError, ViewState, Views};
+use crate::engine::snapshot::blob::{BlobReader, BlobWriter};
+use crate::engine::{RestoreError, ViewSet, ViewState};
 use crate::log::Log;
 use crate::projection::BatchEvent;
-use crate::table::{CellChange, Clock, Moment, Recorder, Retention, Table};
+use crate::table::{
+    CellChange, ChangeRecorder, EventTimeClock, RetentionMoment, RetentionQueue, Table,
+};
 use crate::{Position, Timestamp};
 
 /// The views that remove old rows, and the clock that they go by.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Retaining {
+pub(crate) struct RetentionSweep {
     views: Vec<usize>,
-    clock: Clock,
+    clock: EventTimeClock,
     /// The position before the first event of the log, and the clock there.
-    base: Moment,
+    base: RetentionMoment,
     /// The shortest time for which a view retains rows, in microseconds.
     shortest: Option<i64>,
     /// The events that moved the clock by more than that, each with the clock before.
-    leaps: Vec<(Moment, Clock)>,
+    leaps: Vec<(RetentionMoment, EventTimeClock)>,
 }
 
 /// The number of latest leaps among which one that is too far ahead is looked for.
@@ -28,7 +30,7 @@ const LEAPS: usize = 16;
 /// A year in microseconds. A leap of that length is told even if no event contradicts it.
 const YEAR: i64 = 365 * 86_400_000_000;
 
-impl Retaining {
+impl RetentionSweep {
     pub(crate) fn of(all: &[ViewState]) -> Self {
         let lets_go = |(_, view): &(usize, &ViewState)| view.table.retention.is_some();
         let views = all.iter().enumerate().filter(lets_go).map(|(index, _)| index).collect();
@@ -43,14 +45,14 @@ impl Retaining {
         self.leaps.clone_from(&others.leaps);
     }
 
-    pub(crate) const fn clock(&self) -> Clock {
+    pub(crate) const fn clock(&self) -> EventTimeClock {
         self.clock
     }
 
     /// Sets the clock to the start of a restored log.
-    pub(crate) fn restore(&mut self, position: Position, clock: Clock) {
+    pub(crate) fn restore(&mut self, position: Position, clock: EventTimeClock) {
         self.clock = clock;
-        self.base = Moment { position, clock };
+        self.base = RetentionMoment { position, clock };
     }
 
     /// Drops the leaps that are no longer looked at.
@@ -59,7 +61,7 @@ impl Retaining {
     }
 
     /// Writes the clock and its latest leaps for an image.
-    pub(crate) fn write(&self, out: &mut Writer) {
+    pub(crate) fn write(&self, out: &mut BlobWriter) {
         out.signed(self.clock.micros());
         let latest = self.leaps.iter().skip(self.leaps.len().saturating_sub(LEAPS));
         out.list(latest, |out, (leap, before)| {
@@ -71,14 +73,16 @@ impl Retaining {
 
     pub(crate) fn read(
         &mut self,
-        blob: &mut Blob<'_, RestoreError>,
+        blob: &mut BlobReader<'_, RestoreError>,
         head: Position,
     ) -> Result<(), RestoreError> {
-        let clock = |blob: &mut Blob<'_, RestoreError>| blob.signed().map(Clock::from_micros);
+        let clock = |blob: &mut BlobReader<'_, RestoreError>| {
+            blob.signed().map(EventTimeClock::from_micros)
+        };
         self.restore(head, clock(blob)?);
         self.leaps = blob.list(|blob| {
             let position = Position::new(blob.number()?);
-            Ok((Moment { position, clock: clock(blob)? }, clock(blob)?))
+            Ok((RetentionMoment { position, clock: clock(blob)? }, clock(blob)?))
         })?;
         Ok(())
     }
@@ -96,8 +100,10 @@ impl Retaining {
                 let before = self.clock;
                 self.clock.tick(event.time);
                 if self.shortest.is_some_and(|time| self.clock.micros() - before.micros() > time) {
-                    self.leaps
-                        .push((Moment { position: event.position, clock: self.clock }, before));
+                    self.leaps.push((
+                        RetentionMoment { position: event.position, clock: self.clock },
+                        before,
+                    ));
                 }
             }
         }
@@ -107,32 +113,35 @@ impl Retaining {
     /// which retains them for `micros`. A pause in the log does that too, so the event counts only
     /// if most later ones are dated well before it, or if it leapt a year and time has not gone on.
     pub(crate) fn far_ahead(&self, micros: i64, log: &Log) -> Option<(Position, Timestamp)> {
-        let is_far = |(Moment { position, clock }, before): &&(Moment, Clock)| {
-            let (time, leap) = (clock.micros(), clock.micros() - before.micros());
-            let is_contradicted = || {
-                let (time, from) =
-                    (Timestamp::from_micros(time - micros), log.base().max(*position));
-                let earlier = if from == log.base() {
-                    log.count_up_to(time, from)
-                } else {
-                    log.at_time(time).map_or_else(|| log.count_up_to(time, from), |at| at.left_out)
+        let is_far =
+            |(RetentionMoment { position, clock }, before): &&(RetentionMoment, EventTimeClock)| {
+                let (time, leap) = (clock.micros(), clock.micros() - before.micros());
+                let is_contradicted = || {
+                    let (time, from) =
+                        (Timestamp::from_micros(time - micros), log.base().max(*position));
+                    let earlier = if from == log.base() {
+                        log.count_up_to(time, from)
+                    } else {
+                        log.at_time(time)
+                            .map_or_else(|| log.count_up_to(time, from), |at| at.left_out)
+                    };
+                    earlier > 0 && 2 * earlier >= log.head().get() - from.get()
                 };
-                earlier > 0 && 2 * earlier >= log.head().get() - from.get()
+                let is_latest =
+                    *before != EventTimeClock::default() && self.clock.micros() - time <= micros;
+                leap > micros && (leap > YEAR && is_latest || is_contradicted())
             };
-            let is_latest = *before != Clock::default() && self.clock.micros() - time <= micros;
-            leap > micros && (leap > YEAR && is_latest || is_contradicted())
-        };
         let latest = &self.leaps[self.leaps.len().saturating_sub(LEAPS)..];
-        let (Moment { position, clock }, _) = latest.iter().find(is_far)?;
+        let (RetentionMoment { position, clock }, _) = latest.iter().find(is_far)?;
         Some((*position, Timestamp::from_micros(clock.micros())))
     }
 }
 
 /// Tells a table that removes old rows about the next event.
-pub(crate) fn begin(table: &mut Table, event: &BatchEvent, clock: &mut Clock) {
+pub(crate) fn begin(table: &mut Table, event: &BatchEvent, clock: &mut EventTimeClock) {
     clock.tick(event.time);
     if let Some(retention) = &mut table.retention {
-        retention.begin(Moment { position: event.position, clock: *clock });
+        retention.begin(RetentionMoment { position: event.position, clock: *clock });
     }
 }
 
@@ -140,20 +149,20 @@ pub(crate) fn begin(table: &mut Table, event: &BatchEvent, clock: &mut Clock) {
 /// them.
 pub(super) fn remove_due(table: &mut Table, number: u32, changes: &mut Vec<CellChange>) {
     changes.clear();
-    while let Some(slot) = table.retention.as_mut().and_then(Retention::due) {
-        Recorder { table, changes }.put(slot, None);
+    while let Some(slot) = table.retention.as_mut().and_then(RetentionQueue::due) {
+        ChangeRecorder { table, changes }.put(slot, None);
     }
     table.history.push(number, changes);
 }
 
-impl Views {
+impl ViewSet {
     /// Drops what tables keep of the events after a position, apart from the rows, and sets the
     /// clock back.
     pub(crate) fn truncate(&mut self, last: Position, log: &Log) {
         for view in &mut self.all {
             view.table.truncate(last);
         }
-        let Retaining { views, clock, base, leaps, .. } = &mut self.retaining;
+        let RetentionSweep { views, clock, base, leaps, .. } = &mut self.retaining;
         leaps.truncate(leaps.partition_point(|(leap, _)| leap.position <= last));
         if views.is_empty() {
             return;

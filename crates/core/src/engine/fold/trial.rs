@@ -7,7 +7,7 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::retention::Retaining;
+use super::retention::RetentionSweep;
 use crate::engine::Engine;
 use crate::{AppendError, EvaluateError, Key, NewEvent, Position, ProjectError, Row, StaleRow};
 
@@ -25,7 +25,7 @@ pub struct Trial<'a> {
 struct TrialSavepoint {
     head: Position,
     /// A rewind would read events to set this clock back.
-    retaining: Retaining,
+    retaining: RetentionSweep,
 }
 
 /// An error that events would cause in a view.
@@ -112,7 +112,7 @@ impl Trial<'_> {
     /// Takes the last fold back.
     pub fn undo(&mut self) {
         let Engine { log, views, timeline, .. } = &mut *self.engine;
-        views.retaining = Retaining::default();
+        views.retaining = RetentionSweep::default();
         views.rewind(self.last.head, log, timeline);
         views.retaining = self.last.retaining.clone();
         log.truncate(self.last.head);

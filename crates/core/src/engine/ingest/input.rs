@@ -10,8 +10,10 @@ use twox_hash::XxHash64;
 
 use crate::encoding::json::Json;
 use crate::engine::{Engine, Intake};
-use crate::input::{InputPlace, Reader, Refused, Sink, excerpt, note};
-use crate::log::{Gap, Ingested, KindCode, Record, RecordOrigin, Role, Unnamed};
+use crate::input::{InputPlace, InputSink, Reader, Refused, excerpt, note};
+use crate::log::{
+    EnvelopeRole, Gap, GeneratedId, IngestOutcome, KindCode, ParsedRecord, RecordOrigin,
+};
 use crate::{AppendError, Epoch, Event, Log, Notice, Position, RefuseReason, Remark};
 
 impl Engine {
@@ -118,7 +120,7 @@ impl RecordSink<'_> {
     /// Handles a record whose id is already in the log: either the event is repeated, or another
     /// one has the same id.
     #[cold]
-    fn repeated(&mut self, place: InputPlace, record: &Record<'_>) {
+    fn repeated(&mut self, place: InputPlace, record: &ParsedRecord<'_>) {
         let id = record.id.to_string();
         let known = self.log.find_event(&record.source, &record.id);
         let known = known.and_then(|position| self.log.get(position));
@@ -127,8 +129,12 @@ impl RecordSink<'_> {
             return self.remark(place, Remark::Repeated { id });
         }
         let (paths, _) = self.log.read_by(self.kind);
-        let standard = [(Role::Id, "id"), (Role::Source, "source"), (Role::Type, "type")];
-        let is_standard = |(role, name): (Role, &str)| matches!(&paths[role as usize], Some(path) if *path == [name]);
+        let standard = [
+            (EnvelopeRole::Id, "id"),
+            (EnvelopeRole::Source, "source"),
+            (EnvelopeRole::Type, "type"),
+        ];
+        let is_standard = |(role, name): (EnvelopeRole, &str)| matches!(&paths[role as usize], Some(path) if *path == [name]);
         if standard.into_iter().all(is_standard) {
             self.intake.duplicates += 1;
             return self.remark(place, Remark::OtherContent { id });
@@ -136,9 +142,9 @@ impl RecordSink<'_> {
         // The new id depends on the content, so that events of the same file are recognised when it
         // is read again.
         let given = format!("{id}~{:016x}", XxHash64::oneshot(0, record.raw.as_bytes()));
-        let is_named = paths[Role::Id as usize].is_some();
+        let is_named = paths[EnvelopeRole::Id as usize].is_some();
         let kind = self.log.unnamed(self.kind);
-        let renamed = Record { id: given.as_str().into(), ..record.clone() };
+        let renamed = ParsedRecord { id: given.as_str().into(), ..record.clone() };
         match self.log.append_record(self.log.epoch(), kind, &renamed) {
             Err(AppendError::Duplicate { .. }) => {
                 self.intake.duplicates += 1;
@@ -154,8 +160,8 @@ impl RecordSink<'_> {
     }
 
     /// Appends known records without the parser. The first one has this number in its input.
-    fn ingest(&mut self, bytes: &[u8], number: u64, max_line: Option<usize>) -> Ingested {
-        let id = Unnamed { prefix: &self.prefix, number: Some(number) };
+    fn ingest(&mut self, bytes: &[u8], number: u64, max_line: Option<usize>) -> IngestOutcome {
+        let id = GeneratedId { prefix: &self.prefix, number: Some(number) };
         let mut ingested = self
             .log
             .ingest(&RecordOrigin { kind: self.kind, epoch: self.epoch, id, max_line }, bytes);
@@ -168,7 +174,7 @@ impl RecordSink<'_> {
 }
 
 /// Returns true if an event has the same content as a record, even if it is written differently.
-fn is_same(event: &Event<'_>, record: &Record<'_>) -> bool {
+fn is_same(event: &Event<'_>, record: &ParsedRecord<'_>) -> bool {
     let data = &record.raw[record.data.clone()];
     let data = if data.is_empty() { Json::NULL } else { Json::from_checked(data) };
     event.event_type == record.event_type
@@ -177,14 +183,14 @@ fn is_same(event: &Event<'_>, record: &Record<'_>) -> bool {
         && Json::from_checked(&event.data).is_same(data)
 }
 
-impl Sink for RecordSink<'_> {
+impl InputSink for RecordSink<'_> {
     fn known_lines(&mut self, bytes: &[u8], number: u64, max_line: usize) -> (u64, usize) {
         let ingested = self.ingest(bytes, number, Some(max_line));
         (ingested.records, ingested.bytes)
     }
 
     fn known_record(&mut self, place: InputPlace, record: &[u8], number: u64) -> bool {
-        let Ingested { records, repeated, .. } = self.ingest(record, number, None);
+        let IngestOutcome { records, repeated, .. } = self.ingest(record, number, None);
         let Some([source, id]) = repeated else { return records == 1 };
         // A record that differs in any byte is compared by its content.
         let known = self.log.find_event(&source, &id).and_then(|position| self.log.get(position));
@@ -196,10 +202,10 @@ impl Sink for RecordSink<'_> {
         is_same
     }
 
-    fn record(&mut self, place: InputPlace, record: &Record<'_>) {
+    fn record(&mut self, place: InputPlace, record: &ParsedRecord<'_>) {
         let mut record = Cow::Borrowed(record);
         let (paths, _) = self.log.read_by(self.kind);
-        if paths[Role::Id as usize].is_none() && !self.prefix.is_empty() {
+        if paths[EnvelopeRole::Id as usize].is_none() && !self.prefix.is_empty() {
             record.to_mut().id = [&self.prefix, &*record.id].concat().into();
         }
         match self.log.append_record(self.epoch, self.kind, &record) {

@@ -75,7 +75,7 @@ impl InsertError {
 
 /// A change at one place of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Splice {
+pub(crate) struct LogSplice {
     pub(crate) after: Position,
     /// The number of following events that are removed.
     pub(crate) dropped: u64,
@@ -85,7 +85,7 @@ pub(crate) struct Splice {
     pub(crate) epoch: Epoch,
 }
 
-impl Splice {
+impl LogSplice {
     const fn is_something(&self) -> bool {
         self.dropped > 0 || self.inserted > 0
     }
@@ -215,7 +215,7 @@ impl Engine {
         reader.feed(bytes, &mut self.intake_of(reader));
         reader.finish(&mut self.intake_of(reader));
         let inserted = self.log.head().get() - head.get();
-        let splice = Splice { after, dropped: 0, inserted, epoch };
+        let splice = LogSplice { after, dropped: 0, inserted, epoch };
         if let Err(error) = self.splice(head, &[splice]) {
             self.intake = before;
             return Err(InsertError::of_splice(error));
@@ -230,7 +230,7 @@ impl Engine {
         late: impl IntoIterator<Item = (Position, Epoch, usize, &'a NewEvent)>,
     ) -> Result<Inserted, InsertError> {
         let head = self.log.head();
-        let mut splices: Vec<Splice> = Vec::new();
+        let mut splices: Vec<LogSplice> = Vec::new();
         let mut done = Inserted::default();
         for (after, epoch, number, event) in late {
             match self.log.append(self.log.epoch(), event) {
@@ -246,7 +246,7 @@ impl Engine {
             }
             match splices.last_mut().filter(|last| last.after == after) {
                 Some(last) => last.inserted += 1,
-                None => splices.push(Splice { after, dropped: 0, inserted: 1, epoch }),
+                None => splices.push(LogSplice { after, dropped: 0, inserted: 1, epoch }),
             }
         }
         self.splice(head, &splices).map_err(InsertError::of_splice)?;
@@ -271,7 +271,7 @@ impl Engine {
 
     /// Applies changes to the log and the views. The events to insert are those of the log after
     /// `head`.
-    fn splice(&mut self, head: Position, splices: &[Splice]) -> Result<(), AppendError> {
+    fn splice(&mut self, head: Position, splices: &[LogSplice]) -> Result<(), AppendError> {
         let Some(first) = first_of(splices) else { return Ok(()) };
         let playhead = self.timeline.position;
         if self.log.storage().is_some() && first < playhead {
@@ -295,7 +295,7 @@ impl Engine {
     pub(crate) fn splice_log(
         &mut self,
         head: Position,
-        splices: &[Splice],
+        splices: &[LogSplice],
     ) -> Result<(), AppendError> {
         let Some(first) = first_of(splices) else { return Ok(()) };
         let order = Self::order(head, first, splices);
@@ -309,7 +309,7 @@ impl Engine {
     }
 
     /// Updates the views after changes to the log. The playhead stays at its event.
-    pub(crate) fn replay(&mut self, head: Position, playhead: Position, splices: &[Splice]) {
+    pub(crate) fn replay(&mut self, head: Position, playhead: Position, splices: &[LogSplice]) {
         let Some(first) = first_of(splices) else { return };
         for gap in &mut self.intake.gaps {
             gap.position = moved(gap.position, head, splices);
@@ -324,15 +324,15 @@ impl Engine {
     }
 
     /// Returns the new order of the events after the first change.
-    fn order(head: Position, first: Position, splices: &[Splice]) -> Vec<EventRun> {
+    fn order(head: Position, first: Position, splices: &[LogSplice]) -> Vec<EventRun> {
         let stay = |after: Position, last: Position| {
             let count = last.get() - after.get();
             EventRun { after, count, epoch: None }
         };
         let mut order = Vec::new();
         let (mut new, mut at) = (head, first);
-        let splices = splices.iter().copied().filter(Splice::is_something);
-        for Splice { after, dropped, inserted, epoch } in splices {
+        let splices = splices.iter().copied().filter(LogSplice::is_something);
+        for LogSplice { after, dropped, inserted, epoch } in splices {
             order.push(stay(at, after));
             order.push(EventRun { after: new, count: inserted, epoch: Some(epoch) });
             new = Position::new(new.get() + inserted);
@@ -344,17 +344,17 @@ impl Engine {
 }
 
 /// Returns the position of the first change.
-fn first_of(splices: &[Splice]) -> Option<Position> {
+fn first_of(splices: &[LogSplice]) -> Option<Position> {
     splices.iter().find(|splice| splice.is_something()).map(|splice| splice.after)
 }
 
 /// Returns the new position of an event. For a removed event, that is the position of its
 /// replacement or, without one, of the event before it.
-fn moved(position: Position, head: Position, splices: &[Splice]) -> Position {
+fn moved(position: Position, head: Position, splices: &[LogSplice]) -> Position {
     let is_new = position > head;
     let mut number = if is_new { position.get() - head.get() } else { position.get() };
     let (mut came, mut went) = (0, 0);
-    for Splice { after, dropped, inserted, .. } in splices {
+    for LogSplice { after, dropped, inserted, .. } in splices {
         let here = after.get() + came - went;
         if is_new {
             if number <= *inserted {

@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use crate::engine::{Engine, Intake};
-use crate::log::{LogRemains, Stretch, Transferred};
+use crate::log::{LogRemains, Stretch, TransferProgress};
 use crate::{Limits, Notice, Position, Reader};
 
 /// The number of events after which derived views are updated. Until then, a row that changes
@@ -15,7 +15,7 @@ const SETTLED_TOGETHER: u64 = if cfg!(test) { 40 } else { 1 << 18 };
 #[derive(Debug)]
 pub struct LogHalf {
     engine: Engine,
-    sent: Transferred,
+    sent: TransferProgress,
     drops: bool,
 }
 
@@ -56,7 +56,7 @@ pub struct ViewsHalf {
 impl LogHalf {
     /// Creates the half for an engine with these limits.
     pub fn new(limits: Limits) -> Self {
-        Self { engine: Engine::new(limits), sent: Transferred::default(), drops: false }
+        Self { engine: Engine::new(limits), sent: TransferProgress::default(), drops: false }
     }
 
     /// Drops events once they are handed on, for a program that reads only the last rows of views. It

@@ -6,9 +6,9 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::engine::{Engine, Program, ViewState, Views};
+use crate::engine::{Engine, RustCode, ViewSet, ViewState};
 use crate::projection::StreamCells;
-use crate::table::Retention;
+use crate::table::RetentionQueue;
 use crate::{Log, OverBudget, Position};
 
 /// The bytes by which a dictionary finds a text, roughly.
@@ -115,7 +115,7 @@ impl Engine {
     /// Does the same if the host holds further bytes for some views, which it returns by their names.
     pub fn fail_largest_with(&mut self, host_bytes: &dyn Fn(&str) -> u64) {
         let reason = OverBudget::Together { bytes: self.memory_budget().unwrap_or(u64::MAX) };
-        let fail = |views: &mut Views| {
+        let fail = |views: &mut ViewSet| {
             let rows = views.rows_bytes();
             let bytes = |view: &usize| {
                 let state = &views.all[*view];
@@ -138,7 +138,7 @@ impl Engine {
     }
 }
 
-impl Program {
+impl RustCode {
     /// Returns the code, the name and the version of each stream that a window does not forget.
     pub(crate) fn kept_streams<'a>(
         &'a self,
@@ -150,7 +150,7 @@ impl Program {
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns the bytes of the rows of each table view. A text counts for the first view that has it.
     fn rows_bytes(&self) -> Vec<u64> {
         let mut is_counted = vec![false; self.dictionary.texts()];
@@ -184,7 +184,7 @@ impl ViewState {
         let table = &self.table;
         let bytes = table.memory()
             + (table.history.memory() - table.history.blocks_memory())
-            + table.retention.as_ref().map_or(0, Retention::memory)
+            + table.retention.as_ref().map_or(0, RetentionQueue::memory)
             + table.held.memory(table.columns.len())
             + size_of_val(self.quarantine.positions());
         bytes as u64

@@ -12,13 +12,13 @@ use crate::{DefineError, DefineProblem, Definitions, ViewDefinition};
 
 /// New definitions that need events which the engine has forgotten.
 #[derive(Debug, Clone)]
-pub(crate) struct Awaited {
+pub(crate) struct PendingRebuild {
     definitions: Definitions,
     /// The number of events that the host has folded for them.
     done: u64,
 }
 
-impl Awaited {
+impl PendingRebuild {
     pub(crate) fn progress(&self, total: u64) -> Progress {
         Progress { done: self.done.min(total), total }
     }
@@ -37,7 +37,7 @@ impl Engine {
                 if self.log.is_window() =>
             {
                 self.cancel_define();
-                let awaited = Awaited { definitions: definitions.clone(), done: 0 };
+                let awaited = PendingRebuild { definitions: definitions.clone(), done: 0 };
                 (self.awaited, self.build_error) = (Some(Box::new(awaited)), None);
                 Ok(())
             }

@@ -6,7 +6,7 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::engine::{Engine, Views};
+use crate::engine::{Engine, ViewSet};
 use crate::table::{FrozenRows, Slot, Table};
 use crate::value::cell::Dictionary;
 use crate::{Delta, Key, Row, Value};
@@ -45,7 +45,7 @@ struct ViewRows<'a> {
 }
 
 impl<'a> ViewRows<'a> {
-    fn of(views: &'a Views, name: &str) -> Option<Self> {
+    fn of(views: &'a ViewSet, name: &str) -> Option<Self> {
         let table = &views.all[views.number(name).ok()?].table;
         Some(Self { identity: &views.identity, table, dictionary: &views.dictionary })
     }
@@ -152,7 +152,7 @@ impl Engine {
             self.indexes.clone_from(&other.indexes);
             self.add_indexes();
         }
-        let Views { all, dictionary, .. } = &mut self.views;
+        let ViewSet { all, dictionary, .. } = &mut self.views;
         for view in all.iter_mut().filter(|view| view.failure.is_none()) {
             let Some(used) = other.views.find(&view.name) else { continue };
             view.table.digest(dictionary);

@@ -2,7 +2,7 @@
 
 use alloc::borrow::Cow;
 
-use crate::query::{Compiled, RowReference, RowValues};
+use crate::query::{CompiledQuery, RowReference, RowValues};
 use crate::{CursorError, Engine, Position, ReadError, Selection};
 
 impl Engine {
@@ -23,7 +23,7 @@ impl Engine {
         let view = self.views.number(selection.view())?;
         let is_at_position = position == self.position();
         let present = self.views.with_source(view, |source, dictionary| {
-            let compiled = Compiled::new(selection, source, dictionary)?;
+            let compiled = CompiledQuery::new(selection, source, dictionary)?;
             compiled.decode_cursor(selection)?;
             let cached = compiled.cached_reference((position, reference), source, dictionary);
             // A reference notices each change of the row's columns, but not each of its hidden cells.
@@ -56,7 +56,7 @@ impl Engine {
             excursion.seek(position);
             excursion.views.check(view)?;
             excursion.views.with_source(view, |source, dictionary| {
-                let compiled = Compiled::new(selection, source, dictionary)?;
+                let compiled = CompiledQuery::new(selection, source, dictionary)?;
                 Ok::<_, ReadError>(compiled.find_reference(reference, source, dictionary))
             })
         });

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::source::RowSource;
-use crate::engine::{Engine, ViewState, Views};
-use crate::query::{Compiled, FoundRows, ListState, SlotEdit};
+use crate::engine::{Engine, ViewSet, ViewState};
+use crate::query::{CompiledQuery, FoundRows, ListState, SlotEdit};
 use crate::{
     Access, Columns, Contribution, Explain, Found, LeftOut, Log, OverBudget, Position, ReadError,
     Row, Selection, SqlError, Value, WhyError,
@@ -83,7 +83,7 @@ struct OpenList {
     handle: Weak<u64>,
     selection: Selection,
     /// None after the views were replaced, until the list is used again.
-    bound: Option<(RowSource, Compiled)>,
+    bound: Option<(RowSource, CompiledQuery)>,
     /// A `SELECT` that has outgrown its budget is not tried again with the same views.
     failure: Option<OverBudget>,
     rows: ListState,
@@ -101,9 +101,9 @@ struct ListSummary {
 
 /// A list that is up to date, with the view that has its rows.
 struct CurrentList<'a> {
-    views: &'a mut Views,
+    views: &'a mut ViewSet,
     view: usize,
-    query: &'a Compiled,
+    query: &'a CompiledQuery,
     selection: &'a Selection,
     rows: &'a mut ListState,
 }
@@ -242,7 +242,7 @@ impl OpenLists {
     }
 
     /// Takes note of the changes that the last settling found.
-    pub(super) fn follow(&mut self, views: &mut Views) {
+    pub(super) fn follow(&mut self, views: &mut ViewSet) {
         if self.all.is_empty() {
             return;
         }
@@ -255,7 +255,7 @@ impl OpenLists {
     }
 
     /// Makes the lists begin again that have read changes by removed events, which cannot be undone any more.
-    pub(super) fn rewind(&mut self, views: &mut Views) {
+    pub(super) fn rewind(&mut self, views: &mut ViewSet) {
         for list in &mut self.all {
             if matches!(&list.bound, Some((RowSource::Select(it), _)) if it.is_ahead_of(views)) {
                 list.detach(views);
@@ -264,7 +264,7 @@ impl OpenLists {
     }
 
     /// Detaches the lists from views that are about to be replaced.
-    pub(super) fn detach(&mut self, views: &mut Views) {
+    pub(super) fn detach(&mut self, views: &mut ViewSet) {
         for list in &mut self.all {
             list.detach(views);
             list.failure = None;
@@ -282,7 +282,7 @@ impl OpenLists {
 }
 
 impl ListState {
-    fn follow_in(&mut self, views: &mut Views, view: usize, query: &Compiled) {
+    fn follow_in(&mut self, views: &mut ViewSet, view: usize, query: &CompiledQuery) {
         let ViewState { table, fold, .. } = &views.all[view];
         let mark = views.dictionary.mark();
         self.follow(query, table, fold.query(), &mut views.dictionary);
@@ -291,7 +291,7 @@ impl ListState {
 }
 
 impl OpenList {
-    fn bind(&self, engine: &mut Views) -> Result<(RowSource, Compiled), ReadError> {
+    fn bind(&self, engine: &mut ViewSet) -> Result<(RowSource, CompiledQuery), ReadError> {
         if let Some(reason) = self.failure {
             return Err(ReadError::SelectFailed(reason));
         }
@@ -301,7 +301,7 @@ impl OpenList {
         Ok((source, query))
     }
 
-    fn detach(&mut self, engine: &mut Views) {
+    fn detach(&mut self, engine: &mut ViewSet) {
         let Some((mut source, _)) = self.bound.take() else { return };
         let (views, view) = source.views(engine);
         if views.all[view].failure.is_some() {
@@ -319,7 +319,7 @@ impl OpenList {
     /// Takes a step towards the rows at the playhead. Returns true if it has them.
     fn advance(
         &mut self,
-        engine: &mut Views,
+        engine: &mut ViewSet,
         log: &Log,
         max_rows: usize,
     ) -> Result<bool, ReadError> {
@@ -334,7 +334,12 @@ impl OpenList {
         })
     }
 
-    fn step(&mut self, engine: &mut Views, log: &Log, max_rows: usize) -> Result<bool, ReadError> {
+    fn step(
+        &mut self,
+        engine: &mut ViewSet,
+        log: &Log,
+        max_rows: usize,
+    ) -> Result<bool, ReadError> {
         let (mut source, query) = self.bound.take().map_or_else(|| self.bind(engine), Ok)?;
         let is_current = match &mut source {
             RowSource::View(view) => engine.check(*view).map(|()| true)?,
@@ -351,7 +356,7 @@ impl OpenList {
 
     fn refresh<'a>(
         &'a mut self,
-        engine: &'a mut Views,
+        engine: &'a mut ViewSet,
         log: &Log,
     ) -> Result<CurrentList<'a>, ReadError> {
         while !self.advance(engine, log, usize::MAX)? {}
@@ -364,7 +369,7 @@ impl OpenList {
 
     fn poll(
         &mut self,
-        engine: &mut Views,
+        engine: &mut ViewSet,
         log: &Log,
         position: Position,
         stale: usize,

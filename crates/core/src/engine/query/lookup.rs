@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use super::lookup_result::{FoundRow, LookupError};
 use super::row_range::{ColumnBound, MAX_ROWS, RowRange, is_word};
 use crate::engine::Engine;
-use crate::query::{Compiled, ReadSource, ReferenceCache, TrackedQuery, find};
+use crate::query::{CompiledQuery, ReadSource, ReferenceCache, TrackedQuery, find};
 use crate::table::Slot;
 use crate::value::cell::Dictionary;
 use crate::{ColumnType, EvaluateError, Key, ReadError, Value};
@@ -75,7 +75,7 @@ impl Engine {
         }
         let Ok(range) = self.typed(range) else { return false };
         self.views.with_source(view, |source, dictionary| {
-            Compiled::new(&range.read().into(), source, dictionary)
+            CompiledQuery::new(&range.read().into(), source, dictionary)
                 .is_ok_and(|query| query.needs_steps(source, max_rows, dictionary))
         })
     }
@@ -100,7 +100,7 @@ impl Engine {
         let begun = scan.begun.take().filter(|(_, of)| Rc::ptr_eq(of, &identity));
         let (query, slots) = self.views.with_source(view, |source, dictionary| {
             // The constants of a query leave the dictionary after each step.
-            let compiled = Compiled::new(&range.read().into(), source, dictionary)?;
+            let compiled = CompiledQuery::new(&range.read().into(), source, dictionary)?;
             let mut query = begun.map_or_else(|| compiled.track(source, dictionary), |it| it.0);
             let slots = compiled.advance(&mut query, source, max_rows.max(1), dictionary);
             Ok::<_, ReadError>((query, slots.map_err(ReadError::Evaluate)?))

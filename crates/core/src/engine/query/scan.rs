@@ -5,7 +5,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::mem::take;
 
-use crate::query::{Compiled, ScanState};
+use crate::query::{CompiledQuery, ScanState};
 use crate::{Access, Answer, AsOf, Engine, Explain, Found, LeftOut, Read, ReadError, Selection};
 
 /// A query that is answered in steps by [`Engine::scan`], as of the position at which it began.
@@ -65,7 +65,7 @@ impl Engine {
         }
         let selection = &*self.resolve_cursor(selection)?;
         let state = self.views.with_source(view, |source, dictionary| {
-            let compiled = Compiled::new(selection, source, dictionary)?;
+            let compiled = CompiledQuery::new(selection, source, dictionary)?;
             let has_cursor = selection.read.after.is_some();
             let is_long = compiled.is_long(source, (has_cursor, most), dictionary);
             Ok::<_, ReadError>(is_long.then(|| ScanState::new(source.table)))
@@ -106,7 +106,7 @@ impl Engine {
         let columns = self.views.all[view].columns();
         self.views.with_source(view, |source, dictionary| {
             // The constants of a query leave the dictionary after each step.
-            let compiled = Compiled::new(selection, source, dictionary)?;
+            let compiled = CompiledQuery::new(selection, source, dictionary)?;
             let after = compiled.open(selection, source)?;
             if let Some(cells) = compiled.uncopied(state, source.table) {
                 selection.check_size(cells, dictionary)?;

@@ -8,8 +8,8 @@ mod copy;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use crate::engine::{Fold, Views};
-use crate::sql::{Reads, parse_select};
+use crate::engine::{FoldStrategy, ViewSet};
+use crate::sql::{SourceKind, parse_select};
 use crate::stale::WantedRows;
 use crate::{
     DefineError, DefineProblem, Log, OverBudget, ReadError, Selection, SqlError, dataflow,
@@ -27,7 +27,7 @@ const FEW_BYTES: usize = 4 << 20;
 #[derive(Debug, Clone)]
 pub(super) struct PrivateSelect {
     /// The copies of the sources, then the nested SELECTs, and last the result.
-    pub(super) views: Views,
+    pub(super) views: ViewSet,
     sources: Vec<CopiedSource>,
     /// The bytes of the dictionary when it was first up to date.
     first_bytes: Option<usize>,
@@ -35,13 +35,17 @@ pub(super) struct PrivateSelect {
 
 impl PrivateSelect {
     /// Compiles a `SELECT`. It reads no rows yet.
-    pub(super) fn new(sql: &str, selection: &Selection, engine: &Views) -> Result<Self, ReadError> {
-        let mut views = Views::default();
+    pub(super) fn new(
+        sql: &str,
+        selection: &Selection,
+        engine: &ViewSet,
+    ) -> Result<Self, ReadError> {
+        let mut views = ViewSet::default();
         views.budget.chosen = Some(selection.budget.unwrap_or(u64::MAX).min(engine.budget.bytes()));
         let mut sources = Vec::new();
         for select in parse_select(sql).map_err(invalid)? {
             for (reads, offset) in dataflow::sources(&select.statement) {
-                if let Reads::View(name) = reads
+                if let SourceKind::View(name) = reads
                     && views.index(name).is_none()
                 {
                     sources.push(CopiedSource::add(name, offset, engine, &mut views)?);
@@ -50,7 +54,7 @@ impl PrivateSelect {
         }
         views.add_queries(&[(RESULT, sql)]).map_err(undefined)?;
         for view in &views.all {
-            let Fold::Query { sources: inputs, query, .. } = &view.fold else { continue };
+            let FoldStrategy::Query { sources: inputs, query, .. } = &view.fold else { continue };
             for (input, index) in inputs.iter().enumerate() {
                 if let Some(source) = sources.get_mut(*index) {
                     source.columns.extend(query.columns_of(input));
@@ -67,7 +71,7 @@ impl PrivateSelect {
     }
 
     /// Returns each view of the engine that it reads, with the columns in which stale values would matter.
-    pub(super) fn questions(&self, engine: &Views) -> Vec<(usize, WantedRows)> {
+    pub(super) fn questions(&self, engine: &ViewSet) -> Vec<(usize, WantedRows)> {
         let question = |source: &CopiedSource| {
             let table = &engine.all[source.view].table;
             let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), false);
@@ -80,7 +84,7 @@ impl PrivateSelect {
     }
 
     /// Returns true if it has read changes by events that the engine's views do not include.
-    pub(super) fn is_ahead_of(&self, engine: &Views) -> bool {
+    pub(super) fn is_ahead_of(&self, engine: &ViewSet) -> bool {
         self.sources.iter().any(|source| source.is_ahead_of(engine))
     }
 
@@ -88,7 +92,7 @@ impl PrivateSelect {
     /// up to date.
     pub(super) fn step(
         &mut self,
-        engine: &mut Views,
+        engine: &mut ViewSet,
         log: &Log,
         max_rows: usize,
     ) -> Result<bool, ReadError> {

@@ -5,8 +5,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::select::PrivateSelect;
-use crate::engine::{Fold, Views};
-use crate::query::{Compiled, FoundRows};
+use crate::engine::{FoldStrategy, ViewSet};
+use crate::query::{CompiledQuery, FoundRows};
 use crate::{AsOf, Found, LeftOut, Log, ReadError, Selection};
 
 #[derive(Debug, Clone)]
@@ -16,7 +16,7 @@ pub(super) enum RowSource {
 }
 
 impl RowSource {
-    pub(super) fn of(selection: &Selection, engine: &Views) -> Result<Self, ReadError> {
+    pub(super) fn of(selection: &Selection, engine: &ViewSet) -> Result<Self, ReadError> {
         Ok(match &selection.select {
             Some(sql) => Self::Select(PrivateSelect::new(sql, selection, engine)?.into()),
             None => Self::View(engine.number(selection.view())?),
@@ -26,7 +26,7 @@ impl RowSource {
     /// Returns the source of a selection with the rows at the playhead.
     pub(super) fn filled(
         selection: &Selection,
-        engine: &mut Views,
+        engine: &mut ViewSet,
         log: &Log,
     ) -> Result<Self, ReadError> {
         let mut source = Self::of(selection, engine)?;
@@ -37,7 +37,7 @@ impl RowSource {
     }
 
     /// Returns the views that have its rows, and its index among them.
-    pub(super) fn views<'a>(&'a mut self, engine: &'a mut Views) -> (&'a mut Views, usize) {
+    pub(super) fn views<'a>(&'a mut self, engine: &'a mut ViewSet) -> (&'a mut ViewSet, usize) {
         match self {
             Self::View(view) => (engine, *view),
             Self::Select(select) => {
@@ -48,7 +48,7 @@ impl RowSource {
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns the rows that a view and its sources leave out. A reader of some groups is not told, since
     /// nobody knows the group of a row that does not exist.
     pub(super) fn left_out(&self, view: usize, selection: &Selection) -> Option<LeftOut> {
@@ -63,7 +63,9 @@ impl Views {
         }
         let mut left_out = self.left_out_of_copies.clone();
         for view in self.derived.iter().rev() {
-            let Fold::Query { sources, query, .. } = &self.all[*view].fold else { continue };
+            let FoldStrategy::Query { sources, query, .. } = &self.all[*view].fold else {
+                continue;
+            };
             if !is_read[*view] {
                 continue;
             }
@@ -109,9 +111,10 @@ impl Views {
         &mut self,
         view: usize,
         selection: &Selection,
-    ) -> Result<Compiled, ReadError> {
+    ) -> Result<CompiledQuery, ReadError> {
         let before = self.dictionary.memory();
-        let compiled = Compiled::new(selection, &self.all[view].source(), &mut self.dictionary);
+        let compiled =
+            CompiledQuery::new(selection, &self.all[view].source(), &mut self.dictionary);
         self.dictionary.constants_bytes += self.dictionary.memory().saturating_sub(before);
         compiled
     }

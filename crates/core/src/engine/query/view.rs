@@ -2,8 +2,8 @@
 
 use alloc::string::String;
 
-use crate::dataflow::Query;
-use crate::engine::{Fold, ViewState};
+use crate::dataflow::Dataflow;
+use crate::engine::{FoldStrategy, ViewState};
 use crate::table::Slot;
 use crate::value::cell::Dictionary;
 use crate::{ColumnType, Digest, EvaluateError, Key, OverBudget, Row, Value};
@@ -31,8 +31,11 @@ impl<'a> View<'a> {
     /// clauses imply it.
     pub fn column_types(self) -> impl Iterator<Item = Option<ColumnType>> + 'a {
         let declared = match &self.state.fold {
-            Fold::Declared(declared) => &*declared.types,
-            Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) | Fold::Query { .. } => &[],
+            FoldStrategy::Declared(declared) => &*declared.types,
+            FoldStrategy::Projector(_)
+            | FoldStrategy::Batched(_)
+            | FoldStrategy::Copied(_)
+            | FoldStrategy::Query { .. } => &[],
         };
         let unknown = core::iter::repeat(None);
         declared.iter().copied().chain(unknown).take(self.columns().len())
@@ -46,7 +49,7 @@ impl<'a> View<'a> {
 
     /// Returns true if the view is a query over other views.
     pub fn is_derived(self) -> bool {
-        matches!(self.state.fold, Fold::Query { .. })
+        matches!(self.state.fold, FoldStrategy::Query { .. })
     }
 
     /// Returns the reason if the view has outgrown its budget. It has no rows then.
@@ -114,8 +117,11 @@ impl<'a> View<'a> {
 
     pub(crate) fn slots(self) -> impl Iterator<Item = Slot> + 'a {
         let ordered = match &self.state.fold {
-            Fold::Query { query, .. } => query.ordered(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => None,
+            FoldStrategy::Query { query, .. } => query.ordered(),
+            FoldStrategy::Declared(_)
+            | FoldStrategy::Projector(_)
+            | FoldStrategy::Batched(_)
+            | FoldStrategy::Copied(_) => None,
         };
         let by_key = ordered.is_none().then(|| self.state.table.ordered(self.dictionary));
         ordered.into_iter().flatten().chain(by_key.into_iter().flatten())
@@ -137,10 +143,10 @@ impl<'a> View<'a> {
     pub fn errors(self) -> impl Iterator<Item = (&'a Key, &'a EvaluateError)> {
         let own = self.all.iter().filter(move |view| view.definition() == self.state.name);
         let queries = own.filter_map(|view| match &view.fold {
-            Fold::Query { query, .. } => Some(&**query),
+            FoldStrategy::Query { query, .. } => Some(&**query),
             _ => None,
         });
-        queries.flat_map(Query::errors)
+        queries.flat_map(Dataflow::errors)
     }
 }
 

@@ -3,16 +3,16 @@
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
-use super::packed::Flaw;
+use super::packed::DecompressError;
 use crate::{Decimal, Value};
 
 /// Writes values in the format of snapshots.
 #[derive(Debug, Default)]
-pub(in crate::engine) struct Writer {
+pub(in crate::engine) struct BlobWriter {
     out: Vec<u8>,
 }
 
-impl Writer {
+impl BlobWriter {
     pub(in crate::engine) fn bytes(&mut self, bytes: &[u8]) {
         self.out.extend_from_slice(bytes);
     }
@@ -98,19 +98,19 @@ impl Writer {
 /// Reads values in the format of snapshots, and never past the end. `E` is the error type of the
 /// caller.
 #[derive(Debug)]
-pub(in crate::engine) struct Blob<'a, E> {
+pub(in crate::engine) struct BlobReader<'a, E> {
     bytes: &'a [u8],
     at: usize,
     error: PhantomData<E>,
 }
 
-impl<'a, E: From<Flaw>> Blob<'a, E> {
+impl<'a, E: From<DecompressError>> BlobReader<'a, E> {
     pub(in crate::engine) const fn new(bytes: &'a [u8]) -> Self {
         Self { bytes, at: 0, error: PhantomData }
     }
 
     pub(in crate::engine) fn damaged(&self, detail: &'static str) -> E {
-        E::from(Flaw::Damaged { offset: self.at, detail })
+        E::from(DecompressError::Damaged { offset: self.at, detail })
     }
 
     fn take(&mut self, count: usize) -> Result<&'a [u8], E> {

@@ -6,8 +6,8 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::blob::{Blob, Writer};
-use super::packed::{Flaw, pack, unpack};
+use super::blob::{BlobReader, BlobWriter};
+use super::packed::{DecompressError, pack, unpack};
 use crate::encoding::format_version::unread;
 use crate::engine::{Edit, Engine, ForkPlan};
 use crate::spill::ColdError;
@@ -97,13 +97,13 @@ pub enum CapsuleError {
     },
 }
 
-impl From<Flaw> for CapsuleError {
-    fn from(flaw: Flaw) -> Self {
+impl From<DecompressError> for CapsuleError {
+    fn from(flaw: DecompressError) -> Self {
         match flaw {
-            Flaw::Foreign => Self::Foreign,
-            Flaw::Version { found } => Self::Version { found },
-            Flaw::Damaged { offset, detail } => Self::Damaged { offset, detail },
-            Flaw::TooLarge { limit, found } => Self::TooLarge { limit, found },
+            DecompressError::Foreign => Self::Foreign,
+            DecompressError::Version { found } => Self::Version { found },
+            DecompressError::Damaged { offset, detail } => Self::Damaged { offset, detail },
+            DecompressError::TooLarge { limit, found } => Self::TooLarge { limit, found },
         }
     }
 }
@@ -185,7 +185,7 @@ impl Capsule {
 
     /// Returns the capsule as bytes: compressed, with a version and a checksum.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let mut out = Writer::default();
+        let mut out = BlobWriter::default();
         out.text(&self.name);
         out.list(self.events.iter(), |out, events| {
             out.number(events.len() as u64);
@@ -228,7 +228,7 @@ impl Capsule {
     }
 
     fn from_version_1(content: &[u8]) -> Result<Self, CapsuleError> {
-        let mut blob = Blob::<CapsuleError>::new(content);
+        let mut blob = BlobReader::<CapsuleError>::new(content);
         let name = blob.text()?.to_string();
         let mut events = blob.list(|blob| Ok(blob.sized()?.to_vec()))?;
         let definitions = blob.text()?.to_string();
@@ -265,7 +265,7 @@ impl Capsule {
     }
 }
 
-fn write_plan(out: &mut Writer, plan: &ForkPlan) {
+fn write_plan(out: &mut BlobWriter, plan: &ForkPlan) {
     out.text(&plan.name);
     out.option(plan.parent);
     out.number(plan.head.get());
@@ -281,7 +281,7 @@ fn write_plan(out: &mut Writer, plan: &ForkPlan) {
     });
 }
 
-fn read_plan(blob: &mut Blob<'_, CapsuleError>) -> Result<ForkPlan, CapsuleError> {
+fn read_plan(blob: &mut BlobReader<'_, CapsuleError>) -> Result<ForkPlan, CapsuleError> {
     let name = blob.text()?.to_string();
     let (parent, head) = (blob.option()?, Position::new(blob.number()?));
     let edits = blob.list(|blob| {
@@ -292,7 +292,7 @@ fn read_plan(blob: &mut Blob<'_, CapsuleError>) -> Result<ForkPlan, CapsuleError
     Ok(ForkPlan { name, parent, head, edits })
 }
 
-fn read_event(blob: &mut Blob<'_, CapsuleError>) -> Result<NewEvent, CapsuleError> {
+fn read_event(blob: &mut BlobReader<'_, CapsuleError>) -> Result<NewEvent, CapsuleError> {
     let mut text = || Ok::<_, CapsuleError>(blob.text()?.to_string());
     let (id, source, event_type, subject, data) = (text()?, text()?, text()?, text()?, text()?);
     let time = blob.option()?.map(|micros| Timestamp::from_micros(micros.cast_signed()));

@@ -9,7 +9,7 @@ use crate::{Value, upcast};
 
 /// A correction of results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Correction {
+pub(super) enum ResultCorrection {
     /// Dates are compared with moments, and texts are ordered beside numbers.
     Comparisons,
     /// `ILIKE` knows all scripts, and a local time stays one.
@@ -18,7 +18,7 @@ pub(super) enum Correction {
     Upcasters,
 }
 
-impl Correction {
+impl ResultCorrection {
     /// Returns true if a node of an expression may have had another value before.
     fn concerns(self, node: &Expr<Leaf>) -> bool {
         match self {
@@ -33,9 +33,9 @@ impl Correction {
 
 impl Engine {
     /// Returns true if a correction may have changed an expression of a view.
-    pub(super) fn is_corrected(&self, view: &ViewState, correction: Correction) -> bool {
+    pub(super) fn is_corrected(&self, view: &ViewState, correction: ResultCorrection) -> bool {
         self.has_node(view, |node| correction.concerns(node))
-            || correction == Correction::Upcasters && self.reads_corrected_upcaster(view)
+            || correction == ResultCorrection::Upcasters && self.reads_corrected_upcaster(view)
     }
 
     fn reads_corrected_upcaster(&self, view: &ViewState) -> bool {

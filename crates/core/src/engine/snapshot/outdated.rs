@@ -9,29 +9,29 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::corrections::Correction;
+use super::corrections::ResultCorrection;
 use crate::Position;
 use crate::engine::{Engine, RestoreError};
 
 /// The names of the marks.
-const MARKS: [(Correction, &str); 3] = [
-    (Correction::Comparisons, "everview:rules"),
-    (Correction::LettersAndLocalTimes, "everview:rules:2"),
-    (Correction::Upcasters, "everview:rules:upcasters"),
+const MARKS: [(ResultCorrection, &str); 3] = [
+    (ResultCorrection::Comparisons, "everview:rules"),
+    (ResultCorrection::LettersAndLocalTimes, "everview:rules:2"),
+    (ResultCorrection::Upcasters, "everview:rules:upcasters"),
 ];
 
 /// Returns the number of a mark. A release that does not know a later mark copies it into its own
 /// snapshots, so that one holds only at the position that it names.
-fn number(correction: Correction, head: Position) -> u64 {
-    if correction == Correction::Comparisons { 1 } else { head.get() }
+fn number(correction: ResultCorrection, head: Position) -> u64 {
+    if correction == ResultCorrection::Comparisons { 1 } else { head.get() }
 }
 
 /// Removes the marks from the sources of a snapshot, and returns the corrections that it lacks.
 pub(super) fn take_marks(
     sequences: &mut Vec<(String, Option<u64>)>,
     head: Position,
-) -> Vec<Correction> {
-    let is_lacking = |(correction, mark): &(Correction, &str)| {
+) -> Vec<ResultCorrection> {
+    let is_lacking = |(correction, mark): &(ResultCorrection, &str)| {
         let place = sequences.iter().position(|(name, _)| name == mark);
         place.is_none_or(|place| sequences.remove(place).1 != Some(number(*correction, head)))
     };
@@ -42,24 +42,24 @@ impl Engine {
     /// Returns the marks for a snapshot. The later ones are left out where they say nothing.
     pub(super) fn marks(&self) -> impl Iterator<Item = (&str, Option<u64>)> {
         let is_current = !self.views.all.iter().any(|view| view.is_outdated);
-        let is_needed = move |(correction, _): &(Correction, &str)| {
-            is_current && (*correction == Correction::Comparisons || self.needs(*correction))
+        let is_needed = move |(correction, _): &(ResultCorrection, &str)| {
+            is_current && (*correction == ResultCorrection::Comparisons || self.needs(*correction))
         };
         let marks = MARKS.into_iter().filter(is_needed);
         marks.map(|(correction, mark)| (mark, Some(number(correction, self.head()))))
     }
 
     /// Returns true if a correction may have changed the rows of any view.
-    pub(super) fn needs(&self, correction: Correction) -> bool {
+    pub(super) fn needs(&self, correction: ResultCorrection) -> bool {
         // The first correction also changed joins and subqueries, which no expression shows.
-        correction == Correction::Comparisons
+        correction == ResultCorrection::Comparisons
             || self.views.all.iter().any(|view| self.is_corrected(view, correction))
     }
 
     /// Returns the engine that a snapshot without these corrections and its events lead to.
     pub(super) fn corrected(
         mut self,
-        lacking: &[Correction],
+        lacking: &[ResultCorrection],
         events: &[u8],
     ) -> Result<Self, RestoreError> {
         for index in 0..self.views.all.len() {

@@ -20,7 +20,7 @@ const CHECKSUM_BYTES: usize = 16;
 
 /// The reason why bytes cannot be unpacked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::engine) enum Flaw {
+pub(in crate::engine) enum DecompressError {
     Foreign,
     Version { found: u64 },
     Damaged { offset: usize, detail: &'static str },
@@ -71,16 +71,16 @@ pub(in crate::engine) fn unpack(
     magic: &[u8],
     versions: RangeInclusive<u64>,
     limit: u64,
-) -> Result<(u64, Vec<u8>), Flaw> {
-    let rest = bytes.strip_prefix(magic).ok_or(Flaw::Foreign)?;
-    let damaged = |rest: &[u8], detail| Flaw::Damaged {
+) -> Result<(u64, Vec<u8>), DecompressError> {
+    let rest = bytes.strip_prefix(magic).ok_or(DecompressError::Foreign)?;
+    let damaged = |rest: &[u8], detail| DecompressError::Damaged {
         offset: bytes.len() - CHECKSUM_BYTES.min(bytes.len()) - rest.len(),
         detail,
     };
-    let cut = Flaw::Damaged { offset: bytes.len(), detail: "the end" };
+    let cut = DecompressError::Damaged { offset: bytes.len(), detail: "the end" };
     let (version, _) = number(rest).ok_or(cut)?;
     if !versions.contains(&version) {
-        return Err(Flaw::Version { found: version });
+        return Err(DecompressError::Version { found: version });
     }
     let (content, checksum) = bytes.split_last_chunk().ok_or(cut)?;
     if Digest::of(content).to_u128() != u128::from_le_bytes(*checksum) {
@@ -89,7 +89,7 @@ pub(in crate::engine) fn unpack(
     let head = content.get(magic.len() + 8..).and_then(number);
     let (total, mut rest) = head.ok_or(cut)?;
     if total > limit {
-        return Err(Flaw::TooLarge { limit, found: total });
+        return Err(DecompressError::TooLarge { limit, found: total });
     }
     let mut out = Vec::new();
     while let left = total - out.len() as u64
@@ -119,7 +119,7 @@ mod tests {
     use alloc::vec;
     use alloc::vec::Vec;
 
-    use super::{BLOCK_BYTES, Flaw, pack, pack_with, uncompressed, unpack};
+    use super::{BLOCK_BYTES, DecompressError, pack, pack_with, uncompressed, unpack};
     use crate::Digest;
 
     const MAGIC: &[u8] = b"magic";
@@ -164,10 +164,10 @@ mod tests {
         ];
         for case in cases {
             let refused = unpack(&signed(case), MAGIC, 2..=2, u64::MAX);
-            assert!(matches!(refused, Err(Flaw::Damaged { .. })), "{refused:?}");
+            assert!(matches!(refused, Err(DecompressError::Damaged { .. })), "{refused:?}");
         }
         let large = unpack(&signed(length(1 << 40)), MAGIC, 2..=2, 1 << 30);
-        assert_eq!(large, Err(Flaw::TooLarge { limit: 1 << 30, found: 1 << 40 }));
+        assert_eq!(large, Err(DecompressError::TooLarge { limit: 1 << 30, found: 1 << 40 }));
     }
 
     #[test]
@@ -177,6 +177,6 @@ mod tests {
         let length = u32::try_from(bomb.len()).unwrap().to_le_bytes();
         let bytes = [MAGIC, &2_u64.to_le_bytes(), &5_u64.to_le_bytes(), &length, &bomb].concat();
         let refused = unpack(&signed(bytes), MAGIC, 2..=2, u64::MAX);
-        assert!(matches!(refused, Err(Flaw::Damaged { .. })), "{refused:?}");
+        assert!(matches!(refused, Err(DecompressError::Damaged { .. })), "{refused:?}");
     }
 }

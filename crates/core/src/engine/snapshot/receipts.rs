@@ -3,11 +3,11 @@
 use alloc::string::ToString as _;
 
 use super::RestoreError;
-use super::blob::{Blob, Writer};
+use super::blob::{BlobReader, BlobWriter};
 use crate::log::receipt::{Outcome, Receipt};
 use crate::{Epoch, Position};
 
-pub(super) fn write(out: &mut Writer, receipt: &Receipt) {
+pub(super) fn write(out: &mut BlobWriter, receipt: &Receipt) {
     out.text(&receipt.key);
     out.number(receipt.command);
     match &receipt.outcome {
@@ -24,7 +24,7 @@ pub(super) fn write(out: &mut Writer, receipt: &Receipt) {
     out.option(receipt.last.map(|(_, epoch)| epoch.get()));
 }
 
-pub(super) fn read(blob: &mut Blob<'_, RestoreError>) -> Result<Receipt, RestoreError> {
+pub(super) fn read(blob: &mut BlobReader<'_, RestoreError>) -> Result<Receipt, RestoreError> {
     let (key, command) = (blob.text()?, blob.number()?);
     let outcome = match blob.option()? {
         Some(version) => {

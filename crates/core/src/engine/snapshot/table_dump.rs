@@ -10,14 +10,14 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::blob::{Blob, Writer};
+use super::blob::{BlobReader, BlobWriter};
 use crate::collections::hash_index::TOUCHED_TOGETHER;
-use crate::collections::paged::Pages;
+use crate::collections::paged::PagedRows;
 use crate::encoding::json::Json;
 use crate::encoding::varint::{fold_sign, unfold_sign};
-use crate::engine::{Engine, Fold, Quarantine, RestoreError, Timeline, ViewState};
-use crate::log::{EnvelopePaths, Log, LogImage, Seen};
-use crate::table::{Clock, FrozenRows, Held, Moment, Slot};
+use crate::engine::{Engine, FoldStrategy, Quarantine, RestoreError, Timeline, ViewState};
+use crate::log::{DedupWindow, EnvelopePaths, Log, LogImage};
+use crate::table::{EventTimeClock, FrozenRows, QuarantineEffects, RetentionMoment, Slot};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Epoch, Position, Timestamp, Value};
 
@@ -33,7 +33,7 @@ const DIFFERENCE: u64 = 1;
 const VALUE: u64 = 2;
 const FIRST_TEXT: u64 = 3;
 
-type Piece<'a> = Blob<'a, RestoreError>;
+type DumpChunk<'a> = BlobReader<'a, RestoreError>;
 
 /// Writes the table views as they were at [`Engine::image`], while the engine goes on.
 #[derive(Debug)]
@@ -48,10 +48,10 @@ pub struct ImageWriter {
 #[derive(Debug)]
 struct FrozenTable {
     name: String,
-    keys: Pages<Cell>,
+    keys: PagedRows<Cell>,
     rows: FrozenRows,
     /// With retention, the rows in the order in which they will expire.
-    line: Option<Vec<(Slot, Moment)>>,
+    line: Option<Vec<(Slot, RetentionMoment)>>,
     /// The next slot, or the next place in the line.
     next: usize,
 }
@@ -72,7 +72,7 @@ impl Engine {
             return None;
         }
         let tables = || self.views.all.iter().filter(|view| !view.is_derived());
-        let mut out = Writer::default();
+        let mut out = BlobWriter::default();
         write_log(&mut out, &self.log.image());
         out.text(&self.coded_upcasters());
         self.views.retaining.write(&mut out);
@@ -103,7 +103,7 @@ impl Engine {
     }
 
     /// Writes all of a view but its rows.
-    fn describe(&self, out: &mut Writer, view: &ViewState) {
+    fn describe(&self, out: &mut BlobWriter, view: &ViewState) {
         let (table, dictionary) = (&view.table, &self.views.dictionary);
         out.text(&view.name);
         out.list(table.columns.iter(), |out, column| out.text(column));
@@ -118,7 +118,7 @@ impl Engine {
             } else {
                 let stream = self.log.subject_name(key);
                 let version = Value::Int(self.log.version(stream).cast_signed());
-                out.list([stream.into(), version].iter(), Writer::value);
+                out.list([stream.into(), version].iter(), BlobWriter::value);
             }
         });
         view.quarantine.write(out);
@@ -138,7 +138,7 @@ impl ImageWriter {
             return Some(first);
         }
         let (dictionary, table) = (&engine.views.dictionary, self.tables.front_mut()?);
-        let (mut texts, mut rows) = (Writer::default(), Writer::default());
+        let (mut texts, mut rows) = (BlobWriter::default(), BlobWriter::default());
         let (end, known) =
             (table.line.as_ref().map_or(table.rows.slots() as usize, Vec::len), self.texts);
         let (mut before, mut count) = (Vec::new(), 0);
@@ -174,7 +174,7 @@ impl ImageWriter {
             }
             count += 1;
         }
-        let mut out = Writer::default();
+        let mut out = BlobWriter::default();
         out.text(&table.name);
         out.number(u64::from(self.texts - known));
         out.bytes(&texts.finish());
@@ -215,19 +215,19 @@ impl ImageReader {
     ///
     /// Returns an error if the bytes are no piece, or the image lacks a view of the engine.
     pub fn take(&mut self, piece: &[u8]) -> Result<(), RestoreError> {
-        let mut piece = Blob::new(piece);
+        let mut piece = BlobReader::new(piece);
         let Some((left, _)) = &mut self.expected else {
             self.expected = Some(self.engine.take_description(&mut piece)?);
             return piece.end();
         };
         let (name, views) = (piece.text()?, &mut self.engine.views);
-        let texts = piece.list(Blob::short_text)?;
+        let texts = piece.list(BlobReader::short_text)?;
         for texts in texts.chunks(TOUCHED_TOGETHER) {
             views.dictionary.expect(texts.iter().copied());
             self.texts.extend(texts.iter().map(|text| views.dictionary.text(text)));
         }
         let Some(view) = views.index(name) else { return Ok(()) };
-        let shares_lists = matches!(views.all[view].fold, Fold::Projector(_));
+        let shares_lists = matches!(views.all[view].fold, FoldStrategy::Projector(_));
         let table = &mut views.all[view].table;
         let mut cells = vec![Cell::NULL; table.key_width() + table.columns.len()];
         for _ in 0..piece.number()? {
@@ -239,7 +239,10 @@ impl ImageReader {
             let slot = table.load(key, row).ok_or_else(|| piece.damaged("a row that is there"))?;
             if let Some(retention) = &mut table.retention {
                 let position = Position::new(piece.short()?);
-                retention.begin(Moment { position, clock: Clock::from_micros(piece.signed()?) });
+                retention.begin(RetentionMoment {
+                    position,
+                    clock: EventTimeClock::from_micros(piece.signed()?),
+                });
                 retention.touch(slot, true);
             }
             *left = left.checked_sub(1).ok_or_else(|| piece.damaged("a row too many"))?;
@@ -259,7 +262,7 @@ impl ImageReader {
 
 #[inline]
 fn read_cell(
-    piece: &mut Piece<'_>,
+    piece: &mut DumpChunk<'_>,
     before: Cell,
     texts: &[Cell],
     dictionary: &mut Dictionary,
@@ -285,23 +288,24 @@ impl Engine {
     /// Reads the first piece of an image. Returns the number of rows to come, and the digests.
     fn take_description(
         &mut self,
-        piece: &mut Piece<'_>,
+        piece: &mut DumpChunk<'_>,
     ) -> Result<(u64, Vec<(usize, Digest)>), RestoreError> {
         let image = read_log(piece)?;
         if piece.text()? != self.coded_upcasters() {
             return Err(piece.damaged("other upcasters"));
         }
-        self.log = Log::of_image(&image, Seen::new(self.limits.duplicate_window));
+        self.log = Log::of_image(&image, DedupWindow::new(self.limits.duplicate_window));
         (self.timeline, self.views.budget.events) = (Timeline::new(image.head), image.head.get());
         self.views.retaining.read(piece, image.head)?;
         piece.list(|piece| Ok(self.log.add_stream(piece.text()?, piece.number()?)))?;
         let (mut rows, mut digests, mut found) = (0_u64, Vec::new(), Vec::new());
         piece.list(|piece| {
-            let (name, columns) = (piece.text()?, piece.list(Blob::text)?);
-            let (count, digest) = (piece.number()?, piece.list(Blob::array)?.pop());
-            let aside = piece.list(|piece| Ok((piece.number()?, piece.list(Blob::value)?)))?;
+            let (name, columns) = (piece.text()?, piece.list(BlobReader::text)?);
+            let (count, digest) = (piece.number()?, piece.list(BlobReader::array)?.pop());
+            let aside =
+                piece.list(|piece| Ok((piece.number()?, piece.list(BlobReader::value)?)))?;
             let quarantine = Quarantine::read(piece, name, image.head)?;
-            let held = Held::read(piece, &mut self.views.dictionary)?;
+            let held = QuarantineEffects::read(piece, &mut self.views.dictionary)?;
             let Some(index) = self.views.index(name) else { return Ok(()) };
             let view = &mut self.views.all[index];
             if *view.table.columns != *columns || !held.fits(view.table.key_width(), columns.len())
@@ -336,7 +340,7 @@ impl Engine {
     }
 }
 
-fn write_log(out: &mut Writer, image: &LogImage) {
+fn write_log(out: &mut BlobWriter, image: &LogImage) {
     out.number(image.head.get());
     out.number(image.epoch.get());
     out.option(image.time.map(|time| time.micros().cast_unsigned()));
@@ -358,8 +362,8 @@ fn write_log(out: &mut Writer, image: &LogImage) {
     });
 }
 
-fn read_log(piece: &mut Piece<'_>) -> Result<LogImage, RestoreError> {
-    let text = |piece: &mut Piece<'_>| piece.text().map(String::from);
+fn read_log(piece: &mut DumpChunk<'_>) -> Result<LogImage, RestoreError> {
+    let text = |piece: &mut DumpChunk<'_>| piece.text().map(String::from);
     Ok(LogImage {
         head: Position::new(piece.number()?),
         epoch: Epoch::new(piece.number()?),

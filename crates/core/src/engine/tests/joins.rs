@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::table;
-use crate::engine::{Engine, Fold};
+use crate::engine::{Engine, FoldStrategy};
 use crate::{Definitions, Doubt, Epoch, Limits, NewEvent, Rng, Value, ViewDefinition};
 
 /// Returns an engine with the table `t` and the queries `q0`, `q1` and so on.
@@ -42,7 +42,7 @@ fn put(engine: &mut Engine, subject: u64, v: u64) {
 fn cost(engine: &Engine) -> [u64; 2] {
     let mut sums = [0; 2];
     for view in &engine.views.all {
-        if let Fold::Query { query, .. } = &view.fold {
+        if let FoldStrategy::Query { query, .. } = &view.fold {
             sums = [sums[0] + query.work(), sums[1] + query.bytes(&view.table)];
         }
     }

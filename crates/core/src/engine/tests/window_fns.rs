@@ -5,7 +5,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::{definitions, engine, feed, query, table};
-use crate::engine::Fold;
+use crate::engine::FoldStrategy;
 use crate::{Engine, Position};
 
 /// Returns an engine with a query over so many rows, in which `v` counts up from 0.
@@ -24,7 +24,7 @@ fn put(engine: &mut Engine, row: i64, v: Option<i64>) {
 
 fn work(engine: &Engine) -> u64 {
     let queries = engine.views.all.iter().map(|view| match &view.fold {
-        Fold::Query { query, .. } => query.work(),
+        FoldStrategy::Query { query, .. } => query.work(),
         _ => 0,
     });
     queries.sum()

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use crate::Position;
 use crate::dataflow::QueryState;
-use crate::engine::{Engine, Fold, Index, Timeline, ViewState, Views};
+use crate::engine::{Engine, FoldStrategy, SecondaryIndex, Timeline, ViewSet, ViewState};
 use crate::table::TableState;
 use crate::value::cell::Dictionary;
 
@@ -210,7 +210,7 @@ impl ViewCheckpoint {
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Shares equal data with `others`, which are the same views in another engine.
     pub(crate) fn share(&mut self, others: &Self) {
         for (view, other) in self.all.iter_mut().zip(&others.all) {
@@ -237,7 +237,8 @@ impl Views {
         self.checkpoints.complete(&self.dictionary);
         let Some(checkpoint) = self.checkpoints.all.get(&event) else { return };
         for (index, (view, kept)) in self.all.iter_mut().zip(checkpoint).enumerate() {
-            let is_followed = is_followed(index) || view.indexes.iter().any(Index::is_made);
+            let is_followed =
+                is_followed(index) || view.indexes.iter().any(SecondaryIndex::is_made);
             view.restore(kept, is_followed);
             if is_followed {
                 view.table.settle(&self.dictionary);
@@ -259,8 +260,11 @@ impl ViewState {
     /// Returns the view as its last settling left it.
     pub(crate) fn checkpoint(&self, dictionary: &Dictionary) -> ViewCheckpoint {
         let query = match &self.fold {
-            Fold::Query { query, interpreter, .. } => Some((interpreter.checkpoint)(query)),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => None,
+            FoldStrategy::Query { query, interpreter, .. } => Some((interpreter.checkpoint)(query)),
+            FoldStrategy::Declared(_)
+            | FoldStrategy::Projector(_)
+            | FoldStrategy::Batched(_)
+            | FoldStrategy::Copied(_) => None,
         };
         ViewCheckpoint { table: self.table.checkpoint(dictionary), query }
     }
@@ -268,7 +272,8 @@ impl ViewState {
     /// Takes the view back to an earlier state.
     pub(crate) fn restore(&mut self, kept: &ViewCheckpoint, is_followed: bool) {
         self.table.restore(&kept.table, is_followed);
-        if let (Fold::Query { query, interpreter, .. }, Some(kept)) = (&mut self.fold, &kept.query)
+        if let (FoldStrategy::Query { query, interpreter, .. }, Some(kept)) =
+            (&mut self.fold, &kept.query)
         {
             (interpreter.restore)(query, kept);
         }

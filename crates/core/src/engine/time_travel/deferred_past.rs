@@ -22,8 +22,10 @@ use alloc::vec::Vec;
 use core::mem::{replace, swap};
 
 use super::checkpoint::ViewCheckpoint;
-use crate::engine::{Checkpoints, Engine, Fold, Quarantine, Retaining, Timeline, ViewState, Views};
-use crate::table::{History, TableJournal};
+use crate::engine::{
+    Checkpoints, Engine, FoldStrategy, Quarantine, RetentionSweep, Timeline, ViewSet, ViewState,
+};
+use crate::table::{TableJournal, UndoHistory};
 use crate::{Log, Position};
 
 /// The recent events of a load are this share of [`Limits::checkpoint_events`](crate::Limits::checkpoint_events).
@@ -39,10 +41,10 @@ pub(crate) struct DeferredPast {
     rows: Vec<ViewCheckpoint>,
     /// Everything else that folding writes, as it was there. During a step, the views have it.
     journals: Vec<(TableJournal, Quarantine)>,
-    retaining: Retaining,
+    retaining: RetentionSweep,
     pub(crate) checkpoints: Checkpoints,
-    /// It is [`Views::build_past`]. A program that loads nothing does not link that.
-    build: fn(&mut Views, &Log, u64),
+    /// It is [`ViewSet::build_past`]. A program that loads nothing does not link that.
+    build: fn(&mut ViewSet, &Log, u64),
 }
 
 impl Engine {
@@ -92,21 +94,22 @@ impl Engine {
         let mut deferred = deferred.unwrap_or_else(|| views.begin_deferring(timeline));
         // The recent history of an earlier load would now lie between two gaps. The second fold writes it again.
         views.checkpoints.clear();
-        views.replace_histories(&History::off());
+        views.replace_histories(&UndoHistory::off());
         views.seek_tables(Position::new(log.head().get() - recent), log, timeline);
-        views.replace_histories(&History::default());
+        views.replace_histories(&UndoHistory::default());
         deferred.end = timeline.folded;
         views.deferred = Some(deferred);
         true
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns true if there is a history to defer. Views of a host are never folded twice, since their handlers take
     /// far longer than the history and may count their calls.
     fn may_defer(&self, log: &Log) -> bool {
-        let is_folded_once =
-            |view: &ViewState| matches!(view.fold, Fold::Batched(_)) || view.table.history.is_off;
+        let is_folded_once = |view: &ViewState| {
+            matches!(view.fold, FoldStrategy::Batched(_)) || view.table.history.is_off
+        };
         let has_history = !self.all.is_empty() && !self.all.iter().any(is_folded_once);
         has_history && !self.is_spilling && log.failure().is_none()
     }
@@ -125,7 +128,7 @@ impl Views {
         })
     }
 
-    fn replace_histories(&mut self, history: &History) {
+    fn replace_histories(&mut self, history: &UndoHistory) {
         for view in &mut self.all {
             view.table.history.clone_from(history);
         }
@@ -195,7 +198,8 @@ impl Views {
     fn join_histories(&mut self, deferred: DeferredPast) {
         let mut earlier_changes = Vec::new();
         for (view, (journal, _)) in self.all.iter_mut().zip(deferred.journals) {
-            let earlier = if view.failure.is_none() { journal.history } else { History::default() };
+            let earlier =
+                if view.failure.is_none() { journal.history } else { UndoHistory::default() };
             earlier_changes.push(earlier.applied());
             let recent = replace(&mut view.table.history, earlier);
             view.table.history.append(&recent);
@@ -207,7 +211,7 @@ impl Views {
 
 impl DeferredPast {
     /// Returns the histories that the second fold has written so far.
-    pub(crate) fn histories(&self) -> impl Iterator<Item = &History> {
+    pub(crate) fn histories(&self) -> impl Iterator<Item = &UndoHistory> {
         self.journals.iter().map(|(journal, _)| &journal.history)
     }
 }

@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::collections::sort;
-use crate::engine::{Engine, Views};
+use crate::engine::{Engine, ViewSet};
 use crate::{Delta, Position, ReadError};
 
 /// The differences between a view at one position and at another.
@@ -102,7 +102,7 @@ impl Engine {
         let mut deltas: Vec<Delta> = self.excursion(number, from.min(to), |excursion| {
             excursion.seek(first);
             excursion.seek(second);
-            let Views { all, dictionary, .. } = &*excursion.views;
+            let ViewSet { all, dictionary, .. } = &*excursion.views;
             let table = &all[number].table;
             let values = |row: Option<&[_]>| row.map(|row| dictionary.values(row));
             let delta = |(slot, before, after)| {

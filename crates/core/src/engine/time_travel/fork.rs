@@ -6,9 +6,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::collections::sort;
-use crate::engine::ingest::late_events::Splice;
+use crate::engine::ingest::late_events::LogSplice;
 use crate::engine::query::Subscriptions;
-use crate::engine::{Checkpoints, Diff, Engine, Index};
+use crate::engine::{Checkpoints, Diff, Engine, SecondaryIndex};
 use crate::spill::ColdError;
 use crate::{AppendError, Delta, Key, NewEvent, Position, ReadError};
 
@@ -201,7 +201,11 @@ impl Engine {
             core::mem::replace(&mut self.views.checkpoints, Checkpoints::new(u32::MAX));
         let mut fork = self.shared_copy();
         self.views.checkpoints = checkpoints;
-        fork.views.all.iter_mut().flat_map(|view| &mut view.indexes).for_each(Index::forget);
+        fork.views
+            .all
+            .iter_mut()
+            .flat_map(|view| &mut view.indexes)
+            .for_each(SecondaryIndex::forget);
         fork
     }
 
@@ -266,16 +270,16 @@ impl Engine {
     /// may have the id of a removed one.
     fn edit(&mut self, edits: &[Edit]) -> Result<(), ForkError> {
         let head = self.log.head();
-        let splice = |edit: &Edit| Splice {
+        let splice = |edit: &Edit| LogSplice {
             after: edit.after,
             dropped: edit.dropped,
             inserted: edit.events.len() as u64,
             epoch: self.epoch_behind(edit.after),
         };
-        let splices: Vec<Splice> = edits.iter().map(splice).collect();
+        let splices: Vec<LogSplice> = edits.iter().map(splice).collect();
         let refused = |number| move |error| ForkError::Append { number, error };
         let drops: Vec<_> =
-            splices.iter().map(|splice| Splice { inserted: 0, ..*splice }).collect();
+            splices.iter().map(|splice| LogSplice { inserted: 0, ..*splice }).collect();
         self.splice_log(head, &drops).map_err(refused(1))?;
         let kept = self.log.head();
         for (number, edit) in (1..).zip(edits) {
@@ -284,12 +288,12 @@ impl Engine {
             }
         }
         let mut dropped = 0;
-        let add = |splice: &Splice| {
+        let add = |splice: &LogSplice| {
             let after = Position::new(splice.after.get() - dropped);
             dropped += splice.dropped;
-            Splice { after, dropped: 0, ..*splice }
+            LogSplice { after, dropped: 0, ..*splice }
         };
-        let adds: Vec<Splice> = splices.iter().map(add).collect();
+        let adds: Vec<LogSplice> = splices.iter().map(add).collect();
         self.splice_log(kept, &adds).map_err(refused(edits.len()))?;
         self.replay(head, self.timeline.position, &splices);
         Ok(())

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::engine::{Engine, Fold};
+use crate::engine::{Engine, FoldStrategy};
 use crate::{Delta, Position, ReadError, Row, Value};
 
 /// The changes of a row by events, up to the playhead.
@@ -89,10 +89,11 @@ impl Engine {
         self.require_past(Position::START);
         let wanted = latest.saturating_add(1);
         let mut written = match &self.views.all[number].fold {
-            Fold::Query { .. } => self.derived_history(number, key, wanted),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => {
-                self.table_history(number, key, wanted)
-            }
+            FoldStrategy::Query { .. } => self.derived_history(number, key, wanted),
+            FoldStrategy::Declared(_)
+            | FoldStrategy::Projector(_)
+            | FoldStrategy::Batched(_)
+            | FoldStrategy::Copied(_) => self.table_history(number, key, wanted),
         };
         self.log.check()?;
         self.views.check(number)?;

@@ -9,14 +9,14 @@ use alloc::vec::Vec;
 
 use super::checkpoint::ViewCheckpoint;
 use crate::Position;
-use crate::collections::sorted_list::Sorted;
-use crate::engine::{Engine, Fold, Timeline, Views};
+use crate::collections::sorted_list::SortedList;
+use crate::engine::{Engine, FoldStrategy, Timeline, ViewSet};
 use crate::table::Slot;
 
 /// A view and all that it reads, away from the playhead.
 #[derive(Debug)]
-pub(crate) struct Excursion<'a> {
-    pub(crate) views: &'a mut Views,
+pub(crate) struct ScopedSeek<'a> {
+    pub(crate) views: &'a mut ViewSet,
     timeline: &'a Timeline,
     view: usize,
     /// True for each view that is away.
@@ -42,7 +42,7 @@ impl Engine {
     }
 }
 
-impl Excursion<'_> {
+impl ScopedSeek<'_> {
     /// Moves the views to a position among the folded events. The view's changes are then those on
     /// the way.
     pub(crate) fn seek(&mut self, position: Position) {
@@ -69,14 +69,14 @@ impl Engine {
         &mut self,
         view: usize,
         earliest: Position,
-        run: impl FnOnce(&mut Excursion<'_>) -> T,
+        run: impl FnOnce(&mut ScopedSeek<'_>) -> T,
     ) -> T {
         self.require_past(earliest);
         let Self { views, timeline, .. } = self;
         let is_away = views.basis(view);
         let present = views.leave_playhead(&|view| is_away[view]);
         let at = timeline.event(timeline.position);
-        let result = run(&mut Excursion { views, timeline, view, is_away, at });
+        let result = run(&mut ScopedSeek { views, timeline, view, is_away, at });
         views.return_to_playhead(present);
         result
     }
@@ -86,11 +86,11 @@ impl Engine {
 pub(super) struct ViewAtPlayhead {
     view: usize,
     pub(crate) rows: ViewCheckpoint,
-    order: Option<Sorted<Slot>>,
+    order: Option<SortedList<Slot>>,
     bytes: u64,
 }
 
-impl Views {
+impl ViewSet {
     /// Returns what some views need to come back to the playhead.
     pub(super) fn leave_playhead(
         &mut self,
@@ -123,7 +123,7 @@ impl Views {
         is_in[view] = true;
         // A derived view comes after the views that it reads.
         for &derived in self.derived.iter().rev() {
-            if let Fold::Query { sources, .. } = &self.all[derived].fold
+            if let FoldStrategy::Query { sources, .. } = &self.all[derived].fold
                 && is_in[derived]
             {
                 for source in sources {

@@ -8,8 +8,8 @@ use alloc::string::ToString as _;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::engine::{Engine, Program, Timeline, Views};
-use crate::query::Compiled;
+use crate::engine::{Engine, RustCode, Timeline, ViewSet};
+use crate::query::CompiledQuery;
 use crate::table::ChangedRow;
 use crate::value::cell::{Cell, Dictionary};
 use crate::{
@@ -149,11 +149,11 @@ impl Engine {
         Ok(onsets)
     }
 
-    fn holding(&mut self, view: usize, condition: &str) -> Result<Holding, ReadError> {
+    fn holding(&mut self, view: usize, condition: &str) -> Result<ConditionCounter, ReadError> {
         let name = self.views.all[view].name.clone();
         let read = Read { view: name, filter: Some(condition.to_string()), ..Read::default() };
         let condition = self.views.compile_selection(view, &read.into())?;
-        Ok(Holding { view, condition, rows: 0 })
+        Ok(ConditionCounter { view, condition, rows: 0 })
     }
 
     /// Returns the next event on the way from `from` to `to` that changes the view or, with a key,
@@ -238,10 +238,10 @@ impl Engine {
     ) -> Result<Option<Position>, DefineError> {
         let (from, to) = (self.within_log(from), self.within_log(to));
         let mark = self.views.dictionary.mark();
-        let mut views = Views::new(self.limits);
+        let mut views = ViewSet::new(self.limits);
         let definitions = matching(condition);
         let compile =
-            |views: &mut Views| views.compile_definitions(&definitions, &Program::default());
+            |views: &mut ViewSet| views.compile_definitions(&definitions, &RustCode::default());
         let compiled = self.views.lend_to(&mut views, compile);
         let found = compiled.map(|()| {
             let log = &self.log;
@@ -271,7 +271,7 @@ impl Engine {
         &mut self,
         view: usize,
         (from, to): (Position, Position),
-        mut is_found: impl FnMut(&mut Views, bool) -> bool,
+        mut is_found: impl FnMut(&mut ViewSet, bool) -> bool,
     ) -> Result<Option<Position>, ReadError> {
         let (from, to) = (self.within_log(from), self.within_log(to));
         self.fold_up_to(from.max(to));
@@ -295,17 +295,17 @@ impl Engine {
 }
 
 /// Counts the rows of a view that meet a condition, while the view moves from position to position.
-struct Holding {
+struct ConditionCounter {
     view: usize,
-    condition: Compiled,
+    condition: CompiledQuery,
     rows: i64,
 }
 
-impl Holding {
+impl ConditionCounter {
     /// Returns true if any row meets the condition. Looks at all rows first, and then at the
     /// changed ones.
-    fn look(&mut self, views: &mut Views, is_first: bool) -> bool {
-        let Views { all, dictionary, .. } = views;
+    fn look(&mut self, views: &mut ViewSet, is_first: bool) -> bool {
+        let ViewSet { all, dictionary, .. } = views;
         let passes = |row: Option<&[Cell]>, dictionary: &mut Dictionary| {
             i64::from(row.is_some_and(|row| self.condition.passes(row, dictionary)))
         };

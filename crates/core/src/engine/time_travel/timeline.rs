@@ -1,7 +1,7 @@
 //! The positions of the views in the log.
 
 use crate::Position;
-use crate::engine::{Fold, ViewState};
+use crate::engine::{FoldStrategy, ViewState};
 
 /// The playhead, and how far events were folded.
 #[derive(Debug, Clone, Default)]
@@ -33,7 +33,7 @@ impl Timeline {
     /// one of them cannot read back the history that it needs.
     pub(crate) fn seek_folded(&self, position: Position, views: &mut [ViewState]) -> bool {
         let event = self.event(position.min(self.folded));
-        let is_table = |view: &&mut ViewState| !matches!(view.fold, Fold::Query { .. });
+        let is_table = |view: &&mut ViewState| !matches!(view.fold, FoldStrategy::Query { .. });
         if !views.iter_mut().filter(is_table).all(|view| view.table.history.fetch(event)) {
             return false;
         }

@@ -4,10 +4,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::collections::sort;
-use crate::dataflow::{Origin, OriginRow};
-use crate::engine::{Engine, Fold, ViewState, Views};
+use crate::dataflow::{CellOrigin, OriginRow};
+use crate::engine::{Engine, FoldStrategy, ViewSet, ViewState};
 use crate::log::EventText;
-use crate::projection::{EventScope, Traced};
+use crate::projection::{EventScope, TracedCell};
 use crate::table::{Slot, Table};
 use crate::value::cell::Cell;
 use crate::{Epoch, Key, Log, Position, ReadError, Value};
@@ -184,7 +184,7 @@ impl Engine {
         if self.views.all[number].is_derived() {
             let (origins, rest) = self.views.origins(place, most);
             why.rest = rest;
-            let contribution = |origin: &Origin| self.views.contribution(number, origin);
+            let contribution = |origin: &CellOrigin| self.views.contribution(number, origin);
             why.contributions = origins.iter().map(contribution).collect();
             self.trace(number, &origins, most, &mut why.causes);
         } else {
@@ -200,7 +200,7 @@ impl Engine {
     }
 
     /// Finds the events that wrote the source cells of a derived view.
-    fn trace(&mut self, view: usize, origins: &[Origin], most: usize, causes: &mut Vec<Cause>) {
+    fn trace(&mut self, view: usize, origins: &[CellOrigin], most: usize, causes: &mut Vec<Cause>) {
         for OriginRow { input, key, columns } in origins.iter().flat_map(|origin| &origin.rows) {
             let Some(view) = self.views.source_of(view, *input) else { continue };
             let Some(slot) = self.views.all[view].table.find(key) else { continue };
@@ -256,7 +256,7 @@ impl Engine {
     }
 }
 
-impl Views {
+impl ViewSet {
     /// Returns a cell of a view, which is at `position`.
     pub(crate) fn locate(
         &self,
@@ -289,14 +289,17 @@ impl Views {
     /// Returns the number of the view that a derived view reads as this input.
     fn source_of(&self, view: usize, input: usize) -> Option<usize> {
         match &self.all[view].fold {
-            Fold::Query { sources, .. } => sources.get(input).copied(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) | Fold::Copied(_) => None,
+            FoldStrategy::Query { sources, .. } => sources.get(input).copied(),
+            FoldStrategy::Declared(_)
+            | FoldStrategy::Projector(_)
+            | FoldStrategy::Batched(_)
+            | FoldStrategy::Copied(_) => None,
         }
     }
 
     /// Returns the sources of a cell in a derived view, at most `most`, and the number of the
     /// others.
-    fn origins(&mut self, place: CellLocation, most: usize) -> (Vec<Origin>, usize) {
+    fn origins(&mut self, place: CellLocation, most: usize) -> (Vec<CellOrigin>, usize) {
         let (mut asked, mut tables): (Option<&mut ViewState>, _) = (None, Vec::new());
         for (index, view) in self.all.iter_mut().enumerate() {
             if index == place.view {
@@ -305,7 +308,8 @@ impl Views {
                 tables.push((index, &view.table));
             }
         }
-        let Some(ViewState { fold: Fold::Query { sources, query, .. }, table, .. }) = asked else {
+        let Some(ViewState { fold: FoldStrategy::Query { sources, query, .. }, table, .. }) = asked
+        else {
             return Default::default();
         };
         let table_of = |source: &usize| {
@@ -318,7 +322,7 @@ impl Views {
         query.origins((&key, place.column), &sources, most, (table, dictionary))
     }
 
-    fn contribution(&self, view: usize, origin: &Origin) -> Contribution {
+    fn contribution(&self, view: usize, origin: &CellOrigin) -> Contribution {
         let row = |OriginRow { input, key, columns }: &OriginRow| {
             let source = &self.all[self.source_of(view, *input)?];
             let names = &source.table.columns;
@@ -344,14 +348,15 @@ impl Views {
     ) -> Option<String> {
         self.read_batch(log, position.previous(), position);
         let Self { all, kinds, paths, dictionary, batch, .. } = self;
-        let ViewState { fold: Fold::Declared(declared), table, .. } = &all[place.view] else {
+        let ViewState { fold: FoldStrategy::Declared(declared), table, .. } = &all[place.view]
+        else {
             return None;
         };
         let (segment, _) = log.segment_of(position)?;
         let (events, values) = batch.open(&segment.block);
         let event = events.first()?;
         let clauses = kinds.clauses(event.kind, place.view)?;
-        let traced = Traced { slot: place.slot, before, column: place.column };
+        let traced = TracedCell { slot: place.slot, before, column: place.column };
         let mut scope = EventScope { event, values, paths, log, dictionary };
         declared.trace(clauses, &mut scope, traced, table)
     }

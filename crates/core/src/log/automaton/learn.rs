@@ -8,16 +8,16 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{
-    Automaton, Edge, EdgeId, EdgeMatcher, Field, FieldId, FormatId, HEAD_BYTES, Hole, INDEXED_EDGE,
-    MAX_EDGE_BYTES, MAX_FIELD_DEPTH, NO_EDGE, OpenedInData, RecordFormat, StateId, bit, hash_in,
-    is_after_string,
+    AutomatonEdge, AutomatonField, EdgeId, EdgeMatcher, FieldAutomaton, FieldId, FormatId,
+    HEAD_BYTES, INDEXED_EDGE, MAX_EDGE_BYTES, MAX_FIELD_DEPTH, NO_EDGE, OpenedInData, RecordFormat,
+    StateId, ValueHole, bit, hash_in, is_after_string,
 };
 use crate::TimeFormat;
 use crate::collections::paged::narrow;
 use crate::encoding::json::{MAX_DEPTH, string_len, value_len};
 use crate::encoding::simd::LANES;
 use crate::log::block::{json, read_time, text};
-use crate::log::{EnvelopePaths, Role};
+use crate::log::{EnvelopePaths, EnvelopeRole};
 
 /// The most edges, fields, and bytes of their texts. From three quarters on, every object that needs more
 /// becomes opaque.
@@ -62,13 +62,13 @@ impl EdgeScanner<'_> {
         (self.bytes.get(self.at) == Some(&byte)).then(|| self.at += 1)
     }
 
-    fn begin_value(&mut self, field: &Field) {
+    fn begin_value(&mut self, field: &AutomatonField) {
         if field.depth_in_data == Some(0) {
             self.data_start = Some(self.at);
         }
     }
 
-    fn open_object(&mut self, field: &Field) -> Option<()> {
+    fn open_object(&mut self, field: &AutomatonField) -> Option<()> {
         self.opened = self.opened.max(match field.depth_in_data {
             None => OpenedInData::Nothing,
             Some(0) => OpenedInData::TheData,
@@ -77,14 +77,14 @@ impl EdgeScanner<'_> {
         self.take(b'{')
     }
 
-    fn end_value(&mut self, field: &Field) {
+    fn end_value(&mut self, field: &AutomatonField) {
         if field.depth_in_data == Some(0) {
             self.data_end = Some(self.at);
         }
     }
 }
 
-impl Automaton {
+impl FieldAutomaton {
     pub(in crate::log) fn find_format(
         &self,
         paths: &EnvelopePaths,
@@ -117,18 +117,18 @@ impl Automaton {
         let format = FormatId::try_from(self.formats.len())
             .ok()
             .filter(|_| self.formats.len() < MAX_FORMATS)?;
-        let root = self.push_field(Field {
+        let root = self.push_field(AutomatonField {
             parent: narrow(self.fields.len()),
             name: "".into(),
             format,
             depth: 0,
-            depth_in_data: paths[Role::Data as usize].is_none().then_some(0),
+            depth_in_data: paths[EnvelopeRole::Data as usize].is_none().then_some(0),
             roles: 0,
             leads_to_role: true,
             learned: 0,
             is_opaque: false,
         })?;
-        let has_implicit_names = paths[..=Role::Type as usize].iter().any(Option::is_none);
+        let has_implicit_names = paths[..=EnvelopeRole::Type as usize].iter().any(Option::is_none);
         self.formats.push(RecordFormat {
             paths: paths.clone(),
             times,
@@ -146,7 +146,7 @@ impl Automaton {
         loop {
             let edge = self.scan_edge(state, rest, false)?;
             let EdgeMatcher { len, hole, to, .. } = self.matchers[usize::from(edge)];
-            if hole == Hole::End {
+            if hole == ValueHole::End {
                 return Some(());
             }
             // The opening quote of a string is the end of this edge, and the closing one begins the next.
@@ -230,7 +230,9 @@ impl Automaton {
             is_first_member = first == Some(b'{') && may_open;
             if is_first_member {
                 // No part of the envelope but the data may be an object.
-                scanner.open_object(field).filter(|()| field.roles & !bit(Role::Data) == 0)?;
+                scanner
+                    .open_object(field)
+                    .filter(|()| field.roles & !bit(EnvelopeRole::Data) == 0)?;
                 object = member;
             } else if first.is_some() && field.is_constant() {
                 scanner.at += value_len(&scanner.bytes[scanner.at..], 0)?;
@@ -266,7 +268,7 @@ impl Automaton {
     fn add_field(&mut self, object: FieldId, name: &str, is_exact: bool) -> Option<FieldId> {
         self.charge(object, is_exact)?;
         let parent = self.field(object);
-        let mut field = Field {
+        let mut field = AutomatonField {
             parent: object,
             name: name.into(),
             depth: parent.depth + 1,
@@ -289,7 +291,7 @@ impl Automaton {
                 field.leads_to_role |= !is_end;
             }
         }
-        if field.roles & bit(Role::Data) != 0 {
+        if field.roles & bit(EnvelopeRole::Data) != 0 {
             field.depth_in_data = Some(0);
         }
         if field.is_opaque && field.leads_to_role {
@@ -298,12 +300,12 @@ impl Automaton {
         self.push_field(field)
     }
 
-    fn push_field(&mut self, field: Field) -> Option<FieldId> {
+    fn push_field(&mut self, field: AutomatonField) -> Option<FieldId> {
         if MAX_FIELDS <= self.fields.len() || MAX_TEXT_BYTES <= self.text_bytes {
             return None;
         }
         let Self { fields, field_index, .. } = self;
-        let hash_of = |field: &Field| hash_in(field.parent, field.name.as_bytes());
+        let hash_of = |field: &AutomatonField| hash_in(field.parent, field.name.as_bytes());
         let number = narrow(fields.len());
         field_index.insert(hash_of(&field), number, &|known| hash_of(&fields[known as usize]));
         self.text_bytes += field.name.len();
@@ -348,8 +350,8 @@ impl Automaton {
         self.waiting.iter_mut().for_each(Vec::clear);
         for edge in (0..).take(self.edges.len()) {
             let matcher = &mut self.matchers[usize::from(edge)];
-            if matcher.hole == Hole::Other && matcher.to == object * 2 {
-                matcher.hole = Hole::Opaque;
+            if matcher.hole == ValueHole::Other && matcher.to == object * 2 {
+                matcher.hole = ValueHole::Opaque;
             }
             matcher.other = NO_EDGE;
             self.link(edge);
@@ -375,19 +377,19 @@ impl Automaton {
         let is_string = to.is_some_and(is_after_string);
         let value_roles = value.map_or(0, |field| field.roles);
         let hole = match value {
-            None => Hole::End,
-            Some(field) if !is_string && field.is_opaque => Hole::Opaque,
-            Some(_) if !is_string => Hole::Other,
-            Some(_) if value_roles == bit(Role::Id) => Hole::IdText,
-            Some(_) if value_roles == bit(Role::Time) => Hole::TimeText,
-            Some(_) => Hole::Text,
+            None => ValueHole::End,
+            Some(field) if !is_string && field.is_opaque => ValueHole::Opaque,
+            Some(_) if !is_string => ValueHole::Other,
+            Some(_) if value_roles == bit(EnvelopeRole::Id) => ValueHole::IdText,
+            Some(_) if value_roles == bit(EnvelopeRole::Time) => ValueHole::TimeText,
+            Some(_) => ValueHole::Text,
         };
-        let is_wrapper = |field: &Field| {
+        let is_wrapper = |field: &AutomatonField| {
             field.depth_in_data == Some(0)
                 || field.leads_to_role
                 || field.depth == 1 && &*field.name == "data_base64"
         };
-        let mut edge = Edge {
+        let mut edge = AutomatonEdge {
             from,
             text: text(bytes).into(),
             data_start: scanner.data_start,
@@ -413,7 +415,7 @@ impl Automaton {
         let number = EdgeId::try_from(self.edges.len()).ok()?;
         self.matchers.push(EdgeMatcher::new(bytes, hole, to.unwrap_or(0))?);
         let Self { edges, edge_index, .. } = self;
-        let hash_of = |edge: &Edge| hash_in(edge.from, edge.text.as_bytes());
+        let hash_of = |edge: &AutomatonEdge| hash_in(edge.from, edge.text.as_bytes());
         edge_index.insert(hash_of(&edge), number.into(), &|known| hash_of(&edges[known as usize]));
         self.text_bytes += bytes.len();
         self.edges.push(edge);
@@ -427,7 +429,7 @@ impl Automaton {
             return;
         }
         let matcher = &mut self.matchers[usize::from(edge)];
-        let is_end = matcher.hole == Hole::End;
+        let is_end = matcher.hole == ValueHole::End;
         matcher.next = self.first_edges[matcher.to as usize];
         if !is_end && matcher.next == NO_EDGE {
             self.waiting[matcher.to as usize].push(edge);
@@ -452,7 +454,7 @@ impl Automaton {
     }
 }
 
-impl Field {
+impl AutomatonField {
     /// Returns true for the version of CloudEvents. The parser has to check it, so its value is part of the edge.
     fn is_constant(&self) -> bool {
         let is_unused = self.depth_in_data.is_none() && self.roles == 0 && !self.leads_to_role;
@@ -461,7 +463,7 @@ impl Field {
 }
 
 impl EdgeMatcher {
-    fn new(text: &[u8], hole: Hole, to: StateId) -> Option<Self> {
+    fn new(text: &[u8], hole: ValueHole, to: StateId) -> Option<Self> {
         let len = u16::try_from(text.len()).ok()?;
         let mut matcher = Self {
             head: [[0; LANES]; 3],

@@ -5,22 +5,22 @@ use alloc::vec::Vec;
 use super::texts::{MAX_SHARED_BYTES, TextTable};
 use super::value::{FAR_MOMENT, JSON, LARGE_INTEGER, NEAR_MOMENT, SMALL_INTEGER, TEXT, UUID};
 use super::{
-    Block, EnvelopeOffsets, FieldValue, LAYOUT_BITS, Layout, MAX_FIRST_VALUE, PackedValue, Uuid,
-    WHOLE_RECORD, narrow,
+    EnvelopeOffsets, EventBlock, EventLayout, FieldValue, LAYOUT_BITS, MAX_FIRST_VALUE,
+    PackedValue, Uuid, WHOLE_RECORD, narrow,
 };
 use crate::encoding::json::{is_value, plain_bytes};
-use crate::log::Role;
-use crate::log::automaton::{Automaton, EdgeId, MemberSet};
+use crate::log::EnvelopeRole;
+use crate::log::automaton::{EdgeId, FieldAutomaton, MemberSet};
 
 /// The description of a problem with a block from outside.
-type Problem = &'static str;
+type BlockProblem = &'static str;
 
-const CUT: Problem = "the end of a block";
+const CUT: BlockProblem = "the end of a block";
 
 /// The first byte of a character never has these two highest bits.
 const CONTINUATION: u8 = 0b10;
 
-impl Block {
+impl EventBlock {
     pub(in crate::log) fn write(&self, out: &mut Vec<u8>) {
         let layout_code = |event: &u32| u16::try_from(event % (1 << LAYOUT_BITS)).unwrap_or(0);
         put(out, &self.layouts, |layout| layout.edge_count.to_le_bytes());
@@ -38,7 +38,7 @@ impl Block {
         }
     }
 
-    /// Returns about the number of bytes that [`Block::write`] appends.
+    /// Returns about the number of bytes that [`EventBlock::write`] appends.
     pub(in crate::log) fn written_bytes(&self) -> usize {
         let table = |texts: &TextTable| texts.bytes.len() + texts.ends.len() * 4;
         (self.layouts.len() + self.edges.len() + self.events.len()) * 2
@@ -55,7 +55,7 @@ impl Block {
     fn read_columns(
         bytes: &mut &[u8],
         mut envelope_of: impl FnMut(usize, &[EdgeId]) -> Option<EnvelopeOffsets>,
-    ) -> Result<Self, Problem> {
+    ) -> Result<Self, BlockProblem> {
         let edge_counts = take(bytes, u16::from_le_bytes)?;
         let mut block = Self { edges: take(bytes, u16::from_le_bytes)?, ..Self::default() };
         block.events = take(bytes, |code| u16::from_le_bytes(code).into())?;
@@ -86,13 +86,13 @@ impl Block {
                     envelope_of(code, edges)
                 };
                 let envelope = envelope.ok_or("a layout that no record can have")?;
-                block.layouts.push(Layout {
+                block.layouts.push(EventLayout {
                     first_edge: narrow(first_edge),
                     edge_count,
                     first_event: u16::try_from(index).unwrap_or(0),
                     event_type: *block
                         .values
-                        .get(first_value + envelope.of(Role::Type))
+                        .get(first_value + envelope.of(EnvelopeRole::Type))
                         .ok_or(CUT)?,
                     sibling: u16::MAX,
                     sibling_count: 0,
@@ -126,8 +126,8 @@ impl Block {
     #[inline(never)]
     pub(in crate::log) fn read_checked(
         bytes: &mut &[u8],
-        automaton: &Automaton,
-    ) -> Result<Self, Problem> {
+        automaton: &FieldAutomaton,
+    ) -> Result<Self, BlockProblem> {
         let mut members = MemberSet::default();
         let analyse = |_, edges: &[EdgeId]| {
             automaton.is_walk(edges).then(|| automaton.analyse(edges, &mut members))?
@@ -139,7 +139,7 @@ impl Block {
         Ok(block)
     }
 
-    fn check_texts(&self) -> Result<(), Problem> {
+    fn check_texts(&self) -> Result<(), BlockProblem> {
         for TextTable { bytes, ends } in [&self.texts, &self.json] {
             let begins_character =
                 |end: &u32| bytes.get(*end as usize).is_none_or(|byte| byte >> 6 != CONTINUATION);
@@ -159,7 +159,7 @@ impl Block {
     }
 
     #[inline(never)]
-    fn check_values(&self) -> Result<(), Problem> {
+    fn check_values(&self) -> Result<(), BlockProblem> {
         let mut limits = [0; 8];
         for (tag, limit) in [
             (SMALL_INTEGER, usize::MAX),
@@ -192,16 +192,16 @@ impl Block {
     }
 
     #[inline(never)]
-    fn check_events(&self) -> Result<(), Problem> {
+    fn check_events(&self) -> Result<(), BlockProblem> {
         let has_other_type = |index: usize| {
             let (layout, first_value) = self.locate(index);
             let layout = &self.layouts[layout];
-            self.values[first_value + layout.envelope.of(Role::Type)] != layout.event_type
+            self.values[first_value + layout.envelope.of(EnvelopeRole::Type)] != layout.event_type
         };
         if (0..self.len()).any(has_other_type) {
             return Err("events of two types in one layout");
         }
-        if !self.layouts.iter().any(Layout::is_whole) {
+        if !self.layouts.iter().any(EventLayout::is_whole) {
             return Ok(());
         }
         for event in
@@ -268,11 +268,11 @@ pub(in crate::log) fn put<T, const N: usize>(
 pub(in crate::log) fn take<T, const N: usize>(
     bytes: &mut &[u8],
     item_of: impl Fn([u8; N]) -> T,
-) -> Result<Vec<T>, Problem> {
+) -> Result<Vec<T>, BlockProblem> {
     Ok(column(bytes)?.iter().map(|item| item_of(*item)).collect())
 }
 
-fn column<'a, const N: usize>(bytes: &mut &'a [u8]) -> Result<&'a [[u8; N]], Problem> {
+fn column<'a, const N: usize>(bytes: &mut &'a [u8]) -> Result<&'a [[u8; N]], BlockProblem> {
     let (count, rest) = bytes.split_first_chunk().ok_or(CUT)?;
     let items = rest.as_chunks().0.get(..u32::from_le_bytes(*count) as usize).ok_or(CUT)?;
     *bytes = &rest[items.len() * N..];

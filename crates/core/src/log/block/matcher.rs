@@ -8,12 +8,14 @@ use alloc::vec::Vec;
 
 use super::uuid::UUID_BYTES;
 use super::value::{SMALL_INTEGER, TEXT};
-use super::{Block, BlockWriter, FieldValue, PackedValue, Uuid, parse_integer};
+use super::{BlockWriter, EventBlock, FieldValue, PackedValue, Uuid, parse_integer};
 use crate::Timestamp;
 use crate::encoding::json::{plain_ascii, string_len, value_len};
 use crate::encoding::simd::{self, LANES};
-use crate::log::automaton::{Automaton, EdgeId, FormatId, HEAD_BYTES, Hole, MAX_VALUE_DEPTH};
-use crate::log::{Role, Unnamed};
+use crate::log::automaton::{
+    EdgeId, FieldAutomaton, FormatId, HEAD_BYTES, MAX_VALUE_DEPTH, ValueHole,
+};
+use crate::log::{EnvelopeRole, GeneratedId};
 
 /// The bytes at the start of a value. A UUID and its quote fit.
 type ValueWindow = [u8; VALUE_BYTES];
@@ -32,7 +34,7 @@ const MOMENT_BYTES: usize = 24;
 #[derive(Debug, Clone, Copy)]
 pub(in crate::log) struct RecordInput<'a> {
     pub(in crate::log) format: FormatId,
-    pub(in crate::log) id: Unnamed<'a>,
+    pub(in crate::log) id: GeneratedId<'a>,
     pub(in crate::log) source: &'a str,
     pub(in crate::log) event_type: &'a str,
     /// True if no value may have a line break.
@@ -40,7 +42,7 @@ pub(in crate::log) struct RecordInput<'a> {
 }
 
 /// The progress through a record.
-struct Walk<'a> {
+struct MatchProgress<'a> {
     rest: &'a [u8],
     /// The edge to try next.
     candidate: EdgeId,
@@ -64,15 +66,18 @@ impl BlockWriter {
     #[inline]
     pub(in crate::log) fn push_record(
         &mut self,
-        block: &mut Block,
-        automaton: &Automaton,
+        block: &mut EventBlock,
+        automaton: &FieldAutomaton,
         input: &RecordInput<'_>,
         bytes: &[u8],
     ) -> Option<usize> {
         let format = automaton.format(input.format)?;
         let first_value = block.values.len();
-        let mut walk =
-            Walk { rest: bytes, candidate: automaton.first_edge(format.start), has_ended: false };
+        let mut walk = MatchProgress {
+            rest: bytes,
+            candidate: automaton.first_edge(format.start),
+            has_ended: false,
+        };
         self.take_usual_steps(block, automaton, &mut walk);
         let left = if walk.has_ended {
             walk.rest.len()
@@ -90,10 +95,10 @@ impl BlockWriter {
     #[inline(never)]
     fn finish_walk(
         &mut self,
-        block: &mut Block,
-        automaton: &Automaton,
+        block: &mut EventBlock,
+        automaton: &FieldAutomaton,
         input: &RecordInput<'_>,
-        mut walk: Walk<'_>,
+        mut walk: MatchProgress<'_>,
     ) -> Option<usize> {
         if self.walk_while_long(block, automaton, input, &mut walk)? {
             return Some(walk.rest.len());
@@ -103,7 +108,7 @@ impl BlockWriter {
         padded.clear();
         padded.extend_from_slice(walk.rest);
         padded.resize(walk.rest.len() + WINDOW_BYTES, 0);
-        let mut walk = Walk { rest: &padded, ..walk };
+        let mut walk = MatchProgress { rest: &padded, ..walk };
         self.take_usual_steps(block, automaton, &mut walk);
         let has_ended = self.walk_while_long(block, automaton, input, &mut walk);
         let left = walk.rest.len().checked_sub(WINDOW_BYTES).filter(|_| has_ended == Some(true));
@@ -114,10 +119,10 @@ impl BlockWriter {
     /// Takes steps while a whole window is left. Returns true if the record has ended.
     fn walk_while_long(
         &mut self,
-        block: &mut Block,
-        automaton: &Automaton,
+        block: &mut EventBlock,
+        automaton: &FieldAutomaton,
         input: &RecordInput<'_>,
-        walk: &mut Walk<'_>,
+        walk: &mut MatchProgress<'_>,
     ) -> Option<bool> {
         while !walk.has_ended && WINDOW_BYTES <= walk.rest.len() {
             self.take_any_step(block, automaton, input, walk)?;
@@ -129,8 +134,13 @@ impl BlockWriter {
     }
 
     #[inline(never)]
-    fn take_usual_steps(&mut self, block: &mut Block, automaton: &Automaton, walk: &mut Walk<'_>) {
-        let Walk { mut rest, mut candidate, .. } = *walk;
+    fn take_usual_steps(
+        &mut self,
+        block: &mut EventBlock,
+        automaton: &FieldAutomaton,
+        walk: &mut MatchProgress<'_>,
+    ) {
+        let MatchProgress { mut rest, mut candidate, .. } = *walk;
         let mut count = 0;
         while count < BUFFERED_STEPS
             && let Some(window) = rest.first_chunk::<WINDOW_BYTES>()
@@ -139,12 +149,12 @@ impl BlockWriter {
         {
             self.steps.edges[count] = candidate;
             let found = match edge.hole {
-                Hole::Text => self.short_text(block, value),
-                Hole::Other => small_integer(value),
-                Hole::IdText => uuid(block, value),
-                Hole::TimeText => self.moment(block, value),
-                Hole::Opaque => break,
-                Hole::End => {
+                ValueHole::Text => self.short_text(block, value),
+                ValueHole::Other => small_integer(value),
+                ValueHole::IdText => uuid(block, value),
+                ValueHole::TimeText => self.moment(block, value),
+                ValueHole::Opaque => break,
+                ValueHole::End => {
                     walk.has_ended = true;
                     rest = &rest[edge.len.into()..];
                     break;
@@ -165,31 +175,31 @@ impl BlockWriter {
     /// Takes one step, or moves on to the next candidate. Returns none if there is no edge for the next bytes.
     fn take_any_step(
         &mut self,
-        block: &mut Block,
-        automaton: &Automaton,
+        block: &mut EventBlock,
+        automaton: &FieldAutomaton,
         input: &RecordInput<'_>,
-        walk: &mut Walk<'_>,
+        walk: &mut MatchProgress<'_>,
     ) -> Option<()> {
         let last = block.edges[block.end_of_layouts()..].last().copied();
         let (number, edge, other) =
             automaton.find_edge(input.format, last, walk.candidate, walk.rest)?;
         let after = &walk.rest[edge.len.into()..];
         let found = match edge.hole {
-            Hole::Text => self.any_string(block, walk.rest, after, true),
-            Hole::IdText => {
+            ValueHole::Text => self.any_string(block, walk.rest, after, true),
+            ValueHole::IdText => {
                 let text = after.first_chunk().filter(|_| after.get(UUID_BYTES) == Some(&b'"'));
                 let uuid = text.and_then(Uuid::parse).map(|uuid| (block.uuid(uuid), UUID_BYTES));
                 uuid.or_else(|| self.any_string(block, walk.rest, after, false))
             }
-            Hole::TimeText => self
+            ValueHole::TimeText => self
                 .any_moment(block, after)
                 .or_else(|| self.any_string(block, walk.rest, after, false)),
-            Hole::Other | Hole::Opaque => {
-                self.other(block, after, input.is_line, edge.hole == Hole::Opaque)
+            ValueHole::Other | ValueHole::Opaque => {
+                self.other(block, after, input.is_line, edge.hole == ValueHole::Opaque)
             }
-            Hole::End => {
+            ValueHole::End => {
                 block.edges.push(number);
-                *walk = Walk { rest: after, candidate: number, has_ended: true };
+                *walk = MatchProgress { rest: after, candidate: number, has_ended: true };
                 return Some(());
             }
         };
@@ -197,7 +207,7 @@ impl BlockWriter {
         if let Some((packed, len)) = found {
             block.values.push(packed);
             block.edges.push(number);
-            *walk = Walk { rest: &after[len..], candidate: edge.next, has_ended: false };
+            *walk = MatchProgress { rest: &after[len..], candidate: edge.next, has_ended: false };
         }
         Some(())
     }
@@ -206,20 +216,22 @@ impl BlockWriter {
     #[inline(never)]
     fn push_implicit_names(
         &mut self,
-        block: &mut Block,
-        automaton: &Automaton,
+        block: &mut EventBlock,
+        automaton: &FieldAutomaton,
         input: &RecordInput<'_>,
     ) {
         let Some(format) = automaton.format(input.format) else { return };
-        let lacks = |role: Role| format.paths[role as usize].is_none();
+        let lacks = |role: EnvelopeRole| format.paths[role as usize].is_none();
         match input.id {
-            _ if !lacks(Role::Id) => {}
-            Unnamed { prefix: "", number: Some(number) } => {
+            _ if !lacks(EnvelopeRole::Id) => {}
+            GeneratedId { prefix: "", number: Some(number) } => {
                 self.push(block, FieldValue::Integer(number.cast_signed()));
             }
             id => self.push_name(block, &id.id()),
         }
-        for (role, name) in [(Role::Source, input.source), (Role::Type, input.event_type)] {
+        for (role, name) in
+            [(EnvelopeRole::Source, input.source), (EnvelopeRole::Type, input.event_type)]
+        {
             if lacks(role) {
                 self.push_name(block, name);
             }
@@ -229,7 +241,7 @@ impl BlockWriter {
     /// Reads a string of up to 16 plain ASCII characters.
     #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
     #[inline(always)]
-    fn short_text(&mut self, block: &mut Block, window: &ValueWindow) -> Option<MatchedValue> {
+    fn short_text(&mut self, block: &mut EventBlock, window: &ValueWindow) -> Option<MatchedValue> {
         let lanes = &window.as_chunks().0[0];
         let len = simd::plain(lanes, true).min(LANES);
         if window[len] != b'"' {
@@ -243,7 +255,7 @@ impl BlockWriter {
     #[inline(never)]
     fn any_string(
         &mut self,
-        block: &mut Block,
+        block: &mut EventBlock,
         edge: &[u8],
         inside: &[u8],
         may_recur: bool,
@@ -272,7 +284,7 @@ impl BlockWriter {
     #[inline(never)]
     fn other(
         &mut self,
-        block: &mut Block,
+        block: &mut EventBlock,
         bytes: &[u8],
         is_line: bool,
         takes_objects: bool,
@@ -292,7 +304,7 @@ impl BlockWriter {
     }
 
     #[inline(never)]
-    fn any_moment(&mut self, block: &mut Block, bytes: &[u8]) -> Option<MatchedValue> {
+    fn any_moment(&mut self, block: &mut EventBlock, bytes: &[u8]) -> Option<MatchedValue> {
         let mut window = [0; VALUE_BYTES];
         window[..=MOMENT_BYTES].copy_from_slice(bytes.get(..=MOMENT_BYTES)?);
         self.moment(block, &window)
@@ -301,7 +313,7 @@ impl BlockWriter {
     /// Reads a time that is written as [`Timestamp`] prints milliseconds. Most have the minute of the one before.
     #[expect(clippy::inline_always, reason = "it is part of the hot loop")]
     #[inline(always)]
-    fn moment(&mut self, block: &mut Block, window: &ValueWindow) -> Option<MatchedValue> {
+    fn moment(&mut self, block: &mut EventBlock, window: &ValueWindow) -> Option<MatchedValue> {
         let digits = u64::from_le_bytes(window.as_chunks().0[2]) ^ u64::from_le_bytes(*b":00.000Z");
         // Without setting a byte's highest bit, 9 may be added to 0x76, 5 to 0x7a, and nothing to 0x7f.
         let is_usual =
@@ -371,7 +383,7 @@ fn small_integer(window: &ValueWindow) -> Option<MatchedValue> {
 }
 
 #[inline]
-fn uuid(block: &mut Block, window: &ValueWindow) -> Option<MatchedValue> {
+fn uuid(block: &mut EventBlock, window: &ValueWindow) -> Option<MatchedValue> {
     if window[UUID_BYTES] != b'"' {
         return None;
     }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::collections::hash_index::mix;
 use crate::collections::paged::narrow;
-use crate::encoding::simd::{LANES, Lanes};
+use crate::encoding::simd::{LANES, SimdLanes};
 use crate::value::interner::{hash, is_same};
 
 /// Longer texts seldom recur, so they are not looked for. Each then belongs to one value.
@@ -35,7 +35,7 @@ impl TextTable {
 
     /// Returns 16 bytes that begin with a text, and its length, if it is short and not at the very end.
     #[inline]
-    pub(super) fn short(&self, code: usize) -> Option<(&Lanes, usize)> {
+    pub(super) fn short(&self, code: usize) -> Option<(&SimdLanes, usize)> {
         let start = self.start(code);
         let len = self.ends[code] as usize - start;
         Some((self.bytes[start..].first_chunk().filter(|_| len <= LANES)?, len))
@@ -96,7 +96,7 @@ static KEY_MASKS: [TextKey; 2 * LANES] = {
 };
 
 #[inline]
-fn short_key(lanes: &Lanes, len: usize) -> TextKey {
+fn short_key(lanes: &SimdLanes, len: usize) -> TextKey {
     let [first, second] = KEY_MASKS[len % KEY_MASKS.len()];
     let word = |at: usize| u64::from_le_bytes(lanes.as_chunks().0[at]);
     [word(0) & first, word(1) & second]
@@ -128,7 +128,7 @@ impl TextCache {
     pub(super) fn intern_short(
         &mut self,
         table: &mut TextTable,
-        lanes: &Lanes,
+        lanes: &SimdLanes,
         len: usize,
     ) -> usize {
         let key = short_key(lanes, len);

@@ -175,18 +175,18 @@ pub(in crate::log) fn parse_integer(text: &[u8]) -> Option<i64> {
 
 /// Remembers a result for each text of one block, so that a text which many events share is looked up once.
 #[derive(Debug, Clone)]
-pub(crate) struct TextMemo<T> {
+pub(crate) struct TextLookupCache<T> {
     /// The results by code: for plain texts, and for JSON.
     tables: [Vec<Option<T>>; 2],
 }
 
-impl<T> Default for TextMemo<T> {
+impl<T> Default for TextLookupCache<T> {
     fn default() -> Self {
         Self { tables: [Vec::new(), Vec::new()] }
     }
 }
 
-impl<T: Copy> TextMemo<T> {
+impl<T: Copy> TextLookupCache<T> {
     /// Returns the result for a value, if the value is a text that has one.
     #[inline]
     pub(crate) fn get(&self, value: PackedValue) -> Option<T> {

@@ -8,14 +8,14 @@ use super::matcher::StepBuffer;
 use super::texts::TextCache;
 use super::value::{FAR_MOMENT, JSON, LARGE_INTEGER, NEAR_MOMENT, SMALL_INTEGER, TEXT, UUID};
 use super::{
-    Block, BlockEvent, EnvelopeOffsets, FieldValue, LAYOUT_BITS, Layout, PackedValue, TextMemo,
-    Uuid, narrow, parse_integer,
+    BlockEvent, EnvelopeOffsets, EventBlock, EventLayout, FieldValue, LAYOUT_BITS, PackedValue,
+    TextLookupCache, Uuid, narrow, parse_integer,
 };
 use crate::collections::hash_index::mix;
 use crate::encoding::json::{plain_bytes, quote};
-use crate::encoding::simd::Lanes;
+use crate::encoding::simd::SimdLanes;
 use crate::log::automaton::{EdgeId, MemberSet};
-use crate::log::{Record, Role};
+use crate::log::{EnvelopeRole, ParsedRecord};
 
 /// The caches for adding events to one block. Empty caches are right for any block.
 #[derive(Debug, Default)]
@@ -25,10 +25,10 @@ pub(in crate::log) struct BlockWriter {
     /// The codes of recent layouts, by a hash of their edges.
     layouts: Vec<u16>,
     /// The codes that the log has for the block's texts as sources, and as streams.
-    pub(in crate::log) sources: TextMemo<u32>,
-    pub(in crate::log) streams: TextMemo<u32>,
+    pub(in crate::log) sources: TextLookupCache<u32>,
+    pub(in crate::log) streams: TextLookupCache<u32>,
     /// The latest time up to its minute, and that minute in milliseconds.
-    pub(super) minute: Option<(Lanes, i64)>,
+    pub(super) minute: Option<(SimdLanes, i64)>,
     members: MemberSet,
     pub(super) steps: StepBuffer,
     /// True if the caches may have entries.
@@ -58,7 +58,7 @@ pub(in crate::log) struct BlockMark {
     numbers: usize,
 }
 
-impl Block {
+impl EventBlock {
     #[inline]
     pub(in crate::log) const fn mark(&self) -> BlockMark {
         BlockMark {
@@ -145,7 +145,7 @@ impl BlockWriter {
 
     /// Removes everything that was added after a mark.
     #[inline(never)]
-    pub(in crate::log) fn roll_back(&mut self, block: &mut Block, mark: BlockMark) {
+    pub(in crate::log) fn roll_back(&mut self, block: &mut EventBlock, mark: BlockMark) {
         block.events.truncate(mark.events);
         block.values.truncate(mark.values);
         block.uuids.truncate(mark.uuids);
@@ -164,7 +164,7 @@ impl BlockWriter {
 
     /// Adds a value to the tables, if it needs an entry there.
     #[inline]
-    pub(super) fn pack(&mut self, block: &mut Block, value: FieldValue<'_>) -> PackedValue {
+    pub(super) fn pack(&mut self, block: &mut EventBlock, value: FieldValue<'_>) -> PackedValue {
         match value {
             FieldValue::Integer(number) => block.integer(number),
             FieldValue::Text(text) => {
@@ -180,13 +180,13 @@ impl BlockWriter {
     }
 
     /// Appends a value to the next event.
-    pub(super) fn push(&mut self, block: &mut Block, value: FieldValue<'_>) {
+    pub(super) fn push(&mut self, block: &mut EventBlock, value: FieldValue<'_>) {
         let value = self.pack(block, value);
         block.values.push(value);
     }
 
     /// Appends a name that stands in no field of the record, or that of a whole record.
-    pub(super) fn push_name(&mut self, block: &mut Block, name: &str) {
+    pub(super) fn push_name(&mut self, block: &mut EventBlock, name: &str) {
         let mut quoted = String::new();
         let value = if let Some(number) = parse_integer(name.as_bytes()) {
             FieldValue::Integer(number)
@@ -200,7 +200,7 @@ impl BlockWriter {
     }
 
     /// Adds an event that keeps its record whole.
-    pub(in crate::log) fn push_whole(&mut self, block: &mut Block, record: &Record<'_>) {
+    pub(in crate::log) fn push_whole(&mut self, block: &mut EventBlock, record: &ParsedRecord<'_>) {
         let first_value = block.values.len();
         for name in [&record.id, &record.source, &record.event_type, &record.subject] {
             self.push_name(block, name);
@@ -217,12 +217,12 @@ impl BlockWriter {
     /// Adds an event of another block. `edges` are its edges, by the numbers that they have for this block.
     pub(in crate::log) fn copy(
         &mut self,
-        block: &mut Block,
+        block: &mut EventBlock,
         event: BlockEvent<'_>,
         edges: &[EdgeId],
     ) {
         let first_value = block.values.len();
-        let id = event.layout.envelope.of(Role::Id);
+        let id = event.layout.envelope.of(EnvelopeRole::Id);
         for (offset, value) in event.values.iter().enumerate() {
             let short = (value.tag() == TEXT).then(|| event.block.texts.short(value.index()));
             let value = match (event.block.read(*value), short.flatten()) {
@@ -241,7 +241,7 @@ impl BlockWriter {
     /// Completes an event whose envelope is known.
     fn end_with(
         &mut self,
-        block: &mut Block,
+        block: &mut EventBlock,
         first_value: usize,
         edges: &[EdgeId],
         envelope: EnvelopeOffsets,
@@ -255,7 +255,7 @@ impl BlockWriter {
     #[inline]
     pub(super) fn end_event(
         &mut self,
-        block: &mut Block,
+        block: &mut EventBlock,
         first_value: usize,
         analyse: impl FnOnce(&[EdgeId], &mut MemberSet) -> Option<EnvelopeOffsets>,
     ) -> Option<()> {
@@ -272,7 +272,7 @@ impl BlockWriter {
         {
             same_edges = Some(candidate);
             while let Some(known) = block.layouts.get(candidate) {
-                if values.get(known.envelope.of(Role::Type)) == Some(&known.event_type) {
+                if values.get(known.envelope.of(EnvelopeRole::Type)) == Some(&known.event_type) {
                     block.edges.truncate(first_edge);
                     block.events.push(narrow(first_value << LAYOUT_BITS | candidate));
                     return Some(());
@@ -291,7 +291,7 @@ impl BlockWriter {
     #[inline(never)]
     fn add_layout(
         &mut self,
-        block: &mut Block,
+        block: &mut EventBlock,
         first_value: usize,
         envelope: EnvelopeOffsets,
         sibling: Option<usize>,
@@ -301,11 +301,11 @@ impl BlockWriter {
         // An input with ever new types would make the chain of siblings long.
         let sibling =
             sibling.filter(|sibling| block.layouts[*sibling].sibling_count < MAX_SIBLINGS);
-        let layout = Layout {
+        let layout = EventLayout {
             first_edge: narrow(first_edge),
             edge_count: u16::try_from(block.edges.len() - first_edge).ok()?,
             first_event: u16::try_from(block.len()).ok()?,
-            event_type: block.values[first_value + envelope.of(Role::Type)],
+            event_type: block.values[first_value + envelope.of(EnvelopeRole::Type)],
             sibling: sibling.and_then(|code| code.try_into().ok()).unwrap_or(u16::MAX),
             sibling_count: sibling.map_or(0, |sibling| block.layouts[sibling].sibling_count + 1),
             envelope,

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use super::{Message, MessageError, WHOLE_NUMBER};
 use crate::encoding::json::Json;
 use crate::value::codec::row_reader::with_members;
-use crate::value::codec::{self, Attempt, Datum, NamedDatum, probe, row_reader};
+use crate::value::codec::{self, Datum, DecodeAttempt, NamedDatum, probe, row_reader};
 pub use crate::value::codec::{DatumReader, SerdeError};
 
 /// Where serde puts the name of a variant. A message has it as its type instead, and not in its data.
@@ -133,7 +133,7 @@ pub(crate) fn read_row<T>(
     data: Json<'_>,
     decode: impl Fn(DatumReader<'_>) -> Result<T, SerdeError>,
 ) -> Option<T> {
-    let read = |attempt: &mut Attempt<'_>| row_reader::read_reaction_data(data, attempt);
+    let read = |attempt: &mut DecodeAttempt<'_>| row_reader::read_reaction_data(data, attempt);
     data.text().starts_with('{').then(|| codec::decoding(decode, read).ok())?
 }
 

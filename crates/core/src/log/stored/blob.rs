@@ -4,7 +4,7 @@ use alloc::string::ToString;
 
 use super::{CHECKSUM_BYTES, FIRST_VERSION, HEAD_BYTES, MAGIC, StoredError, VERSION};
 use crate::Digest;
-use crate::encoding::varint::Unpacker;
+use crate::encoding::varint::VarintReader;
 use crate::log::EnvelopePaths;
 
 /// A reader of stored events.
@@ -12,7 +12,7 @@ use crate::log::EnvelopePaths;
 pub(super) struct StoredReader<'a> {
     /// The content without the checksum.
     bytes: &'a [u8],
-    unpacker: Unpacker<'a>,
+    unpacker: VarintReader<'a>,
     pub(super) version: u64,
 }
 
@@ -36,7 +36,7 @@ impl<'a> StoredReader<'a> {
             let offset = content.len();
             return Err(StoredError::Damaged { offset, detail: "another checksum" });
         }
-        Ok(Self { bytes: content, unpacker: Unpacker::new(content, HEAD_BYTES), version })
+        Ok(Self { bytes: content, unpacker: VarintReader::new(content, HEAD_BYTES), version })
     }
 
     pub(super) fn damaged(&self, detail: &'static str) -> StoredError {

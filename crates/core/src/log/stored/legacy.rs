@@ -10,7 +10,7 @@ use core::ops::Range;
 
 use super::StoredError;
 use super::blob::StoredReader;
-use super::read::Counters;
+use super::read::StoredCounters;
 use crate::Timestamp;
 use crate::encoding::json::{Json, is_value};
 use crate::encoding::varint::unfold_sign;
@@ -18,7 +18,7 @@ use crate::log::block::{parse_integer, read_time};
 use crate::log::deduplication::id_hash;
 use crate::log::eviction::range_at;
 use crate::log::kinds::split_input;
-use crate::log::{EnvelopePaths, FieldValue, KindCode, Log, Record, Role};
+use crate::log::{EnvelopePaths, EnvelopeRole, FieldValue, KindCode, Log, ParsedRecord};
 
 const BLOCK_EVENTS: usize = 1 << 12;
 const MAX_EXAMPLE_BYTES: usize = 1 << 14;
@@ -29,7 +29,7 @@ const MAX_SHAPE_DEPTH: usize = 8;
 const MAX_GROWTH: usize = 64;
 const FREE_BYTES: usize = 1 << 26;
 
-struct Shape<'a> {
+struct LegacyShape<'a> {
     kind: KindCode,
     event_type: u32,
     source: u32,
@@ -54,12 +54,12 @@ impl Log {
         &mut self,
         blob: &mut StoredReader<'_>,
         kinds: &[KindCode],
-    ) -> Result<Counters, StoredError> {
+    ) -> Result<StoredCounters, StoredError> {
         let max_memory = blob.left().saturating_mul(MAX_GROWTH).saturating_add(FREE_BYTES);
         let shapes: Vec<_> =
             (0..blob.count()?).map(|_| self.read_shape(blob, kinds)).collect::<Result<_, _>>()?;
         let streams: Vec<_> = (0..blob.count()?).map(|_| blob.text()).collect::<Result<_, _>>()?;
-        let counters = Counters::read(blob, self.sources.len())?;
+        let counters = StoredCounters::read(blob, self.sources.len())?;
         let mut left = blob.index()?;
         blob.require(self.check_room(left).is_ok(), "more events than a log may have")?;
         let mut next_stream = 0_usize;
@@ -100,8 +100,8 @@ impl Log {
         &self,
         blob: &mut StoredReader<'a>,
         kinds: &[KindCode],
-    ) -> Result<Shape<'a>, StoredError> {
-        let mut shape = Shape {
+    ) -> Result<LegacyShape<'a>, StoredError> {
+        let mut shape = LegacyShape {
             kind: kinds[blob.code(kinds.len())? as usize],
             event_type: blob.code(self.types.len())?,
             source: blob.code(self.sources.len())?,
@@ -122,28 +122,32 @@ impl Log {
     fn push_shaped(
         &mut self,
         blob: &mut StoredReader<'_>,
-        shape: &Shape<'_>,
+        shape: &LegacyShape<'_>,
         subject: &str,
         raw: &str,
     ) -> Result<(), StoredError> {
         blob.require(is_value(raw.as_bytes()), "what does not fit the shape")?;
         let kind = self.kinds.get(shape.kind);
-        let value_of = |role: Role| {
+        let value_of = |role: EnvelopeRole| {
             let range = range_at(raw, kind.paths[role as usize].as_ref()?);
             let json = Some(raw[range].as_bytes()).filter(|json| !json.is_empty())?;
             Some(parse_integer(json).map_or(FieldValue::Json(json), FieldValue::Integer))
         };
-        let id = value_of(Role::Id)
+        let id = value_of(EnvelopeRole::Id)
             .map_or_else(|| blob.doubled_text().map(Cow::from), |id| Ok(id.name()))?;
-        let record = Record {
+        let record = ParsedRecord {
             id,
             source: self.sources.name(shape.source).to_string().into(),
             event_type: self.types.name(shape.event_type).to_string().into(),
             subject: subject.into(),
-            time: value_of(Role::Time).and_then(|time| read_time(time, split_input(&kind.input).1)),
+            time: value_of(EnvelopeRole::Time)
+                .and_then(|time| read_time(time, split_input(&kind.input).1)),
             sequence: None,
             raw,
-            data: range_at(raw, kind.paths[Role::Data as usize].as_deref().unwrap_or_default()),
+            data: range_at(
+                raw,
+                kind.paths[EnvelopeRole::Data as usize].as_deref().unwrap_or_default(),
+            ),
         };
         self.seen.push(id_hash(
             self.seeds[shape.source as usize],
@@ -170,7 +174,7 @@ impl Log {
         blob.require(is_data && is_value(raw.as_bytes()), "a record that is not JSON")?;
         self.seen.push(id_hash(self.seeds[source as usize], FieldValue::Text(id.as_bytes())));
         let source = self.sources.name(source).to_string().into();
-        let record = Record {
+        let record = ParsedRecord {
             id: id.into(),
             source,
             event_type,
@@ -185,20 +189,28 @@ impl Log {
     }
 }
 
-impl Shape<'_> {
+impl LegacyShape<'_> {
     /// Adds the holes in an object of the example, which has this path.
     fn find_holes(&mut self, object: Json<'_>, path: &mut Vec<String>, paths: &EnvelopePaths) {
         for (name, value) in object.members() {
             path.push(name.into());
-            let has = |role: Role| paths[role as usize].as_ref() == Some(&*path);
+            let has = |role: EnvelopeRole| paths[role as usize].as_ref() == Some(&*path);
             let text = value.text();
             let start = text.as_ptr().addr() - self.example.as_ptr().addr();
             let inside = start + 1..start + text.len() - 1;
             let hole = match text.as_bytes()[0] {
                 b'{' => None,
-                _ if has(Role::Type) || has(Role::Source) || *path == ["specversion"] => None,
-                b'"' if has(Role::Time) => Some((inside, HoleKind::Time)),
-                b'"' if has(Role::Subject) && !has(Role::Id) && !has(Role::Sequence) => {
+                _ if has(EnvelopeRole::Type)
+                    || has(EnvelopeRole::Source)
+                    || *path == ["specversion"] =>
+                {
+                    None
+                }
+                b'"' if has(EnvelopeRole::Time) => Some((inside, HoleKind::Time)),
+                b'"' if has(EnvelopeRole::Subject)
+                    && !has(EnvelopeRole::Id)
+                    && !has(EnvelopeRole::Sequence) =>
+                {
                     Some((inside, HoleKind::Stream))
                 }
                 b'"' => Some((inside, HoleKind::Text)),

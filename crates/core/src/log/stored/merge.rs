@@ -5,12 +5,12 @@ use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::{StoredError, Taken};
+use super::{MergeOutcome, StoredError};
 use crate::Position;
 use crate::log::automaton::{EdgeId, FormatId};
 use crate::log::read::EventText;
 use crate::log::segment_list::SegmentLocation;
-use crate::log::{AppendError, Gap, Log, Record, Segment, sequence_after};
+use crate::log::{AppendError, Gap, Log, ParsedRecord, Segment, sequence_after};
 
 impl Log {
     /// Appends stored events, except those that the log already has. Segments are adopted as they
@@ -19,18 +19,29 @@ impl Log {
     /// # Errors
     ///
     /// Returns an error if the events are not accepted. The log is then unchanged.
-    pub(crate) fn read_stored(&mut self, bytes: &[u8], limit: u64) -> Result<Taken, StoredError> {
+    pub(crate) fn read_stored(
+        &mut self,
+        bytes: &[u8],
+        limit: u64,
+    ) -> Result<MergeOutcome, StoredError> {
         self.take_stored(Self::from_stored(bytes, limit, self.seen.window())?)
     }
 
-    pub(in crate::log) fn take_stored(&mut self, stored: Self) -> Result<Taken, StoredError> {
+    pub(in crate::log) fn take_stored(
+        &mut self,
+        stored: Self,
+    ) -> Result<MergeOutcome, StoredError> {
         let accepted = stored.len as u64;
         if self.is_untouched() {
             let origin = Rc::clone(&self.origin);
             let receipts = Rc::clone(&self.receipts);
             *self = Self { origin, storage: self.storage.take(), receipts, ..stored };
             self.chronology.is_broken = true;
-            return Ok(Taken { accepted, gaps: self.stored_gaps(), ..Taken::default() });
+            return Ok(MergeOutcome {
+                accepted,
+                gaps: self.stored_gaps(),
+                ..MergeOutcome::default()
+            });
         }
         self.check()?;
         for kind in stored.kinds.with_events() {
@@ -43,7 +54,7 @@ impl Log {
         {
             self.adopt(stored, &edges, &formats);
             self.chronology.is_broken = true;
-            return Ok(Taken { accepted, ..Taken::default() });
+            return Ok(MergeOutcome { accepted, ..MergeOutcome::default() });
         }
         self.merge(&stored)
     }
@@ -126,9 +137,9 @@ impl Log {
     }
 
     /// Appends the events of another log one by one.
-    fn merge(&mut self, stored: &Self) -> Result<Taken, StoredError> {
+    fn merge(&mut self, stored: &Self) -> Result<MergeOutcome, StoredError> {
         let head = self.head();
-        let mut taken = Taken::default();
+        let mut taken = MergeOutcome::default();
         let mut text = EventText::default();
         let mut sequences = stored.sequences_after(0).into_iter().peekable();
         for number in 1..=stored.len as u64 {
@@ -171,7 +182,7 @@ impl Log {
         // If the data is not a part of the record, the record has none.
         let start = event.data.as_ptr().addr().wrapping_sub(event.raw.as_ptr().addr());
         let data = if start < event.raw.len() { start..start + event.data.len() } else { 0..0 };
-        let record = Record {
+        let record = ParsedRecord {
             id: event.id.clone(),
             source: event.source.into(),
             event_type: event.event_type.into(),

@@ -11,10 +11,10 @@ use crate::log::automaton::EdgeId;
 use crate::log::deduplication::id_hash;
 use crate::log::kinds::split_input;
 use crate::log::segment_list::SegmentLocation;
-use crate::log::{Block, KindCode, Log, Role, Segment, sequence_after};
+use crate::log::{EnvelopeRole, EventBlock, KindCode, Log, Segment, sequence_after};
 
 /// The epochs and sequence numbers of stored events, by the indexes of the events.
-pub(super) struct Counters {
+pub(super) struct StoredCounters {
     epochs: Vec<(usize, Epoch)>,
     sequences: Vec<(usize, u32, u64)>,
 }
@@ -37,10 +37,10 @@ impl Log {
             blob.require(log.source(name) as usize == code, "a name that was there")?;
         }
         let kinds = log.read_kinds(&mut blob)?;
-        let Counters { epochs, sequences } = if blob.version < VERSION {
+        let StoredCounters { epochs, sequences } = if blob.version < VERSION {
             log.read_legacy(&mut blob, &kinds)?
         } else {
-            let counters = Counters::read(&mut blob, log.sources.len())?;
+            let counters = StoredCounters::read(&mut blob, log.sources.len())?;
             while 0 < blob.left() {
                 log.read_edges(&mut blob)?;
                 log.read_block(&mut blob)?;
@@ -96,12 +96,12 @@ impl Log {
         Ok(())
     }
 
-    /// Like [`Block::read_checked`], it must not be inlined.
+    /// Like [`EventBlock::read_checked`], it must not be inlined.
     #[inline(never)]
     fn read_block(&mut self, blob: &mut StoredReader<'_>) -> Result<(), StoredError> {
         let (mut bytes, offset) = blob.bytes()?;
         let len = bytes.len();
-        let block = Block::read_checked(&mut bytes, &self.automaton);
+        let block = EventBlock::read_checked(&mut bytes, &self.automaton);
         let block = block.map_err(|detail| StoredError::Damaged {
             offset: offset + len - bytes.len(),
             detail,
@@ -114,9 +114,9 @@ impl Log {
         let mut segment = whole.open();
         for index in 0..segment.block.len() {
             let event = segment.block.event(index);
-            let source = self.source_code(segment.block, event.name_value(Role::Source));
-            self.seen.push(id_hash(self.seeds[source as usize], event.name(Role::Id)));
-            let subject = event.name_value(Role::Subject);
+            let source = self.source_code(segment.block, event.name_value(EnvelopeRole::Source));
+            self.seen.push(id_hash(self.seeds[source as usize], event.name(EnvelopeRole::Id)));
+            let subject = event.name_value(EnvelopeRole::Subject);
             self.accept_in_stream(&mut segment, subject);
         }
         self.writer.note_use();
@@ -125,7 +125,7 @@ impl Log {
     }
 }
 
-impl Counters {
+impl StoredCounters {
     pub(super) fn read(blob: &mut StoredReader<'_>, sources: usize) -> Result<Self, StoredError> {
         let mut epochs: Vec<(usize, Epoch)> = Vec::new();
         for _ in 0..blob.count()? {

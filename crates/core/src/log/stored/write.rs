@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::{MAGIC, MAX_KINDS, VERSION};
 use crate::encoding::varint::put;
 use crate::log::block::BlockWriter;
-use crate::log::{Automaton, Block, EdgeId, EnvelopePaths, Log, input_with};
+use crate::log::{EdgeId, EnvelopePaths, EventBlock, FieldAutomaton, Log, input_with};
 use crate::{Digest, Position};
 
 /// The bytes that stored events take beside their blocks, names and edges, generously.
@@ -72,7 +72,7 @@ impl Log {
     fn put_blocks(&self, out: &mut Vec<u8>, first: usize) {
         let mut edges = StoredEdges::new(&self.automaton);
         let mut writer = BlockWriter::default();
-        let mut block = Block::default();
+        let mut block = EventBlock::default();
         let mut next = first;
         while let Some((segment, within)) =
             self.segment_at(next).filter(|(segment, within)| *within < segment.len())
@@ -118,7 +118,7 @@ impl Log {
 
 /// Numbers the edges in the order in which the stored events use them.
 struct StoredEdges<'a> {
-    automaton: &'a Automaton,
+    automaton: &'a FieldAutomaton,
     numbers: Vec<Option<EdgeId>>,
     count: EdgeId,
     /// The number of edges that are written, and the bytes of the others.
@@ -128,7 +128,7 @@ struct StoredEdges<'a> {
 }
 
 impl<'a> StoredEdges<'a> {
-    fn new(automaton: &'a Automaton) -> Self {
+    fn new(automaton: &'a FieldAutomaton) -> Self {
         let numbers = vec![None; automaton.edge_count()];
         Self { automaton, numbers, count: 0, written: 0, unwritten: Vec::new(), walk: Vec::new() }
     }

@@ -1,7 +1,7 @@
 //! The types of columns: checks values against declared types, and infers the types of other
 //! columns.
 
-use super::plan::{Action, ClauseOperand};
+use super::plan::{ClauseOperand, ColumnAction};
 use crate::sql::{EvaluateError, Expr, Function, Operator};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{ColumnType, Decimal, Value};
@@ -167,12 +167,12 @@ impl InferredType {
     }
 
     /// Returns the type of a column after an action with values of this type.
-    pub(super) fn after(self, action: Action) -> Self {
+    pub(super) fn after(self, action: ColumnAction) -> Self {
         match action {
-            Action::Append(_) => Self::Of(ColumnType::Text),
+            ColumnAction::Append(_) => Self::Of(ColumnType::Text),
             // The first sum starts at the integer 0, and the earlier values of the column are
             // unknown here.
-            Action::Add if self != Self::Of(ColumnType::Integer) => Self::Unknown,
+            ColumnAction::Add if self != Self::Of(ColumnType::Integer) => Self::Unknown,
             _ => self,
         }
     }

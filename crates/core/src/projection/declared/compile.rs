@@ -8,24 +8,26 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::column::InferredType;
-use super::plan::{Action, ClauseOperand, ColumnStep, CompiledClause, Compute, Condition};
-use super::{Declared, Each, KeyPart};
-use crate::projection::Paths;
-use crate::sql::{Expr, Leaf, Name, Nesting, parse_expr};
+use super::plan::{
+    ClauseCondition, ClauseOperand, ColumnAction, ColumnStep, CompiledClause, CompiledExpr,
+};
+use super::{DeclaredProjection, EachClause, KeyPart};
+use crate::projection::PathTree;
+use crate::sql::{Expr, JsonNesting, Leaf, QualifiedName, parse_expr};
 use crate::value::cell::Dictionary;
 use crate::{Append, Clause, ColumnType, DefineError, DefineProblem, TableDefinition};
 use columns::TableColumns;
 
-impl Declared {
+impl DeclaredProjection {
     /// Compiles the definition of `view`. Its paths into the event's data get slots in `paths`.
     #[inline(never)]
     pub(crate) fn compile(
         view: &str,
         definition: &TableDefinition,
-        paths: &mut Paths,
+        paths: &mut PathTree,
         dictionary: &mut Dictionary,
     ) -> Result<Self, DefineError> {
-        let mut compiler = Compiler {
+        let mut compiler = ViewCompiler {
             view,
             paths,
             dictionary,
@@ -49,7 +51,7 @@ impl Declared {
                 columns.kinds[column] = InferredType::of(&expr, compiler.dictionary);
             }
             let column_type = columns.key_type(part);
-            key.push(KeyPart { value: Compute::of(expr), column_type, column: *column });
+            key.push(KeyPart { value: CompiledExpr::of(expr), column_type, column: *column });
         }
         let (mut changes, mut plans, mut any) = (Vec::new(), Vec::new(), Vec::new());
         for (index, (types, clause)) in definition.on.iter().enumerate() {
@@ -64,7 +66,7 @@ impl Declared {
         }
         let types = columns.types();
         let TableColumns { names, key_width: key_columns, nesting, defaults, .. } = columns;
-        let each = slot.zip(compiler.item_paths).map(|(slot, paths)| Each { slot, paths });
+        let each = slot.zip(compiler.item_paths).map(|(slot, paths)| EachClause { slot, paths });
         let (types, nesting, defaults) = (types.into(), nesting.into(), defaults.into());
         let (columns, flat) = (names, Vec::new());
         Ok(Self {
@@ -114,16 +116,16 @@ fn place(on: &[(String, Clause)], index: usize) -> String {
 }
 
 /// Returns the columns that a clause changes, with the verb and the expression of each.
-fn assignments(clause: &Clause) -> impl Iterator<Item = (&'static str, Action, &str, &str)> {
+fn assignments(clause: &Clause) -> impl Iterator<Item = (&'static str, ColumnAction, &str, &str)> {
     let pairs = [
-        ("set", Action::Set, &clause.set),
-        ("add", Action::Add, &clause.add),
-        ("max", Action::Max, &clause.max),
-        ("min", Action::Min, &clause.min),
+        ("set", ColumnAction::Set, &clause.set),
+        ("add", ColumnAction::Add, &clause.add),
+        ("max", ColumnAction::Max, &clause.max),
+        ("min", ColumnAction::Min, &clause.min),
     ];
     let appended = clause.append.iter().map(|(column, Append { value, limit })| {
         let limit = usize::try_from(*limit).unwrap_or(usize::MAX);
-        ("append", Action::Append(limit), column.as_str(), value.as_str())
+        ("append", ColumnAction::Append(limit), column.as_str(), value.as_str())
     });
     pairs
         .into_iter()
@@ -133,15 +135,15 @@ fn assignments(clause: &Clause) -> impl Iterator<Item = (&'static str, Action, &
         .chain(appended)
 }
 
-struct Compiler<'a> {
+struct ViewCompiler<'a> {
     view: &'a str,
-    paths: &'a mut Paths,
+    paths: &'a mut PathTree,
     dictionary: &'a mut Dictionary,
     /// The paths into an array element, if the definition has `each`.
-    item_paths: Option<Vec<Name>>,
+    item_paths: Option<Vec<QualifiedName>>,
 }
 
-impl Compiler<'_> {
+impl ViewCompiler<'_> {
     fn error(&self, place: &str, problem: impl Into<DefineProblem>) -> DefineError {
         DefineError { view: self.view.into(), place: place.into(), problem: problem.into() }
     }
@@ -187,7 +189,7 @@ impl Compiler<'_> {
             None => None,
             Some(text) => {
                 let expr = self.expr(&format!("{place}.when"), text, columns)?;
-                Some(Condition::of(expr))
+                Some(ClauseCondition::of(expr))
             }
         };
         let (mut steps, mut written, mut is_entangled) = (Vec::new(), Vec::new(), false);
@@ -202,22 +204,33 @@ impl Compiler<'_> {
             let column = columns.index(column);
             let kind = InferredType::of(&expr, self.dictionary).after(action);
             columns.kinds[column] = columns.kinds[column].or(kind);
-            let nesting = parsed.nesting(&|_| Nesting::Plain);
-            let least =
-                if matches!(action, Action::Append(_)) { Nesting::Text } else { Nesting::Plain };
+            let nesting = parsed.nesting(&|_| JsonNesting::Plain);
+            let least = if matches!(action, ColumnAction::Append(_)) {
+                JsonNesting::Text
+            } else {
+                JsonNesting::Plain
+            };
             columns.nesting[column] = columns.nesting[column].max(nesting).max(least);
             written.push(column);
             let column_type = columns.declared[column];
-            if matches!(action, Action::Append(_))
+            if matches!(action, ColumnAction::Append(_))
                 && let Some(other) = column_type.filter(|other| *other != ColumnType::Text)
             {
                 return Err(self.error(&place, DefineProblem::ListType { found: other.name() }));
             }
             let action = match (action, nesting) {
-                (Action::Append(limit), Nesting::Nested) => Action::AppendJson(limit),
+                (ColumnAction::Append(limit), JsonNesting::Nested) => {
+                    ColumnAction::AppendJson(limit)
+                }
                 _ => action,
             };
-            steps.push(ColumnStep { place, column, action, value: Compute::of(expr), column_type });
+            steps.push(ColumnStep {
+                place,
+                column,
+                action,
+                value: CompiledExpr::of(expr),
+                column_type,
+            });
         }
         Ok(CompiledClause { place, when, steps, is_entangled, delete: clause.delete })
     }

@@ -1,16 +1,16 @@
 //! The most common clauses as flat steps, which change a row without a copy of it.
 //!
 //! They set columns to values of the event and add integers. Any other clause, and any event with
-//! an unusual value, is folded by [`Declared::fold`], with the same result.
+//! an unusual value, is folded by [`DeclaredProjection::fold`], with the same result.
 
 use alloc::vec::Vec;
 
-use super::Declared;
-use super::plan::{Action, ClauseOperand, ColumnStep, Compute};
+use super::DeclaredProjection;
+use super::plan::{ClauseOperand, ColumnAction, ColumnStep, CompiledExpr};
 use crate::log::event::EventField;
 use crate::projection::{BatchEvent, BatchValues};
 use crate::sql::Operator;
-use crate::table::{CellChange, Recorder};
+use crate::table::{CellChange, ChangeRecorder};
 use crate::value::cell::{Cell, Dictionary};
 
 /// The steps for the events of one type, in the order of their columns.
@@ -74,9 +74,13 @@ impl FlatStep {
     fn of(step: &ColumnStep) -> Option<Self> {
         let one = FlatValue::Constant(Cell::of_count(1));
         Some(match (step.column_type, step.action, &step.value) {
-            (None, Action::Set, Compute::Leaf(value)) => Self::Set(FlatValue::of(*value)?),
-            (None, Action::Add, Compute::Leaf(value)) => Self::Add(FlatValue::of(*value)?, one),
-            (None, Action::Add, Compute::Binary(Operator::Multiply, a, b)) => {
+            (None, ColumnAction::Set, CompiledExpr::Leaf(value)) => {
+                Self::Set(FlatValue::of(*value)?)
+            }
+            (None, ColumnAction::Add, CompiledExpr::Leaf(value)) => {
+                Self::Add(FlatValue::of(*value)?, one)
+            }
+            (None, ColumnAction::Add, CompiledExpr::Binary(Operator::Multiply, a, b)) => {
                 Self::Add(FlatValue::of(*a)?, FlatValue::of(*b)?)
             }
             _ => return None,
@@ -101,7 +105,7 @@ impl FlatStep {
     }
 }
 
-impl Declared {
+impl DeclaredProjection {
     /// Finds the plans that can be flat.
     pub(super) fn flatten(mut self) -> Self {
         let plans = self.plans.iter().map(|(_, plan)| plan).chain([&self.any]);
@@ -111,7 +115,7 @@ impl Declared {
 
     fn flat_plan(&self, plan: &[usize]) -> Option<FlatPlan> {
         let ([part], None, [_, ..]) = (&self.key[..], &self.each, plan) else { return None };
-        let (Compute::Leaf(key), None) = (&part.value, part.column_type) else { return None };
+        let (CompiledExpr::Leaf(key), None) = (&part.value, part.column_type) else { return None };
         let (key, mut by_column) = (FlatValue::of(*key)?, alloc::vec![None; self.columns.len()]);
         for clause in plan.iter().map(|number| &self.changes[*number]) {
             if clause.when.is_some() || clause.delete {
@@ -144,7 +148,7 @@ impl Declared {
         plan: usize,
         event: &BatchEvent,
         data: &mut FlatData<'_>,
-        Recorder { table, changes }: Recorder<'_>,
+        ChangeRecorder { table, changes }: ChangeRecorder<'_>,
     ) -> Option<()> {
         let plan = self.flat[plan].as_ref()?;
         let key = plan.key.read(event, data);

@@ -2,7 +2,7 @@
 
 use crate::encoding::json::{Elements, Json};
 use crate::projection::field;
-use crate::sql::{EvaluateError, Name, PathStep};
+use crate::sql::{EvaluateError, PathStep, QualifiedName};
 use crate::value::cell::{Cell, Dictionary};
 
 /// The element that is being folded.
@@ -12,7 +12,7 @@ pub(super) struct ArrayItem<'a> {
     pub(super) index: usize,
     pub(super) element: Json<'a>,
     /// The paths into it, by number. Their first step is `item`.
-    pub(super) paths: &'a [Name],
+    pub(super) paths: &'a [QualifiedName],
 }
 
 impl ArrayItem<'_> {

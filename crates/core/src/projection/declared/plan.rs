@@ -10,7 +10,7 @@ use super::list;
 use crate::ColumnType;
 use crate::log::event::{EventField, whole};
 use crate::projection::{EventScope, ProjectError};
-use crate::sql::{EvaluateError, Expr, Operator, Scope, binary};
+use crate::sql::{EvalScope, EvaluateError, Expr, Operator, binary};
 use crate::value::cell::{Cell, Dictionary};
 
 /// The source of a value in an expression of a table view.
@@ -49,7 +49,7 @@ impl<'s, 'a> ClauseScope<'s, 'a> {
     }
 }
 
-impl Scope<ClauseOperand> for ClauseScope<'_, '_> {
+impl EvalScope<ClauseOperand> for ClauseScope<'_, '_> {
     #[inline(never)]
     fn leaf(&mut self, source: &ClauseOperand) -> Result<Cell, EvaluateError> {
         let event = &mut *self.event;
@@ -92,13 +92,13 @@ fn known(cell: Cell) -> Result<Cell, EvaluateError> {
 
 /// A compiled expression. All but the simplest ones are trees.
 #[derive(Debug, Clone)]
-pub(super) enum Compute {
+pub(super) enum CompiledExpr {
     Leaf(ClauseOperand),
     Binary(Operator, ClauseOperand, ClauseOperand),
     Tree(Expr<ClauseOperand>),
 }
 
-impl Compute {
+impl CompiledExpr {
     pub(super) fn of(expr: Expr<ClauseOperand>) -> Self {
         match expr {
             Expr::Leaf(source) => Self::Leaf(source),
@@ -127,23 +127,23 @@ impl Compute {
 
 /// The condition of a clause.
 #[derive(Debug, Clone)]
-pub(super) enum Condition {
+pub(super) enum ClauseCondition {
     /// A comparison of two leaves.
     Compare(Operator, ClauseOperand, ClauseOperand),
     Tree(Expr<ClauseOperand>),
 }
 
-impl Condition {
+impl ClauseCondition {
     pub(super) fn of(expr: Expr<ClauseOperand>) -> Self {
-        match Compute::of(expr) {
-            Compute::Binary(operator, a, b) if is_comparison(operator) => {
+        match CompiledExpr::of(expr) {
+            CompiledExpr::Binary(operator, a, b) if is_comparison(operator) => {
                 Self::Compare(operator, a, b)
             }
-            Compute::Binary(operator, a, b) => {
+            CompiledExpr::Binary(operator, a, b) => {
                 Self::Tree(Expr::Binary(operator, Expr::Leaf(a).into(), Expr::Leaf(b).into()))
             }
-            Compute::Leaf(source) => Self::Tree(Expr::Leaf(source)),
-            Compute::Tree(expr) => Self::Tree(expr),
+            CompiledExpr::Leaf(source) => Self::Tree(Expr::Leaf(source)),
+            CompiledExpr::Tree(expr) => Self::Tree(expr),
         }
     }
 
@@ -182,7 +182,7 @@ fn is_comparison(operator: Operator) -> bool {
 
 /// The effect of a clause on a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum ColumnAction {
     Set,
     Add,
     Max,
@@ -193,7 +193,7 @@ pub(super) enum Action {
     AppendJson(usize),
 }
 
-impl Action {
+impl ColumnAction {
     /// Returns the new value of a column.
     #[inline]
     fn result(
@@ -233,8 +233,8 @@ pub(super) struct ColumnStep {
     /// The place in the definition, such as `on.OrderPlaced.set.status`.
     pub(super) place: String,
     pub(super) column: usize,
-    pub(super) action: Action,
-    pub(super) value: Compute,
+    pub(super) action: ColumnAction,
+    pub(super) value: CompiledExpr,
     /// The declared type of the column.
     pub(super) column_type: Option<ColumnType>,
 }
@@ -255,7 +255,7 @@ impl ColumnStep {
 pub(super) struct CompiledClause {
     /// The place in the definition, such as `on.OrderPlaced`.
     pub(super) place: String,
-    pub(super) when: Option<Condition>,
+    pub(super) when: Option<ClauseCondition>,
     pub(super) steps: Vec<ColumnStep>,
     /// True if a step reads a column that an earlier step writes.
     pub(super) is_entangled: bool,
@@ -264,7 +264,7 @@ pub(super) struct CompiledClause {
 
 /// The effect of a clause on a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Effect {
+pub(super) enum RowEffect {
     /// The condition was not met, so nothing changed.
     None,
     /// The row exists, with the changes of the clause.
@@ -279,18 +279,18 @@ impl CompiledClause {
         &self,
         scope: &mut ClauseScope<'_, '_>,
         staged: &mut Vec<Cell>,
-    ) -> Result<Effect, ProjectError> {
+    ) -> Result<RowEffect, ProjectError> {
         if let Some(when) = &self.when {
             let holds = when.holds(scope).map_err(|error| {
                 let place = [&*self.place, ".when"].concat();
                 ProjectError::Evaluate { place, error }
             })?;
             if !holds {
-                return Ok(Effect::None);
+                return Ok(RowEffect::None);
             }
         }
         if self.delete {
-            return Ok(Effect::Deleted);
+            return Ok(RowEffect::Deleted);
         }
         if self.is_entangled {
             staged.clear();
@@ -305,7 +305,7 @@ impl CompiledClause {
                 scope.row[step.column] = step.run(scope)?;
             }
         }
-        Ok(Effect::Kept)
+        Ok(RowEffect::Kept)
     }
 }
 

@@ -4,8 +4,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::item::{self, ArrayItem};
-use super::plan::{Action, ClauseOperand, ClauseScope, CompiledClause, Compute, Condition};
-use super::{Declared, KeyPart, column};
+use super::plan::{
+    ClauseCondition, ClauseOperand, ClauseScope, ColumnAction, CompiledClause, CompiledExpr,
+};
+use super::{DeclaredProjection, KeyPart, column};
 use crate::Position;
 use crate::log::event::EventField;
 use crate::projection::EventScope;
@@ -32,7 +34,7 @@ impl HeldEvent {
     }
 }
 
-impl Declared {
+impl DeclaredProjection {
     /// Notes what an event would do. It has no values if it could not be upcast.
     #[cold]
     pub(crate) fn hold(
@@ -129,7 +131,7 @@ impl KeyPart {
     fn of(&self, event: HeldEvent, scope: Option<&mut ClauseScope<'_, '_>>) -> Option<Cell> {
         let Some(scope) = scope else {
             let is_subject =
-                matches!(self.value, Compute::Leaf(ClauseOperand::Event(EventField::Subject)));
+                matches!(self.value, CompiledExpr::Leaf(ClauseOperand::Event(EventField::Subject)));
             return is_subject.then_some(event.stream);
         };
         let cell = self.value.compute(scope).ok().filter(|cell| !cell.is_null())?;
@@ -154,7 +156,7 @@ impl CompiledClause {
         for step in &self.steps {
             let scope = scope
                 .as_mut()
-                .filter(|it| step.action == Action::Set || it.row[step.column] != UNKNOWN);
+                .filter(|it| step.action == ColumnAction::Set || it.row[step.column] != UNKNOWN);
             let cell = scope.and_then(|scope| step.run(scope).ok());
             effect.write(row, step.column, cell.unwrap_or(UNKNOWN), holds.is_some());
         }
@@ -169,15 +171,15 @@ impl CompiledClause {
             }
         };
         match &self.when {
-            Some(Condition::Compare(_, a, b)) => [a, b].into_iter().for_each(&mut see),
-            Some(Condition::Tree(expr)) => expr.for_each_leaf(&mut see),
+            Some(ClauseCondition::Compare(_, a, b)) => [a, b].into_iter().for_each(&mut see),
+            Some(ClauseCondition::Tree(expr)) => expr.for_each_leaf(&mut see),
             None => {}
         }
         for step in &self.steps {
             match &step.value {
-                Compute::Leaf(operand) => see(operand),
-                Compute::Binary(_, a, b) => [a, b].into_iter().for_each(&mut see),
-                Compute::Tree(expr) => expr.for_each_leaf(&mut see),
+                CompiledExpr::Leaf(operand) => see(operand),
+                CompiledExpr::Binary(_, a, b) => [a, b].into_iter().for_each(&mut see),
+                CompiledExpr::Tree(expr) => expr.for_each_leaf(&mut see),
             }
         }
         is_read

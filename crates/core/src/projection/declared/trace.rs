@@ -4,31 +4,31 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::item::{self, ArrayItem};
-use super::plan::{ClauseScope, Effect};
-use super::{Declared, EventScope};
+use super::plan::{ClauseScope, RowEffect};
+use super::{DeclaredProjection, EventScope};
 use crate::table::{Slot, Table};
 use crate::value::cell::Cell;
 
 /// The cell to explain, and its row before the event.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Traced<'a> {
+pub(crate) struct TracedCell<'a> {
     pub(crate) slot: Slot,
     pub(crate) before: Option<&'a [Cell]>,
     /// None asks for the clause that created the row.
     pub(crate) column: Option<usize>,
 }
 
-impl Declared {
+impl DeclaredProjection {
     /// Returns the place of the clause that wrote a cell last when the event was folded, such as
     /// `on.OrderPlaced.set.status`. Folds the event once more, into a copy of the row.
     pub(crate) fn trace(
         &self,
         plan: usize,
         event: &mut EventScope<'_>,
-        traced: Traced<'_>,
+        traced: TracedCell<'_>,
         table: &Table,
     ) -> Option<String> {
-        let mut tracing = Tracing {
+        let mut tracing = TraceRow {
             row: traced.before.map_or_else(|| self.defaults.to_vec(), <[Cell]>::to_vec),
             is_there: traced.before.is_some(),
             place: None,
@@ -54,14 +54,14 @@ impl Declared {
         &self,
         plan: &[usize],
         scope: ClauseScope<'_, '_>,
-        (traced, table): (Traced<'_>, &Table),
-        tracing: &mut Tracing,
+        (traced, table): (TracedCell<'_>, &Table),
+        tracing: &mut TraceRow,
     ) {
         let (mut scope, mut key, mut staged) = (scope, Vec::new(), Vec::new());
         if self.find_key(&mut scope, &mut key).is_err() || table.find(&key) != Some(traced.slot) {
             return;
         }
-        let Tracing { row, is_there, place } = tracing;
+        let TraceRow { row, is_there, place } = tracing;
         if !*is_there && place.is_none() {
             self.begin_row(&key, row);
         }
@@ -69,7 +69,7 @@ impl Declared {
         scope.previous = traced.before;
         for change in plan.iter().map(|change| &self.changes[*change]) {
             match change.apply(&mut scope, &mut staged) {
-                Ok(Effect::Kept) => {
+                Ok(RowEffect::Kept) => {
                     let writes =
                         change.steps.iter().find(|step| Some(step.column) == traced.column);
                     let begins = (!*is_there).then_some(&change.place);
@@ -78,19 +78,19 @@ impl Declared {
                     }
                     *is_there = true;
                 }
-                Ok(Effect::Deleted) => {
+                Ok(RowEffect::Deleted) => {
                     *place = Some([&*change.place, ".delete"].concat());
                     *is_there = false;
                     self.begin_row(&key, scope.row);
                 }
-                Ok(Effect::None) | Err(_) => {}
+                Ok(RowEffect::None) | Err(_) => {}
             }
         }
     }
 }
 
 /// A copy of the row, to which the clauses are applied.
-struct Tracing {
+struct TraceRow {
     row: Vec<Cell>,
     is_there: bool,
     place: Option<String>,

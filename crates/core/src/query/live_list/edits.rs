@@ -7,7 +7,7 @@ use core::ops::Range;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use super::KeptCells;
+use super::CachedCells;
 use crate::table::{Slot, Table};
 use crate::value::cell::Dictionary;
 use crate::{Key, Row};
@@ -25,7 +25,7 @@ const GONE: Slot = Slot::MAX;
 
 /// The rows that the reader of a list has.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Told {
+pub(super) struct DeliveredRows {
     slots: Vec<Slot>,
     /// The rows whose kept cells may not be those of the reader.
     outdated: BTreeSet<Slot>,
@@ -34,7 +34,7 @@ pub(super) struct Told {
     may_differ: bool,
 }
 
-impl Told {
+impl DeliveredRows {
     pub(super) const fn may_differ(&self) -> bool {
         self.may_differ
     }
@@ -48,7 +48,7 @@ impl Told {
     }
 
     /// Notes that all kept rows are replaced. The reader has their first `width` cells.
-    pub(super) fn compare(&mut self, before: &KeptCells, after: &KeptCells, width: usize) {
+    pub(super) fn compare(&mut self, before: &CachedCells, after: &CachedCells, width: usize) {
         let differs = |slot: &&Slot| {
             let [before, after] = [before, after].map(|kept| Some(&kept.get(*slot)?[..width]));
             before != after
@@ -57,7 +57,7 @@ impl Told {
         self.may_differ = true;
     }
 
-    pub(super) fn detach(&mut self, kept: &KeptCells, table: &Table, dictionary: &Dictionary) {
+    pub(super) fn detach(&mut self, kept: &CachedCells, table: &Table, dictionary: &Dictionary) {
         let row = |slot: &Slot| {
             let cells = kept.get(slot).filter(|_| !self.outdated.contains(slot))?;
             let shown = &cells[..table.columns.len()];

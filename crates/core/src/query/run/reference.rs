@@ -10,9 +10,9 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Compiled, ReadSource};
-use crate::dataflow::Term;
-use crate::query::cursor::{Cursor, LastRow, RowReference, RowValues, checksum};
+use super::{CompiledQuery, ReadSource};
+use crate::dataflow::TopKSortKey;
+use crate::query::cursor::{LastRow, PageCursor, RowReference, RowValues, checksum};
 use crate::table::Slot;
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Position};
@@ -56,7 +56,7 @@ pub(super) struct PageEnd<'a> {
     pub(super) following: Option<Slot>,
 }
 
-impl Compiled {
+impl CompiledQuery {
     /// Returns the cursor for the next page.
     pub(super) fn cursor_at(
         &self,
@@ -65,7 +65,7 @@ impl Compiled {
         source: &mut ReadSource<'_>,
         dictionary: &Dictionary,
     ) -> String {
-        let encode = |last| Cursor { query: self.fingerprint, position, digest, last }.encode();
+        let encode = |last| PageCursor { query: self.fingerprint, position, digest, last }.encode();
         if !self.has_hidden_order()
             && let Some(values) = self.row_values(cells, key, dictionary)
         {
@@ -109,7 +109,8 @@ impl Compiled {
             .find(|slot| hash_cells(table.key(*slot), dictionary, &mut buffer) == reference.key)?;
         let cells = self.sorted_cells(source, slot)?;
         let last = self.matching_values((cells, table.key(slot)), source, dictionary)?;
-        let after = Cursor { query: 0, position: Position::START, digest: Digest::default(), last };
+        let after =
+            PageCursor { query: 0, position: Position::START, digest: Digest::default(), last };
         let following = if self.has_hidden_order() {
             self.run_for(0..0, source, Some(&after), dictionary).following
         } else {
@@ -153,7 +154,7 @@ impl Compiled {
         key: &[Cell],
         dictionary: &Dictionary,
     ) -> Option<RowValues> {
-        let value = |term: &Term| Some(dictionary.value(*cells.get(term.column)?));
+        let value = |term: &TopKSortKey| Some(dictionary.value(*cells.get(term.column)?));
         let terms = self.sort_terms.iter().map(value).collect::<Option<_>>()?;
         Some(RowValues { terms, key: dictionary.values(key) })
     }

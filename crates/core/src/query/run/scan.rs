@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::ops::ControlFlow;
 
-use super::{Compiled, Cursor, Last, PageEnd, ReadOrder, ReadSource, Wanted};
-use crate::collections::sorted_list::Sorted;
-use crate::dataflow::{Query, Term};
+use super::{CompiledQuery, CursorRow, IndexRequest, PageCursor, PageEnd, ReadOrder, ReadSource};
+use crate::collections::sorted_list::SortedList;
+use crate::dataflow::{Dataflow, TopKSortKey};
 use crate::table::{FrozenRows, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, EvaluateError, Key, Position, Row};
@@ -20,7 +20,7 @@ pub(crate) struct ScanState {
     next: Slot,
     pub(crate) examined: usize,
     /// The first rows so far, in order, and one more than the limit if there are more.
-    best: Sorted<Slot>,
+    best: SortedList<Slot>,
     /// The last of them, once they are enough.
     last: Option<Slot>,
     /// The keys and values of the wanted ones, once all rows were looked at.
@@ -36,7 +36,7 @@ impl ScanState {
             frozen: table.frozen(),
             next: 0,
             examined: 0,
-            best: Sorted::default(),
+            best: SortedList::default(),
             last: None,
             keys: Vec::new(),
             rows: Vec::new(),
@@ -46,7 +46,7 @@ impl ScanState {
     }
 }
 
-impl Compiled {
+impl CompiledQuery {
     /// Returns true if the query would look at more than `most` rows, and can do that in steps.
     pub(crate) fn is_long(
         &self,
@@ -55,7 +55,7 @@ impl Compiled {
         dictionary: &mut Dictionary,
     ) -> bool {
         let (key, table) = (source.key(), source.table);
-        let wanted = Wanted { filter: &self.filter, order: &self.order, key: &key };
+        let wanted = IndexRequest { filter: &self.filter, order: &self.order, key: &key };
         if table.len() <= most
             || self.order == ReadOrder::View
             || wanted.by_key(table, dictionary).is_some()
@@ -65,7 +65,7 @@ impl Compiled {
         // Counting looks at all rows that may match, however few are wanted.
         let counts = self.is_counted && self.is_filtered();
         let is_page = self.range.len() < most && !counts;
-        let is_kept = self.is_natural && source.query.and_then(Query::ordered).is_some();
+        let is_kept = self.is_natural && source.query.and_then(Dataflow::ordered).is_some();
         if is_page && is_kept && self.filter.parts.is_empty() && !has_cursor {
             return false;
         }
@@ -93,14 +93,14 @@ impl Compiled {
     pub(crate) fn scan(
         &self,
         scan: &mut ScanState,
-        (table, after): (&Table, Option<&Cursor>),
+        (table, after): (&Table, Option<&PageCursor>),
         most: usize,
         dictionary: &mut Dictionary,
     ) -> bool {
         let ScanState { frozen, next, examined, best, last, keys, rows, matching, errors } = scan;
         let terms = &self.sort_terms;
         let place = |slot: Slot| (frozen.row(slot).unwrap_or_default(), table.key(slot));
-        let after = after.map(|cursor| Last::of(cursor, dictionary));
+        let after = after.map(|cursor| CursorRow::of(cursor, dictionary));
         let count = Slot::try_from(most).unwrap_or(Slot::MAX).min(frozen.slots() - *next);
         let slots = *next..*next + count;
         *next = slots.end;
@@ -116,7 +116,7 @@ impl Compiled {
                 compare(terms, term, (one.1, other.1), dictionary)
             };
             let is_after =
-                |cursor: &Last| cursor.is_before(terms, row, table.key(slot), dictionary);
+                |cursor: &CursorRow| cursor.is_before(terms, row, table.key(slot), dictionary);
             *matching += usize::from(passes);
             if !passes
                 || last.is_some_and(|last| by(last, slot).is_lt())
@@ -186,20 +186,21 @@ impl Compiled {
 
 /// Compares two rows by their sort terms, and then by their keys. `term` returns the cells of both.
 pub(in crate::query) fn compare(
-    terms: &[Term],
+    terms: &[TopKSortKey],
     term: impl Fn(usize) -> (Cell, Cell),
     keys: (&[Cell], &[Cell]),
     dictionary: &Dictionary,
 ) -> Ordering {
-    let by_term = terms.iter().enumerate().map(|(at, Term { is_downwards, is_collated, .. })| {
-        let (one, other) = term(at);
-        let upwards = if *is_collated {
-            dictionary.collate(one, other)
-        } else {
-            dictionary.compare(one, other)
-        };
-        if *is_downwards { upwards.reverse() } else { upwards }
-    });
+    let by_term =
+        terms.iter().enumerate().map(|(at, TopKSortKey { is_downwards, is_collated, .. })| {
+            let (one, other) = term(at);
+            let upwards = if *is_collated {
+                dictionary.collate(one, other)
+            } else {
+                dictionary.compare(one, other)
+            };
+            if *is_downwards { upwards.reverse() } else { upwards }
+        });
     let by_key = keys.0.iter().zip(keys.1).map(|(one, other)| dictionary.compare(*one, *other));
     by_term.chain(by_key).find(|is| is.is_ne()).unwrap_or(Ordering::Equal)
 }

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::ops::ControlFlow;
 
-use super::{Compiled, ReadSource, Wanted, compare};
+use super::{CompiledQuery, IndexRequest, ReadSource, compare};
 use crate::EvaluateError;
 use crate::collections::sort;
 use crate::table::{FrozenRows, Slot};
@@ -31,7 +31,7 @@ pub(crate) struct TrackedQuery {
     boundary: Option<(Vec<Cell>, Vec<Cell>)>,
 }
 
-impl Compiled {
+impl CompiledQuery {
     /// Returns true if the query would look at more than `max_rows` rows in one go.
     pub(crate) fn needs_steps(
         &self,
@@ -40,7 +40,8 @@ impl Compiled {
         dictionary: &mut Dictionary,
     ) -> bool {
         if self.has_hidden_order() && max_rows < source.table.len() {
-            let wanted = Wanted { filter: &self.filter, order: &self.order, key: &source.key() };
+            let wanted =
+                IndexRequest { filter: &self.filter, order: &self.order, key: &source.key() };
             return wanted
                 .by_key(source.table, dictionary)
                 .is_none_or(|(slots, _)| 1 < slots.len());
@@ -55,9 +56,9 @@ impl Compiled {
         dictionary: &Dictionary,
     ) -> TrackedQuery {
         let table = source.table;
-        let wanted = Wanted { filter: &self.filter, order: &self.order, key: &source.key() };
+        let wanted = IndexRequest { filter: &self.filter, order: &self.order, key: &source.key() };
         let mut candidates = Vec::new();
-        match wanted.best(source.indexes, dictionary).filter(super::Match::narrows) {
+        match wanted.best(source.indexes, dictionary).filter(super::IndexMatch::narrows) {
             Some(found) => {
                 let index = source.indexes[found.index].open(table, dictionary);
                 index.read(&found.levels, None, &mut |slot| {

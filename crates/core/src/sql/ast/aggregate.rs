@@ -54,7 +54,7 @@ impl ListAggregate {
 pub(crate) struct Percentile {
     /// In parts of [`Percentile::WHOLE`].
     pub(crate) fraction: u64,
-    pub(crate) choice: Choice,
+    pub(crate) choice: PercentileChoice,
     pub(crate) is_downwards: bool,
 }
 
@@ -66,7 +66,7 @@ impl Percentile {
 
 /// The result of a percentile that lies between two values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Choice {
+pub(crate) enum PercentileChoice {
     Interpolated,
     /// The first value with which the fraction of all values is reached, as in standard SQL.
     Reaching,
@@ -76,7 +76,7 @@ pub(crate) enum Choice {
 
 /// A variance or a standard deviation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Spread {
+pub(crate) struct VarianceKind {
     /// True for the standard deviation.
     pub(crate) is_root: bool,
     /// True if the divisor is one less than the number of values.

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::fmt;
 
-use super::aggregate::{ListAggregate, Percentile, Spread};
+use super::aggregate::{ListAggregate, Percentile, VarianceKind};
 use super::function::Function;
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
@@ -100,7 +100,7 @@ impl Operator {
 /// A leaf of a parsed expression: a name or an aggregate.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Leaf {
-    Name(Name),
+    Name(QualifiedName),
     /// An aggregate with its argument and its offset in the text. `COUNT(*)` has no argument.
     Aggregate(Aggregation, Option<Box<Expr<Leaf>>>, usize),
 }
@@ -115,7 +115,7 @@ pub(crate) enum Aggregation {
     Max,
     Min,
     Percentile(Percentile),
-    Spread(Spread),
+    Spread(VarianceKind),
     Sum,
     SumDistinct,
 }
@@ -129,7 +129,7 @@ impl Aggregation {
             Self::Max => "MAX",
             Self::Min => "MIN",
             Self::Percentile(_) => "percentile",
-            Self::Spread(Spread { is_root: true, .. }) => "stddev",
+            Self::Spread(VarianceKind { is_root: true, .. }) => "stddev",
             Self::Spread(_) => "variance",
             Self::Sum | Self::SumDistinct => "SUM",
         }
@@ -158,12 +158,12 @@ pub(crate) struct SortTerm {
 
 /// A name with its parts, such as `data.items[0]."unit price"`.
 #[derive(Debug, Clone)]
-pub(crate) struct Name {
+pub(crate) struct QualifiedName {
     pub(crate) steps: Vec<PathStep>,
     pub(crate) offset: usize,
 }
 
-impl Name {
+impl QualifiedName {
     pub(crate) fn of(fields: Vec<String>, offset: usize) -> Self {
         Self { steps: fields.into_iter().map(PathStep::Field).collect(), offset }
     }
@@ -183,7 +183,7 @@ impl Name {
 }
 
 impl SqlError {
-    pub(crate) fn unknown_column(name: &Name, known: &[String]) -> Self {
+    pub(crate) fn unknown_column(name: &QualifiedName, known: &[String]) -> Self {
         let is_clock = |word: &str| name.to_string().eq_ignore_ascii_case(word);
         if ["CURRENT_TIMESTAMP", "CURRENT_DATE", "CURRENT_TIME"].into_iter().any(is_clock) {
             return Self::unsupported(format!("{name}; {NO_CLOCK}"), name.offset);
@@ -196,7 +196,8 @@ impl SqlError {
             && column + 1 < name.steps.len()
         {
             let whole = name.to_string();
-            let column = Name { steps: name.steps[..=column].to_vec(), offset: 0 }.to_string();
+            let column =
+                QualifiedName { steps: name.steps[..=column].to_vec(), offset: 0 }.to_string();
             let path = &whole[column.len()..];
             let construct = format!("a path into a column; write {column} ->> '${path}'");
             return Self::unsupported(construct, name.offset);
@@ -211,7 +212,7 @@ impl SqlError {
 /// it is quoted.
 pub(crate) const SUBQUERY: &str = "(SELECT";
 
-impl PartialEq for Name {
+impl PartialEq for QualifiedName {
     fn eq(&self, other: &Self) -> bool {
         self.steps == other.steps
     }
@@ -235,7 +236,7 @@ impl PathStep {
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for QualifiedName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, step) in self.steps.iter().enumerate() {
             match step {
@@ -306,7 +307,7 @@ impl Expr<Leaf> {
 }
 
 /// The function of [`Expr::try_map`]. As a type parameter, each use would add 5 KB to the package.
-type Replace<'a, L, M, E> = dyn FnMut(&Expr<L>) -> Result<Option<Expr<M>>, E> + 'a;
+type ExprMapper<'a, L, M, E> = dyn FnMut(&Expr<L>) -> Result<Option<Expr<M>>, E> + 'a;
 
 impl<L> Expr<L> {
     /// Returns the operands of a row of ANDs or of ORs.
@@ -395,7 +396,10 @@ impl<L> Expr<L> {
     /// Returns the expression with other leaves. `replace` is called for each node from the top. If
     /// it returns an expression, that replaces the whole subtree. It must return one for every
     /// leaf.
-    pub(crate) fn try_map<M, E>(&self, replace: &mut Replace<'_, L, M, E>) -> Result<Expr<M>, E> {
+    pub(crate) fn try_map<M, E>(
+        &self,
+        replace: &mut ExprMapper<'_, L, M, E>,
+    ) -> Result<Expr<M>, E> {
         if let Some(replaced) = replace(self)? {
             return Ok(replaced);
         }

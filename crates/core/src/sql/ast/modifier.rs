@@ -1,11 +1,11 @@
 //! The modifiers of `SQLite`'s date functions, such as `'+1 day'`.
 
 use super::time::{DAY, DatePart, SECOND, TimeSpan};
-use crate::{Civil, Decimal};
+use crate::{CivilTime, Decimal};
 
 /// A modifier. It turns one moment into another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::sql) enum Modifier {
+pub(in crate::sql) enum DateModifier {
     /// Adds a length of time. A day that the month does not have falls into the next month.
     Shift(TimeSpan),
     /// Goes back to the start of the year, month or day.
@@ -16,7 +16,7 @@ pub(in crate::sql) enum Modifier {
     UnixEpoch,
 }
 
-impl Modifier {
+impl DateModifier {
     /// The modifiers as error messages list them.
     pub(in crate::sql) const KNOWN: &str =
         "'+1 day' and the like, 'start of month', 'weekday 1' and 'unixepoch', all in UTC";
@@ -66,7 +66,7 @@ impl Modifier {
             Self::Shift(span) => span.after(micros, false),
             Self::Start(unit) => Some(unit.truncate(micros)),
             Self::Weekday(day) => {
-                let ahead = (day - Civil::of(micros).weekday()).rem_euclid(7);
+                let ahead = (day - CivilTime::of(micros).weekday()).rem_euclid(7);
                 micros.checked_add(ahead * DAY)
             }
             Self::UnixEpoch => Some(micros),

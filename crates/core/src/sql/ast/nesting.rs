@@ -6,7 +6,7 @@
 use alloc::vec;
 
 use super::aggregate::ListAggregate;
-use super::expr::{Aggregation, Expr, Leaf, Name};
+use super::expr::{Aggregation, Expr, Leaf, QualifiedName};
 use super::function::Function;
 use super::json::JsonFunction;
 use super::select::{Select, SelectItem};
@@ -20,7 +20,7 @@ pub(crate) const VALUE_AS_JSON: usize = 3;
 
 /// The extent to which the texts of a column or an expression are JSON.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Nesting {
+pub(crate) enum JsonNesting {
     #[default]
     Plain,
     /// A text for SQL and for programs, but JSON for a Rust type that takes anything. The columns of a
@@ -36,8 +36,12 @@ pub(crate) enum Nesting {
 
 impl JsonFunction {
     /// Returns the function for these arguments, with the bits of those that are JSON.
-    pub(crate) fn over(self, arguments: &[Expr<Leaf>], of: &dyn Fn(&Name) -> Nesting) -> Function {
-        let is_json = |index: &usize| arguments[*index].nesting(of) >= Nesting::Text;
+    pub(crate) fn over(
+        self,
+        arguments: &[Expr<Leaf>],
+        of: &dyn Fn(&QualifiedName) -> JsonNesting,
+    ) -> Function {
+        let is_json = |index: &usize| arguments[*index].nesting(of) >= JsonNesting::Text;
         let json = (0..arguments.len()).filter(is_json);
         Function::Json(self, json.fold(0, |bits, index| bits | self.bit(index)))
     }
@@ -65,7 +69,7 @@ impl ListAggregate {
 
 impl Expr<Leaf> {
     /// Returns the extent to which the values are JSON. `of` tells that for names.
-    pub(crate) fn nesting(&self, of: &dyn Fn(&Name) -> Nesting) -> Nesting {
+    pub(crate) fn nesting(&self, of: &dyn Fn(&QualifiedName) -> JsonNesting) -> JsonNesting {
         let most = |exprs: &mut dyn Iterator<Item = &Self>| {
             exprs.map(|expr| expr.nesting(of)).max().unwrap_or_default()
         };
@@ -75,21 +79,21 @@ impl Expr<Leaf> {
                 value.nesting(of)
             }
             Self::Leaf(Leaf::Aggregate(Aggregation::List(list), ..)) if list.is_json() => {
-                Nesting::Nested
+                JsonNesting::Nested
             }
             Self::Case(arms, otherwise) => {
                 most(&mut arms.iter().map(|(_, then)| then).chain([&**otherwise]))
             }
             Self::Call(Function::Coalesce, values) => most(&mut values.iter()),
             Self::Call(Function::Common | Function::NullIf, values) => values[0].nesting(of),
-            Self::Call(Function::Part, values) => values[0].nesting(of).max(Nesting::Text),
+            Self::Call(Function::Part, values) => values[0].nesting(of).max(JsonNesting::Text),
             Self::Call(Function::Json(function, _), _) => match function {
                 JsonFunction::Each | JsonFunction::Length | JsonFunction::RowNumber => {
-                    Nesting::Plain
+                    JsonNesting::Plain
                 }
-                _ => Nesting::Nested,
+                _ => JsonNesting::Nested,
             },
-            _ => Nesting::Plain,
+            _ => JsonNesting::Plain,
         }
     }
 }

@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::expr::{Expr, Leaf, Name, SortTerm};
+use super::expr::{Expr, Leaf, QualifiedName, SortTerm};
 use super::window_fn::OverCall;
 use crate::sql::error::{SqlError, SqlProblem};
 
@@ -50,7 +50,7 @@ pub(crate) struct Select {
 /// An entry of FROM or JOIN.
 #[derive(Debug, Clone)]
 pub(crate) struct FromItem {
-    pub(crate) reads: Reads,
+    pub(crate) reads: SourceKind,
     /// The qualifier of its columns: the alias or the name of the view.
     pub(crate) qualifier: String,
     /// The position of the entry in the text.
@@ -61,7 +61,7 @@ pub(crate) struct FromItem {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Reads {
+pub(crate) enum SourceKind {
     View(String),
     /// A SELECT nested in the text, by its index.
     Inner(usize),
@@ -84,7 +84,7 @@ pub(crate) struct JoinClause {
 pub(crate) enum JoinConstraint {
     Condition(Expr<Leaf>),
     /// Rows match if they are equal in these columns. The result has each of them once.
-    Using(Vec<Name>),
+    Using(Vec<QualifiedName>),
     /// Rows match if they are equal in all columns of the same name.
     Natural,
     /// All rows match.
@@ -114,7 +114,7 @@ pub(crate) enum SelectItem {
 
 /// A SELECT of a text. It can read the SELECTs before it, by their indexes.
 #[derive(Debug, Clone)]
-pub(crate) struct Inner {
+pub(crate) struct InnerSelect {
     /// Its name in the text.
     pub(crate) name: String,
     pub(crate) statement: Statement,

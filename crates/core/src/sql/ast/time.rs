@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::Civil;
+use crate::CivilTime;
 
 pub(in crate::sql) const SECOND: i64 = 1_000_000;
 pub(in crate::sql) const DAY: i64 = 86_400 * SECOND;
@@ -80,11 +80,11 @@ impl TimeSpan {
     pub(in crate::sql) fn after(self, micros: i64, stays_in_month: bool) -> Option<i64> {
         let mut micros = micros;
         if self.months != 0 {
-            let civil = Civil::of(micros);
+            let civil = CivilTime::of(micros);
             let months = civil.year * 12 + civil.month - 1 + self.months;
             let first = |months: i64| {
                 let (year, month) = (months.div_euclid(12), months.rem_euclid(12) + 1);
-                Civil { year, month, day: 1, micros: 0 }.micros_since_1970()
+                CivilTime { year, month, day: 1, micros: 0 }.micros_since_1970()
             };
             let days = (first(months + 1) - first(months)) / DAY;
             let day = if stays_in_month { civil.day.min(days) } else { civil.day };
@@ -149,7 +149,7 @@ impl DatePart {
     }
 
     pub(in crate::sql) fn part(self, micros: i64) -> i64 {
-        let civil = Civil::of(micros);
+        let civil = CivilTime::of(micros);
         match self {
             Self::Year => civil.year,
             Self::Quarter => (civil.month + 2) / 3,
@@ -165,7 +165,7 @@ impl DatePart {
     }
 
     pub(in crate::sql) fn truncate(self, micros: i64) -> i64 {
-        let civil = Civil::of(micros);
+        let civil = CivilTime::of(micros);
         let month = match self {
             Self::Year => 1,
             Self::Quarter => (civil.month - 1) / 3 * 3 + 1,
@@ -182,7 +182,7 @@ impl DatePart {
                 return TimeSpan::of_micros(DAY).start(micros);
             }
         };
-        Civil { month, day: 1, micros: 0, ..civil }.micros_since_1970()
+        CivilTime { month, day: 1, micros: 0, ..civil }.micros_since_1970()
     }
 }
 

@@ -3,7 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::expr::{Aggregation, Expr, Leaf, Name, PathStep, SortTerm};
+use super::expr::{Aggregation, Expr, Leaf, PathStep, QualifiedName, SortTerm};
 
 /// Begins the names that stand for window functions. No written name has it unless it is quoted.
 const OVER: &str = "(OVER";
@@ -18,7 +18,7 @@ pub(crate) struct OverCall {
     pub(crate) argument: Option<Expr<Leaf>>,
     pub(crate) partition: Vec<Expr<Leaf>>,
     pub(crate) order: Vec<SortTerm>,
-    pub(crate) frame: Frame,
+    pub(crate) frame: WindowFrame,
     pub(crate) offset: usize,
 }
 
@@ -36,7 +36,7 @@ pub(crate) enum OverFunction {
 
 /// The rows of the partition that an aggregate, `FIRST_VALUE` or `LAST_VALUE` reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Frame {
+pub(crate) enum WindowFrame {
     /// All rows up to this one and those that are equal to it in the order.
     ToEqual,
     /// This row, and at most this many before it.
@@ -62,7 +62,7 @@ impl OverCall {
     }
 }
 
-impl Name {
+impl QualifiedName {
     /// Returns the name that stands for the value of a window function.
     pub(in crate::sql) fn of_over(number: usize, offset: usize) -> Self {
         let steps = vec![PathStep::Field(OVER.into()), PathStep::Element(number)];

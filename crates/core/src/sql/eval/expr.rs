@@ -13,7 +13,7 @@ use crate::value::cell::{Cell, Dictionary};
 use crate::{Decimal, Value};
 
 /// Supplies the values of an expression's leaves.
-pub(crate) trait Scope<L> {
+pub(crate) trait EvalScope<L> {
     /// Returns the value of a leaf.
     fn leaf(&mut self, leaf: &L) -> Result<Cell, EvaluateError>;
 
@@ -24,11 +24,11 @@ pub(crate) trait Scope<L> {
 impl<L> Expr<L> {
     /// Returns the value of the expression.
     #[inline]
-    pub(crate) fn evaluate(&self, scope: &mut impl Scope<L>) -> Result<Cell, EvaluateError> {
+    pub(crate) fn evaluate(&self, scope: &mut impl EvalScope<L>) -> Result<Cell, EvaluateError> {
         if let Self::Leaf(place) = self { scope.leaf(place) } else { self.evaluate_tree(scope) }
     }
 
-    fn evaluate_tree(&self, scope: &mut impl Scope<L>) -> Result<Cell, EvaluateError> {
+    fn evaluate_tree(&self, scope: &mut impl EvalScope<L>) -> Result<Cell, EvaluateError> {
         Ok(match self {
             Self::Literal(value) => scope.dictionary().cell(value),
             Self::Leaf(place) => scope.leaf(place)?,
@@ -106,7 +106,7 @@ impl<L> Expr<L> {
     pub(crate) fn time(
         &self,
         caller: Function,
-        scope: &mut impl Scope<L>,
+        scope: &mut impl EvalScope<L>,
     ) -> Result<Option<StepTime>, EvaluateError> {
         let (Self::Call(function, arguments), true) = (self, self.is_step()) else {
             let cell = self.evaluate(scope)?;
@@ -122,7 +122,7 @@ impl<L> Expr<L> {
     pub(crate) fn is_true(
         &self,
         operation: &'static str,
-        scope: &mut impl Scope<L>,
+        scope: &mut impl EvalScope<L>,
     ) -> Result<bool, EvaluateError> {
         let value = self.evaluate(scope)?;
         Ok(value == Cell::TRUE
@@ -173,7 +173,7 @@ fn logic<L>(
     operator: Operator,
     a: &Expr<L>,
     b: &Expr<L>,
-    scope: &mut impl Scope<L>,
+    scope: &mut impl EvalScope<L>,
 ) -> Result<Cell, EvaluateError> {
     let decides = operator == Operator::Or;
     let a = a.evaluate(scope)?;
@@ -193,7 +193,7 @@ fn logic<L>(
 fn one_of<L>(
     first: &Expr<L>,
     rest: &[Expr<L>],
-    scope: &mut impl Scope<L>,
+    scope: &mut impl EvalScope<L>,
 ) -> Result<Cell, EvaluateError> {
     let first = first.evaluate(scope)?;
     let mut unknown = first.is_null();

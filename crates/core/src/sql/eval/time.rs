@@ -7,7 +7,7 @@ use core::fmt::Write as _;
 use super::argument::text;
 use super::error::{EvaluateError, fits};
 use crate::sql::ast::function::{CastType, Function};
-use crate::sql::ast::modifier::Modifier;
+use crate::sql::ast::modifier::DateModifier;
 use crate::sql::ast::time::{DatePart, SECOND};
 use crate::value::cell::{Cell, Dictionary};
 use crate::value::time::TEXT_BYTES;
@@ -98,11 +98,11 @@ impl Function {
         for modifier in modifiers {
             let modifier = dictionary.value(*modifier);
             let modifier = text(&modifier);
-            let modifier = Modifier::parse(&modifier)
-                .ok_or_else(|| self.misread(Modifier::KNOWN, &modifier))?;
+            let modifier = DateModifier::parse(&modifier)
+                .ok_or_else(|| self.misread(DateModifier::KNOWN, &modifier))?;
             let from = match (micros, modifier) {
                 (Some(micros), _) => micros,
-                (None, Modifier::UnixEpoch) => {
+                (None, DateModifier::UnixEpoch) => {
                     let seconds = dictionary.value(moment);
                     let seconds =
                         seconds.as_decimal().ok_or_else(|| self.wrong("a number", &seconds))?;

@@ -6,11 +6,13 @@ use alloc::{format, vec};
 
 use super::state::Parser;
 use super::terms::order_terms;
-use crate::sql::ast::aggregate::{Choice, ListAggregate, ListForm, Percentile, Spread};
+use crate::sql::ast::aggregate::{
+    ListAggregate, ListForm, Percentile, PercentileChoice, VarianceKind,
+};
 use crate::sql::ast::expr::{Aggregation, Expr, Leaf, SortTerm};
 use crate::sql::ast::function::Function;
 use crate::sql::ast::json::JsonFunction;
-use crate::sql::ast::nesting::Nesting;
+use crate::sql::ast::nesting::JsonNesting;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::{Decimal, Value};
 
@@ -36,7 +38,7 @@ impl Parser<'_> {
         let list = |form, is_nullable| {
             Aggregation::List(ListAggregate { form, is_nullable, is_distinct: false, downwards: 0 })
         };
-        let spread = |is_root, is_sample| Aggregation::Spread(Spread { is_root, is_sample });
+        let spread = |is_root, is_sample| Aggregation::Spread(VarianceKind { is_root, is_sample });
         let percentile = |choice| {
             let fraction = Percentile::WHOLE / 2;
             Aggregation::Percentile(Percentile { fraction, choice, is_downwards: false })
@@ -52,9 +54,11 @@ impl Parser<'_> {
             "variance" | "var_samp" | "variance_samp" => spread(false, true),
             "var_pop" | "variance_pop" => spread(false, false),
             "median" | "percentile" | "percentile_cont" | "quantile_cont" => {
-                percentile(Choice::Interpolated)
+                percentile(PercentileChoice::Interpolated)
             }
-            "percentile_disc" | "quantile_disc" | "quantile" => percentile(Choice::Reaching),
+            "percentile_disc" | "quantile_disc" | "quantile" => {
+                percentile(PercentileChoice::Reaching)
+            }
             _ => return Ok(None),
         };
         let call = self.aggregate_call(offset)?;
@@ -142,7 +146,7 @@ impl Parser<'_> {
                 arguments.push(term);
             }
         }
-        let entry = JsonFunction::Entry.over(&arguments, &|_| Nesting::Plain);
+        let entry = JsonFunction::Entry.over(&arguments, &|_| JsonNesting::Plain);
         Ok((Aggregation::List(list), Expr::Call(entry, arguments)))
     }
 }
@@ -169,7 +173,7 @@ impl AggregateCall {
             (Some(value), None) => {
                 // Only SQLite has this form, and it chooses otherwise than the standard.
                 if name == "percentile_disc" {
-                    percentile.choice = Choice::Former;
+                    percentile.choice = PercentileChoice::Former;
                 }
                 Some(value)
             }

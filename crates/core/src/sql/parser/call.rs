@@ -12,8 +12,8 @@ use crate::Value;
 use crate::sql::ast::expr::{Aggregation, Expr, Leaf};
 use crate::sql::ast::function::Function;
 use crate::sql::ast::json::JsonFunction;
-use crate::sql::ast::modifier::Modifier;
-use crate::sql::ast::nesting::Nesting;
+use crate::sql::ast::modifier::DateModifier;
+use crate::sql::ast::nesting::JsonNesting;
 use crate::sql::ast::time::{DatePart, TimeSpan, unknown_format};
 use crate::sql::ast::zone::ZoneStep;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
@@ -107,7 +107,7 @@ impl Parser<'_> {
             if json == JsonFunction::Object && arguments.len() % 2 == 1 {
                 return Err(miscounted(json.name(), expected, arguments.len(), offset));
             }
-            return Ok(Expr::Call(json.over(&arguments, &|_| Nesting::Plain), arguments));
+            return Ok(Expr::Call(json.over(&arguments, &|_| JsonNesting::Plain), arguments));
         }
         Ok(Expr::Call(function, arguments))
     }
@@ -359,11 +359,11 @@ fn check_moment(
     }
     for (number, argument) in rest.iter().enumerate() {
         let Some(text) = written(argument) else { continue };
-        if number > 0 && Modifier::parse(&text).is_none() {
+        if number > 0 && DateModifier::parse(&text).is_none() {
             let construct = if text.eq_ignore_ascii_case("localtime") {
                 format!("the modifier '{text}'; write moment AT TIME ZONE 'Europe/Berlin'")
             } else {
-                format!("the modifier '{text}'; there are {}", Modifier::KNOWN)
+                format!("the modifier '{text}'; there are {}", DateModifier::KNOWN)
             };
             return Err(SqlError::unsupported(construct, offset));
         }

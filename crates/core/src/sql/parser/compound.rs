@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 
 use super::state::{Parser, binary};
 use crate::Value;
-use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep};
+use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Operator, PathStep, QualifiedName};
 use crate::sql::ast::select::{HIDDEN, Select, SelectItem, Statement};
-use crate::sql::ast::window_fn::{Frame, OverCall, OverFunction};
+use crate::sql::ast::window_fn::{OverCall, OverFunction, WindowFrame};
 use crate::sql::error::{SqlError, SqlProblem};
 
 impl Parser<'_> {
@@ -34,7 +34,7 @@ impl Parser<'_> {
         right.items.push(side(Value::Int(1)));
         both.push(right);
         let is = |aggregate, side| {
-            let sides = Expr::Leaf(Leaf::Name(Name::of(vec![HIDDEN.into()], offset)));
+            let sides = Expr::Leaf(Leaf::Name(QualifiedName::of(vec![HIDDEN.into()], offset)));
             let found = Expr::Leaf(Leaf::Aggregate(aggregate, Some(Box::new(sides)), offset));
             binary(Operator::Equal, found, Expr::Literal(Value::Int(side)))
         };
@@ -63,7 +63,7 @@ impl Parser<'_> {
                                  columns, as in SELECT a, b FROM (…)";
                 return Err(SqlError::unsupported(construct, offset));
             };
-            let column = Name::of(vec![name.clone()], offset);
+            let column = QualifiedName::of(vec![name.clone()], offset);
             let expr = self.copy(&Expr::Leaf(Leaf::Name(column.clone())))?;
             columns.push(SelectItem::Column { expr, name: name.clone(), offset });
             names.push(column);
@@ -77,10 +77,10 @@ impl Parser<'_> {
                 argument: None,
                 partition: columns.iter().filter_map(SelectItem::expr).cloned().collect(),
                 order: Vec::new(),
-                frame: Frame::ToEqual,
+                frame: WindowFrame::ToEqual,
                 offset,
             });
-            let expr = Expr::Leaf(Leaf::Name(Name::of_over(number, offset)));
+            let expr = Expr::Leaf(Leaf::Name(QualifiedName::of_over(number, offset)));
             all.items.push(SelectItem::Column { expr, name: "(copy)".into(), offset });
             Ok::<_, SqlError>(self.without_overs(all))
         };
@@ -89,12 +89,12 @@ impl Parser<'_> {
     }
 
     /// Parses `(a, b)` if that comes next, and returns the names.
-    pub(super) fn column_names(&mut self) -> Result<Vec<Name>, SqlError> {
+    pub(super) fn column_names(&mut self) -> Result<Vec<QualifiedName>, SqlError> {
         let mut names = Vec::new();
         let mut has_more = self.take_symbol("(");
         while has_more {
             let offset = self.offset();
-            names.push(Name::of(vec![self.identifier("a column")?], offset));
+            names.push(QualifiedName::of(vec![self.identifier("a column")?], offset));
             self.check_columns(names.len())?;
             has_more = self.take_symbol(",");
             if !has_more {
@@ -110,11 +110,11 @@ impl Parser<'_> {
     pub(super) fn renamed(
         &mut self,
         mut statement: Statement,
-        names: &[Name],
+        names: &[QualifiedName],
         sees_them: bool,
     ) -> Result<Statement, SqlError> {
         let Some(offset) = names.first().map(|name| name.offset) else { return Ok(statement) };
-        let names: Vec<String> = names.iter().map(Name::to_string).collect();
+        let names: Vec<String> = names.iter().map(QualifiedName::to_string).collect();
         // An outer SELECT takes the memory of the rows once more, so it is the last resort.
         if !is_renamable(&statement, &names, sees_them) {
             let mut outer = self.all_of(statement, offset);

@@ -12,7 +12,7 @@ use alloc::{format, vec};
 use super::outer::has_name;
 use super::state::{Parser, binary};
 use crate::Value;
-use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Name, Operator, SortTerm};
+use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Operator, QualifiedName, SortTerm};
 use crate::sql::ast::function::Function;
 use crate::sql::ast::select::{JoinClause, JoinConstraint, Qualify, Select, SelectItem, Statement};
 use crate::sql::error::SqlError;
@@ -21,10 +21,10 @@ use crate::sql::error::SqlError;
 const MAX_NARROWING: usize = 200;
 
 /// A subquery with its outer names.
-pub(super) struct Correlated<'a> {
+pub(super) struct CorrelatedSubquery<'a> {
     pub(super) body: &'a mut Select,
     pub(super) order: &'a mut [SortTerm],
-    pub(super) names: &'a [Name],
+    pub(super) names: &'a [QualifiedName],
     /// True for `EXISTS`.
     pub(super) asks_for_any: bool,
     pub(super) offset: usize,
@@ -35,7 +35,7 @@ pub(super) type KeyPair = (Expr<Leaf>, Expr<Leaf>);
 
 /// The operands of the ANDs in the WHERE of a subquery.
 #[derive(Default)]
-struct Parts {
+struct SubqueryConjuncts {
     own: Vec<Expr<Leaf>>,
     keys: Vec<KeyPair>,
     /// The other comparisons of the two, each read from the inner expression to the outer one.
@@ -48,15 +48,15 @@ impl Parser<'_> {
     /// has one.
     pub(super) fn decorrelate(
         &mut self,
-        subquery: Correlated<'_>,
+        subquery: CorrelatedSubquery<'_>,
         around: &Select,
     ) -> Result<(Vec<KeyPair>, Option<String>), SqlError> {
-        let Correlated { body, order, names, asks_for_any, offset } = subquery;
+        let CorrelatedSubquery { body, order, names, asks_for_any, offset } = subquery;
         if names.is_empty() {
             return Ok((Vec::new(), None));
         }
         let filter = body.filter.take();
-        let mut parts = Parts::of(filter.as_ref(), names);
+        let mut parts = SubqueryConjuncts::of(filter.as_ref(), names);
         for expr in body.exprs().chain(order.iter().map(|term| &term.expr)) {
             parts.has_others |= has_name(expr, &|name| names.contains(name));
         }
@@ -135,8 +135,8 @@ impl Parser<'_> {
 
     /// Returns a SELECT that has rows whenever `body` has, but reads only a few for each key: some
     /// value is greater than `x` if the greatest is, and one differs from `x` if one of any two does.
-    fn witnesses(&mut self, mut body: Select, parts: Parts) -> Select {
-        let Parts { own, mut keys, mut comparisons, .. } = parts;
+    fn witnesses(&mut self, mut body: Select, parts: SubqueryConjuncts) -> Select {
+        let SubqueryConjuncts { own, mut keys, mut comparisons, .. } = parts;
         let ((operator, (outside, value)), offset) = (comparisons.remove(0), body.offset);
         body.group = keys.iter().map(|(_, inside)| inside.clone()).collect();
         body.filter = Expr::all_of(own);
@@ -167,8 +167,8 @@ impl Parser<'_> {
     }
 }
 
-impl Parts {
-    fn of(filter: Option<&Expr<Leaf>>, names: &[Name]) -> Self {
+impl SubqueryConjuncts {
+    fn of(filter: Option<&Expr<Leaf>>, names: &[QualifiedName]) -> Self {
         let has_outer = |expr: &Expr<Leaf>| has_name(expr, &|name| names.contains(name));
         let is_outer = |expr: &Expr<Leaf>| !has_name(expr, &|name| !names.contains(name));
         let mut parts = Self::default();
@@ -201,12 +201,12 @@ impl Parts {
 }
 
 /// Replaces outer names with the columns of their domain.
-fn read_from(domain: &str, names: &[Name], expr: &mut Expr<Leaf>) -> Result<(), SqlError> {
+fn read_from(domain: &str, names: &[QualifiedName], expr: &mut Expr<Leaf>) -> Result<(), SqlError> {
     let mut result = Ok(());
     expr.for_each_leaf_mut(&mut |leaf| match leaf {
         Leaf::Name(name) => {
             if let Some(place) = names.iter().position(|outer| outer == name) {
-                *name = Name::of(vec![domain.into(), key(place + 1)], name.offset);
+                *name = QualifiedName::of(vec![domain.into(), key(place + 1)], name.offset);
             }
         }
         Leaf::Aggregate(_, Some(argument), offset) if result.is_ok() => {
@@ -239,7 +239,7 @@ pub(super) fn items(columns: &[(String, Expr<Leaf>)], offset: usize) -> Vec<Sele
 }
 
 pub(super) fn column(of: &str, name: &str, offset: usize) -> Expr<Leaf> {
-    Expr::Leaf(Leaf::Name(Name::of(vec![of.into(), name.into()], offset)))
+    Expr::Leaf(Leaf::Name(QualifiedName::of(vec![of.into(), name.into()], offset)))
 }
 
 pub(super) fn key(number: usize) -> String {

@@ -8,7 +8,7 @@ use super::lexer::TokenKind;
 use super::literal::number;
 use super::state::{Parser, binary, is_reserved};
 use crate::Value;
-use crate::sql::ast::expr::{Expr, Leaf, Name, Operator, PathStep};
+use crate::sql::ast::expr::{Expr, Leaf, Operator, PathStep, QualifiedName};
 use crate::sql::ast::function::Function;
 use crate::sql::ast::time::TimeSpan;
 use crate::sql::error::SqlError;
@@ -231,7 +231,7 @@ impl Parser<'_> {
                 self.expect_symbol("]", "`]`")?;
                 steps.push(PathStep::Element(index));
             } else {
-                return Ok(Expr::Leaf(Leaf::Name(Name { steps, offset })));
+                return Ok(Expr::Leaf(Leaf::Name(QualifiedName { steps, offset })));
             }
         }
     }

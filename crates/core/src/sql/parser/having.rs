@@ -9,14 +9,17 @@ use alloc::{format, vec};
 use super::correlation::{column, items};
 use super::outer::{has_name, is_named, plain};
 use super::state::{Parser, binary};
-use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Name, Operator, SUBQUERY, SortTerm};
+use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Operator, QualifiedName, SUBQUERY, SortTerm};
 use crate::sql::ast::select::{JoinClause, JoinConstraint, Select, SelectItem, Statement};
 
 impl Parser<'_> {
     /// Returns a statement with the same rows, keys and order.
     pub(super) fn with_outer_having(&mut self, mut statement: Statement) -> Statement {
         if let [select] = statement.selects.as_mut_slice()
-            && select.having.as_ref().is_some_and(|having| has_name(having, &Name::is_of_subquery))
+            && select
+                .having
+                .as_ref()
+                .is_some_and(|having| has_name(having, &QualifiedName::is_of_subquery))
             && !select.group.is_empty()
             && !select.is_distinct
             && select.qualify.is_none()
@@ -42,11 +45,10 @@ impl Parser<'_> {
             let compared = match part {
                 Expr::Binary(operator, a, b) => operator.mirrored().and_then(|mirrored| {
                     let ways = [(*operator, a, b), (mirrored, b, a)].into_iter();
-                    ways.filter(|(_, own, _)| !has_name(own, &Name::is_of_subquery)).find_map(
-                        |(operator, own, other)| {
+                    ways.filter(|(_, own, _)| !has_name(own, &QualifiedName::is_of_subquery))
+                        .find_map(|(operator, own, other)| {
                             Some((operator, own, of_subqueries(select, other)?))
-                        },
-                    )
+                        })
                 }),
                 _ => None,
             };
@@ -98,7 +100,7 @@ impl Parser<'_> {
 
 /// Returns an expression of HAVING as one over uncorrelated subqueries, if it reads nothing else.
 fn of_subqueries(select: &Select, expr: &Expr<Leaf>) -> Option<Expr<Leaf>> {
-    let is_uncorrelated = |name: &Name| {
+    let is_uncorrelated = |name: &QualifiedName| {
         select.joins.iter().any(|JoinClause { source, on, .. }| {
             source.is_helper
                 && matches!(on, JoinConstraint::Every)

@@ -10,14 +10,16 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::lexer::TokenKind;
-use super::scope::Unnesting;
+use super::scope::JsonEachCall;
 use super::state::{Parser, binary};
 use crate::Value;
-use crate::sql::ast::expr::{Expr, Leaf, Name, Operator};
+use crate::sql::ast::expr::{Expr, Leaf, Operator, QualifiedName};
 use crate::sql::ast::function::Function;
 use crate::sql::ast::json::JsonFunction;
 use crate::sql::ast::nesting::OF_EACH;
-use crate::sql::ast::select::{FromItem, JoinConstraint, Reads, Select, SelectItem, Statement};
+use crate::sql::ast::select::{
+    FromItem, JoinConstraint, Select, SelectItem, SourceKind, Statement,
+};
 use crate::sql::error::{SqlError, SqlProblem};
 
 impl Parser<'_> {
@@ -49,7 +51,7 @@ impl Parser<'_> {
         list.for_each_leaf(&mut |_| is_constant = false);
         let one_row = is_constant.then(|| self.one_row(offset));
         let numbered = self.nested.made.len();
-        let unnesting = Unnesting { list: list.clone(), numbered, offset, is_joined: false };
+        let unnesting = JsonEachCall { list: list.clone(), numbered, offset, is_joined: false };
         let [row, owner, json] = unnesting.hidden();
         let column = |name: &str, expr| SelectItem::Column { expr, name: name.into(), offset };
         let call = |function, arguments| Expr::Call(Function::Json(function, 0), arguments);
@@ -58,9 +60,9 @@ impl Parser<'_> {
         for name in ["value", "type", "atom", &json] {
             elements.push(column(name, Expr::Literal(Value::Null)));
         }
-        elements.push(column(&owner, Expr::Leaf(Leaf::Name(Name::of(vec![row], offset)))));
+        elements.push(column(&owner, Expr::Leaf(Leaf::Name(QualifiedName::of(vec![row], offset)))));
         for items in [vec![SelectItem::Everything(None, offset), number], elements] {
-            let (reads, qualifier) = (Reads::Nothing, String::new());
+            let (reads, qualifier) = (SourceKind::Nothing, String::new());
             let from = FromItem { reads, qualifier, offset, is_helper: false };
             let select = Select::new(items, from, offset);
             self.nested.add("json_each".into(), Statement::new(vec![select]));
@@ -112,20 +114,24 @@ impl Parser<'_> {
     }
 
     /// Gives the two SELECTs of a `json_each` their source, and lets that read the numbered rows.
-    fn complete(&mut self, unnesting: &Unnesting, source: &mut FromItem) -> Result<(), SqlError> {
-        let Unnesting { numbered, offset, .. } = *unnesting;
-        if matches!(source.reads, Reads::Inner(inner) if inner > numbered) {
+    fn complete(
+        &mut self,
+        unnesting: &JsonEachCall,
+        source: &mut FromItem,
+    ) -> Result<(), SqlError> {
+        let JsonEachCall { numbered, offset, .. } = *unnesting;
+        if matches!(source.reads, SourceKind::Inner(inner) if inner > numbered) {
             let construct = "json_each over a SELECT that comes later; name that SELECT with WITH";
             return Err(SqlError::unsupported(construct, offset));
         }
         self.nested.made[numbered].statement.selects[0].from = source.clone();
-        source.reads = Reads::Inner(numbered);
+        source.reads = SourceKind::Inner(numbered);
         self.nested.made[numbered + 1].statement.selects[0].from = source.clone();
         Ok(())
     }
 }
 
-impl Unnesting {
+impl JsonEachCall {
     /// Returns the names of the hidden columns: the number of a row, that number beside an element,
     /// and the element as JSON.
     fn hidden(&self) -> [String; 3] {
@@ -156,7 +162,7 @@ impl Unnesting {
     /// Returns the condition by which the elements belong to the rows of a view.
     fn equality(&self, alias: &str, view: Option<String>) -> Expr<Leaf> {
         let [row, owner, _] = self.hidden();
-        let name = |steps| Box::new(Expr::Leaf(Leaf::Name(Name::of(steps, self.offset))));
+        let name = |steps| Box::new(Expr::Leaf(Leaf::Name(QualifiedName::of(steps, self.offset))));
         let row = view.into_iter().chain([row]).collect();
         Expr::Binary(Operator::Equal, name(vec![alias.into(), owner]), name(row))
     }

@@ -7,7 +7,7 @@ use alloc::{format, vec};
 use super::lexer::TokenKind;
 use super::state::Parser;
 use crate::sql::ast::expr::{Aggregation, Expr, Leaf, SUBQUERY};
-use crate::sql::ast::select::{FromItem, HIDDEN, Reads, Select, SelectItem, Statement};
+use crate::sql::ast::select::{FromItem, HIDDEN, Select, SelectItem, SourceKind, Statement};
 use crate::sql::error::{SqlError, SqlProblem};
 
 /// The deepest nesting of SELECTs.
@@ -59,7 +59,7 @@ impl Parser<'_> {
         offset: usize,
     ) -> FromItem {
         let qualifier = name.unwrap_or_else(|| self.new_name());
-        let reads = Reads::Inner(self.nested.add(qualifier.clone(), statement));
+        let reads = SourceKind::Inner(self.nested.add(qualifier.clone(), statement));
         FromItem { reads, qualifier, offset, is_helper: false }
     }
 
@@ -69,11 +69,11 @@ impl Parser<'_> {
         let inner = self.nested.one_row.unwrap_or_else(|| {
             let expr = Expr::Leaf(Leaf::Aggregate(Aggregation::Count, None, offset));
             let items = vec![SelectItem::Column { expr, name: HIDDEN.into(), offset }];
-            let count = Select::new(items, from(Reads::Nothing), offset);
+            let count = Select::new(items, from(SourceKind::Nothing), offset);
             self.nested.add("(one row)".into(), Statement::new(vec![count]))
         });
         self.nested.one_row = Some(inner);
-        from(Reads::Inner(inner))
+        from(SourceKind::Inner(inner))
     }
 
     /// Returns `SELECT * FROM (statement)`.

@@ -14,7 +14,7 @@ const SHORT: usize = 64;
 const MAX_HEIGHT: usize = 256;
 
 /// Operands, each with the operator before it.
-pub(super) type Operands = Vec<(Operator, Expr<Leaf>)>;
+pub(super) type OperatorChain = Vec<(Operator, Expr<Leaf>)>;
 
 impl Parser<'_> {
     /// Returns the tree of `first` and the operands after it, which it takes out of `rest`.
@@ -22,7 +22,7 @@ impl Parser<'_> {
     pub(super) fn row(
         &self,
         first: Expr<Leaf>,
-        rest: &mut Operands,
+        rest: &mut OperatorChain,
     ) -> Result<Expr<Leaf>, SqlError> {
         if rest.is_empty() {
             return Ok(first);
@@ -47,7 +47,7 @@ impl Parser<'_> {
 }
 
 /// Joins each second operand with the one before it. `- a + b` becomes `- (a - b)`.
-fn in_pairs(operands: Operands) -> Operands {
+fn in_pairs(operands: OperatorChain) -> OperatorChain {
     let (mut pairs, mut operands) = (Vec::new(), operands.into_iter());
     while let Some((before, a)) = operands.next() {
         let pair = match (before, operands.next()) {

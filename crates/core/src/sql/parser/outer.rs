@@ -4,9 +4,11 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::scope::Nested;
-use crate::sql::ast::expr::{Expr, Leaf, Name, PathStep, SortTerm};
-use crate::sql::ast::select::{FromItem, JoinConstraint, Reads, Select, SelectItem, Statement};
+use super::scope::NestedSelects;
+use crate::sql::ast::expr::{Expr, Leaf, PathStep, QualifiedName, SortTerm};
+use crate::sql::ast::select::{
+    FromItem, JoinConstraint, Select, SelectItem, SourceKind, Statement,
+};
 use crate::sql::error::SqlError;
 
 /// The most outer names of a subquery. Further ones are refused as unknown columns.
@@ -16,9 +18,9 @@ const MAX_OUTER: usize = 256;
 pub(super) const FIRST_OF_EACH: &str =
     "QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) <= n for the first rows of each";
 
-impl Nested {
+impl NestedSelects {
     /// Returns the names in a SELECT and its order that are no columns of its sources or its result.
-    pub(super) fn foreign_names(&self, select: &Select, order: &[SortTerm]) -> Vec<Name> {
+    pub(super) fn foreign_names(&self, select: &Select, order: &[SortTerm]) -> Vec<QualifiedName> {
         let mut foreign = Vec::new();
         let mut add = |expr: &Expr<Leaf>, may_be_alias: bool| {
             see_names(expr, &mut |name| {
@@ -53,7 +55,7 @@ impl Nested {
         select: &Select,
         order: &[SortTerm],
         around: &Select,
-    ) -> Vec<Name> {
+    ) -> Vec<QualifiedName> {
         let is_known = |name: &str| {
             let mut columns = self.views.iter().flat_map(|(_, columns)| columns);
             columns.any(|column| column.eq_ignore_ascii_case(name))
@@ -73,7 +75,7 @@ impl Nested {
     ) -> Result<(), SqlError> {
         let sources = subquery.selects.iter().flat_map(Select::sources);
         let limited = sources.filter_map(|source| match source.reads {
-            Reads::Inner(inner) => {
+            SourceKind::Inner(inner) => {
                 Some(&self.made[inner].statement).filter(|it| it.limit.is_some())
             }
             _ => None,
@@ -91,7 +93,7 @@ impl Nested {
     }
 
     /// Returns true if a name means a column of a source of this SELECT.
-    pub(super) fn is_own(&self, select: &Select, name: &Name) -> bool {
+    pub(super) fn is_own(&self, select: &Select, name: &QualifiedName) -> bool {
         let mut sources = select.sources();
         match (plain(name), name.qualifier()) {
             (Some(name), _) => sources.any(|source| !source.is_helper && self.has(source, name)),
@@ -109,18 +111,18 @@ impl Nested {
         let (mut waiting, mut is_seen) = (vec![(source, 0)], vec![false; self.made.len()]);
         while let Some((source, renamed)) = waiting.pop() {
             let select = match &source.reads {
-                Reads::View(view) => {
+                SourceKind::View(view) => {
                     let known = self.views.iter().find(|(known, _)| known == view);
                     if known.is_none_or(|(_, columns)| columns.iter().skip(renamed).any(is_it)) {
                         return true;
                     }
                     continue;
                 }
-                Reads::Inner(inner) if !is_seen[*inner] => {
+                SourceKind::Inner(inner) if !is_seen[*inner] => {
                     is_seen[*inner] = renamed == 0;
                     &self.made[*inner].statement.selects[0]
                 }
-                Reads::Inner(_) | Reads::Nothing => continue,
+                SourceKind::Inner(_) | SourceKind::Nothing => continue,
             };
             if select.names.iter().skip(renamed).any(is_it) {
                 return true;
@@ -146,7 +148,7 @@ impl Nested {
 }
 
 /// Returns a name of one part as a text.
-pub(super) fn plain(name: &Name) -> Option<&str> {
+pub(super) fn plain(name: &QualifiedName) -> Option<&str> {
     match name.steps.as_slice() {
         [PathStep::Field(field)] => Some(field),
         _ => None,
@@ -158,7 +160,7 @@ pub(super) fn is_named(item: &SelectItem, wanted: &str) -> bool {
 }
 
 /// Calls `see` with each name, also with those in the arguments of aggregates.
-pub(super) fn see_names(expr: &Expr<Leaf>, see: &mut dyn FnMut(&Name)) {
+pub(super) fn see_names(expr: &Expr<Leaf>, see: &mut dyn FnMut(&QualifiedName)) {
     expr.for_each_node(&mut |node| {
         if let Expr::Leaf(Leaf::Name(name)) = node {
             see(name);
@@ -167,7 +169,7 @@ pub(super) fn see_names(expr: &Expr<Leaf>, see: &mut dyn FnMut(&Name)) {
 }
 
 /// Returns true if an expression has a name that passes a test.
-pub(super) fn has_name(expr: &Expr<Leaf>, test: &dyn Fn(&Name) -> bool) -> bool {
+pub(super) fn has_name(expr: &Expr<Leaf>, test: &dyn Fn(&QualifiedName) -> bool) -> bool {
     let mut found = false;
     see_names(expr, &mut |name| found = found || test(name));
     found

@@ -8,7 +8,7 @@ use super::lexer::{TokenKind, tokens};
 use super::select::parse_select;
 use super::state::Parser;
 use crate::sql::ast::expr::{Aggregation, Expr, Leaf};
-use crate::sql::ast::select::{Inner, Reads, SelectItem};
+use crate::sql::ast::select::{InnerSelect, SelectItem, SourceKind};
 
 /// The parts of `SELECT … FROM view WHERE … GROUP BY …`, with which its aggregates can be computed for other groups.
 ///
@@ -61,9 +61,9 @@ pub enum RollupKind {
 impl Rollup {
     /// Returns the parts of a `SELECT`, unless it does not group, reads more than one view, or leaves groups out.
     pub fn of(sql: &str) -> Option<Self> {
-        let [Inner { statement, .. }] = &*parse_select(sql).ok()? else { return None };
+        let [InnerSelect { statement, .. }] = &*parse_select(sql).ok()? else { return None };
         let [select] = &*statement.selects else { return None };
-        let Reads::View(view) = &select.from.reads else { return None };
+        let SourceKind::View(view) = &select.from.reads else { return None };
         let has_all_groups = statement.limit.is_none()
             && statement.skipped == 0
             && select.having.is_none()

@@ -4,17 +4,17 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::sql::ast::expr::{Expr, Leaf};
-use crate::sql::ast::select::{Inner, Statement};
+use crate::sql::ast::select::{InnerSelect, Statement};
 use crate::sql::ast::window_fn::OverCall;
 
 /// The state of nested SELECTs while a text is parsed.
 #[derive(Debug, Default)]
-pub(super) struct Nested {
+pub(super) struct NestedSelects {
     /// False if the text is a lone expression, in which no SELECT may stand.
     pub(super) is_allowed: bool,
     pub(super) depth: usize,
     /// The nested SELECTs parsed so far.
-    pub(super) made: Vec<Inner>,
+    pub(super) made: Vec<InnerSelect>,
     /// The names from WITH that are visible here, with their indexes in `made`.
     pub(super) named: Vec<(String, usize)>,
     /// The SELECTs within expressions that are not joined yet.
@@ -26,12 +26,12 @@ pub(super) struct Nested {
     /// The views that the text reads with their columns, as far as they are known.
     pub(super) views: Vec<(String, Vec<String>)>,
     /// The calls of `json_each` whose views are not known yet.
-    pub(super) unnestings: Vec<Unnesting>,
+    pub(super) unnestings: Vec<JsonEachCall>,
     /// The number of names that the parser made.
     count: usize,
 }
 
-impl Nested {
+impl NestedSelects {
     pub(super) fn allowed() -> Self {
         Self { is_allowed: true, ..Self::default() }
     }
@@ -54,14 +54,14 @@ impl Nested {
     }
 
     pub(super) fn add(&mut self, name: String, statement: Statement) -> usize {
-        self.made.push(Inner { name, statement });
+        self.made.push(InnerSelect { name, statement });
         self.made.len() - 1
     }
 }
 
 /// A call of `json_each`.
 #[derive(Debug)]
-pub(super) struct Unnesting {
+pub(super) struct JsonEachCall {
     pub(super) list: Expr<Leaf>,
     /// The index of the SELECT with the numbered rows. That of the elements comes next.
     pub(super) numbered: usize,

@@ -5,14 +5,15 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::lexer::TokenKind;
-use super::scope::Nested;
+use super::scope::NestedSelects;
 use super::source::{alias, changed_view, values, view};
 use super::state::Parser;
 use super::terms::{order_terms, partition_and_order, terms};
 use crate::Value;
 use crate::sql::ast::expr::{Expr, Leaf, PathStep, SortTerm};
 use crate::sql::ast::select::{
-    FromItem, Inner, JoinClause, JoinConstraint, Qualify, Reads, Select, SelectItem, Statement,
+    FromItem, InnerSelect, JoinClause, JoinConstraint, Qualify, Select, SelectItem, SourceKind,
+    Statement,
 };
 use crate::sql::error::{SqlError, SqlProblem};
 
@@ -25,7 +26,7 @@ const AFTER_COLUMNS: [&str; 8] =
 
 /// Parses a text that is a SELECT. Returns the SELECTs nested in it and, as the last one, the
 /// whole.
-pub(crate) fn parse_select(text: &str) -> Result<Vec<Inner>, SqlError> {
+pub(crate) fn parse_select(text: &str) -> Result<Vec<InnerSelect>, SqlError> {
     parse_select_over(text, Vec::new())
 }
 
@@ -34,9 +35,9 @@ pub(crate) fn parse_select(text: &str) -> Result<Vec<Inner>, SqlError> {
 pub(crate) fn parse_select_over(
     text: &str,
     views: Vec<(String, Vec<String>)>,
-) -> Result<Vec<Inner>, SqlError> {
+) -> Result<Vec<InnerSelect>, SqlError> {
     let mut parser = Parser::new(text)?;
-    parser.nested = Nested::allowed();
+    parser.nested = NestedSelects::allowed();
     parser.nested.views = views;
     let statement = parser.all(statement)?;
     if let Some(inner) = parser.nested.made.get(MAX_NESTED) {
@@ -52,7 +53,7 @@ pub(crate) fn parse_select_over(
         return Err(unnesting.unnamed());
     }
     let mut all = parser.nested.made;
-    all.push(Inner { name: String::new(), statement });
+    all.push(InnerSelect { name: String::new(), statement });
     Ok(all)
 }
 
@@ -323,8 +324,8 @@ fn source(parser: &mut Parser<'_>) -> Result<FromItem, SqlError> {
         let qualifier =
             alias(parser)?.unwrap_or_else(|| changed_view(&view).unwrap_or(&view).into());
         let reads = match elements.or_else(|| parser.nested.named(&view)) {
-            Some(inner) => Reads::Inner(inner),
-            None => Reads::View(view),
+            Some(inner) => SourceKind::Inner(inner),
+            None => SourceKind::View(view),
         };
         let from = FromItem { reads, qualifier: qualifier.clone(), offset, is_helper: false };
         if !parser.is_symbol("(") {

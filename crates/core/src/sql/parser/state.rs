@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::lexer::{Token, TokenKind, tokens};
-use super::scope::Nested;
+use super::scope::NestedSelects;
 use super::unsupported::explained;
 use crate::sql::ast::expr::{Expr, Leaf, Operator};
 use crate::sql::ast::select::{MAX_COLUMNS, too_many_columns};
@@ -79,12 +79,12 @@ pub(super) struct Parser<'a> {
     pub(super) depth: usize,
     /// The number of nodes that were copied.
     copied: usize,
-    pub(super) nested: Nested,
+    pub(super) nested: NestedSelects,
 }
 
 impl<'a> Parser<'a> {
     pub(super) fn new(text: &'a str) -> Result<Self, SqlError> {
-        let (tokens, nested) = (tokens(text)?, Nested::default());
+        let (tokens, nested) = (tokens(text)?, NestedSelects::default());
         Ok(Self { text, tokens, at: 0, depth: 0, copied: 0, nested })
     }
 

@@ -10,13 +10,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use super::correlation::{Correlated, aggregate, column, items, key};
+use super::correlation::{CorrelatedSubquery, aggregate, column, items, key};
 use super::outer::{FIRST_OF_EACH, has_name, is_named, plain};
-use super::scope::{Nested, Subquery, SubqueryKind};
+use super::scope::{NestedSelects, Subquery, SubqueryKind};
 use super::select::statement;
 use super::state::{Parser, binary};
 use crate::Value;
-use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, SortTerm};
+use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Operator, PathStep, QualifiedName, SortTerm};
 use crate::sql::ast::function::Function;
 use crate::sql::ast::select::{
     FromItem, JoinClause, JoinConstraint, Qualify, Select, SelectItem, Statement,
@@ -199,7 +199,7 @@ impl Parser<'_> {
         }
         let names = &self.nested.outer_names(&body, &order, select);
         let subquery =
-            Correlated { body: &mut body, order: &mut order, names, asks_for_any, offset };
+            CorrelatedSubquery { body: &mut body, order: &mut order, names, asks_for_any, offset };
         let (keys, domain) = self.decorrelate(subquery, select)?;
         let is_alone = body.is_grouped() && body.group.is_empty();
         if is_alone {
@@ -390,7 +390,7 @@ impl Select {
             // The number of columns is checked when the view is known.
             [SelectItem::Everything(..)] if self.joins.is_empty() => {
                 let steps = vec![PathStep::Field(self.from.qualifier.clone()), PathStep::ONLY];
-                Ok(Expr::Leaf(Leaf::Name(Name { steps, offset })))
+                Ok(Expr::Leaf(Leaf::Name(QualifiedName { steps, offset })))
             }
             _ => Err(SqlError::unsupported(
                 "a SELECT of several columns; name the one that is meant",
@@ -410,7 +410,7 @@ impl Select {
         else {
             return Ok(());
         };
-        let is_alias = |of: &Name| matches!(&*of.steps, [PathStep::Field(field)] if field.eq_ignore_ascii_case(name));
+        let is_alias = |of: &QualifiedName| matches!(&*of.steps, [PathStep::Field(field)] if field.eq_ignore_ascii_case(name));
         let having = having.try_map(&mut |node| {
             Ok::<_, SqlError>(match node {
                 Expr::Leaf(Leaf::Name(of)) if is_alias(of) => Some(expr.clone()),
@@ -465,7 +465,7 @@ fn without_null_test(condition: Expr<Leaf>) -> Expr<Leaf> {
             binary(operator, without_null_test(*a), without_null_test(*b))
         }
         Expr::Case(mut arms, otherwise) => {
-            let is_found = |name: &Name| {
+            let is_found = |name: &QualifiedName| {
                 name.is_of_subquery() && name.steps.last() == Some(&PathStep::Field(FOUND.into()))
             };
             match arms.as_slice() {
@@ -483,7 +483,7 @@ fn without_null_test(condition: Expr<Leaf>) -> Expr<Leaf> {
 }
 
 /// Returns true if a SELECT groups by this column, with or without the name of its view.
-fn is_group_key(select: &Select, name: &Name) -> bool {
+fn is_group_key(select: &Select, name: &QualifiedName) -> bool {
     select.group.iter().any(|term| {
         matches!(term, Expr::Leaf(Leaf::Name(key))
             if key.steps.ends_with(&name.steps) || name.steps.ends_with(&key.steps))
@@ -492,8 +492,8 @@ fn is_group_key(select: &Select, name: &Name) -> bool {
 
 /// Makes the columns of a view usable in a SELECT with groups. Each is the same for all rows of a
 /// group, so `MAX` of it is the value.
-fn use_in_groups(select: &mut Select, name: &str, nested: &Nested) -> Result<(), SqlError> {
-    let is_it = |of: &Name| of.qualifier() == Some(name);
+fn use_in_groups(select: &mut Select, name: &str, nested: &NestedSelects) -> Result<(), SqlError> {
+    let is_it = |of: &QualifiedName| of.qualifier() == Some(name);
     let mut is_asked = false;
     let items = select.items.iter().filter_map(SelectItem::expr);
     for expr in items.chain(&select.having) {

@@ -6,9 +6,9 @@ use super::select::whole;
 use super::state::Parser;
 use super::terms::partition_and_order;
 use crate::Value;
-use crate::sql::ast::expr::{Aggregation, Expr, Leaf, Name};
+use crate::sql::ast::expr::{Aggregation, Expr, Leaf, QualifiedName};
 use crate::sql::ast::function::Function;
-use crate::sql::ast::window_fn::{Frame, OverCall, OverFunction};
+use crate::sql::ast::window_fn::{OverCall, OverFunction, WindowFrame};
 use crate::sql::error::SqlError;
 
 impl OverFunction {
@@ -63,7 +63,8 @@ impl Parser<'_> {
         // constant, tells them apart.
         let (number, argument) = (self.nested.next_number(), Some(Expr::Literal(true.into())));
         self.nested.overs.push(OverCall { number, argument, ..call });
-        let is_missing = Expr::IsNull(Expr::Leaf(Leaf::Name(Name::of_over(number, offset))).into());
+        let is_missing =
+            Expr::IsNull(Expr::Leaf(Leaf::Name(QualifiedName::of_over(number, offset))).into());
         let default = Expr::Case([(is_missing, default)].into(), Expr::Literal(Value::Null).into());
         Ok(Some(Expr::Call(Function::Coalesce, [value, default].into())))
     }
@@ -120,13 +121,13 @@ impl Parser<'_> {
             frame,
             offset,
         });
-        Ok(Expr::Leaf(Leaf::Name(Name::of_over(number, offset))))
+        Ok(Expr::Leaf(Leaf::Name(QualifiedName::of_over(number, offset))))
     }
 
-    fn frame(&mut self) -> Result<Frame, SqlError> {
+    fn frame(&mut self) -> Result<WindowFrame, SqlError> {
         self.refuse(&["RANGE; write ROWS", "GROUPS; write ROWS"])?;
         if !self.take_word("ROWS") {
-            return Ok(Frame::ToEqual);
+            return Ok(WindowFrame::ToEqual);
         }
         let is_between = self.take_word("BETWEEN");
         let rows = if self.take_word("UNBOUNDED") { u64::MAX } else { whole(self)? };
@@ -136,7 +137,7 @@ impl Parser<'_> {
             self.expect_word("CURRENT")?;
             self.expect_word("ROW")?;
         }
-        Ok(Frame::Rows(rows))
+        Ok(WindowFrame::Rows(rows))
     }
 }
 

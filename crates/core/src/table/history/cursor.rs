@@ -1,18 +1,18 @@
 //! Reads a history event by event, without moving its table.
 
-use super::{History, Slot, Unpacked};
+use super::{Slot, UndoHistory, UnpackedBlock};
 
 /// A place in a history, on the way to the changes that the table includes.
 pub(in crate::table) struct HistoryCursor<'a> {
-    history: &'a History,
+    history: &'a UndoHistory,
     /// The number of changes before it.
     pub(in crate::table) applied: usize,
-    unpacked: Unpacked,
+    unpacked: UnpackedBlock,
 }
 
 impl<'a> HistoryCursor<'a> {
-    pub(in crate::table) fn new(history: &'a History, applied: usize) -> Self {
-        Self { history, applied, unpacked: Unpacked::default() }
+    pub(in crate::table) fn new(history: &'a UndoHistory, applied: usize) -> Self {
+        Self { history, applied, unpacked: UnpackedBlock::default() }
     }
 
     pub(in crate::table) const fn has_arrived(&self) -> bool {

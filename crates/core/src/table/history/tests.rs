@@ -2,7 +2,7 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use super::{CellChange, History, MOST, RowUpdate};
+use super::{CellChange, MOST, RowUpdate, UndoHistory};
 use crate::Rng;
 use crate::value::cell::{Cell, Dictionary};
 
@@ -20,8 +20,8 @@ fn row(cells: &Cells, slot: u32) -> Vec<Cell> {
 }
 
 /// Returns the cells after each event, and the history of these events.
-fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, History) {
-    let (mut history, mut dictionary) = (History::default(), Dictionary::default());
+fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, UndoHistory) {
+    let (mut history, mut dictionary) = (UndoHistory::default(), Dictionary::default());
     let mut states = Vec::from([Cells::new()]);
     for event in 1..=events {
         let mut state = states[event as usize - 1].clone();
@@ -45,7 +45,7 @@ fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, History) {
     (states, history)
 }
 
-fn seek(history: &mut History, cells: &mut Cells, event: u32) {
+fn seek(history: &mut UndoHistory, cells: &mut Cells, event: u32) {
     history.seek(event, |slot, index, difference| {
         let after = cell(cells, slot, index).plus(difference);
         cells.insert((slot, index), after);
@@ -105,7 +105,7 @@ fn blocks_some_way_behind_an_inserted_event_stay_the_same() {
     const EVENTS: u32 = 4_000;
     const BETWEEN: u32 = 1_001;
     let mut rng = Rng::new(10);
-    let (mut history, mut other) = (History::default(), History::default());
+    let (mut history, mut other) = (UndoHistory::default(), UndoHistory::default());
     let mut cells = Cells::new();
     for event in 1..=EVENTS {
         let (slot, index) = (u32::try_from(rng.below(40)).unwrap(), 0);
@@ -120,7 +120,7 @@ fn blocks_some_way_behind_an_inserted_event_stay_the_same() {
         }
         other.push(event + u32::from(event >= BETWEEN), &[change]);
     }
-    let events = |history: &History| -> Vec<u32> {
+    let events = |history: &UndoHistory| -> Vec<u32> {
         history.of_row(7, &row(&cells, 7)).map(|change| change.event).collect()
     };
     let before = events(&other);

@@ -7,9 +7,9 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::text_chunks::{Pieces, PiecesMark};
-use crate::collections::hash_index::Hashed;
-use crate::collections::paged::{List, narrow};
+use super::text_chunks::{ChunkedTexts, ChunksMark};
+use crate::collections::hash_index::HashIndex;
+use crate::collections::paged::{PagedList, narrow};
 use crate::value::interner::hash;
 
 /// A shorter text takes no more memory by itself than as a stretch.
@@ -17,15 +17,15 @@ pub(super) const SHORTEST: usize = 64;
 
 /// Texts of JSON arrays by code. Codes count from 0, in the order in which they were added.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Lists {
+pub(super) struct ListTexts {
     /// Copies share a run until one of them appends to it.
     runs: Vec<Rc<String>>,
-    stretches: List<ListSpan>,
-    codes: Hashed,
+    stretches: PagedList<ListSpan>,
+    codes: HashIndex,
     /// The bytes of the runs.
     bytes: usize,
     /// The lists of groups, which may change anywhere. Their codes have the bit [`IN_PIECES`].
-    pub(super) pieces: Pieces,
+    pub(super) pieces: ChunkedTexts,
 }
 
 const IN_PIECES: usize = 1 << 31;
@@ -41,18 +41,18 @@ struct ListSpan {
     count: u32,
 }
 
-/// The size of [`Lists`] at some time, to go back to it.
+/// The size of [`ListTexts`] at some time, to go back to it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ListsMark {
     runs: usize,
     stretches: usize,
-    pieces: PiecesMark,
+    pieces: ChunksMark,
 }
 
 /// The bytes that a run takes beside its text, roughly.
 const RUN_BYTES: usize = 64;
 
-impl Lists {
+impl ListTexts {
     /// Returns the text of a list without its brackets.
     fn elements(&self, code: usize) -> &str {
         let ListSpan { run, start, end, .. } = self.stretches[code];

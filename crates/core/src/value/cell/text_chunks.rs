@@ -6,7 +6,7 @@
 
 use alloc::string::String;
 
-use crate::value::interner::Texts;
+use crate::value::interner::Interner;
 
 /// A shorter text is not worth cutting.
 pub(super) const SHORTEST: usize = 256;
@@ -23,20 +23,20 @@ const PIECE_BYTES: usize = 24;
 
 /// Texts by code. Codes count from 0, in the order in which they were added.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Pieces {
-    pieces: Texts,
+pub(super) struct ChunkedTexts {
+    pieces: Interner,
     /// For each text, the number of times that it was cut, and the codes that were left then.
-    outlines: Texts,
+    outlines: Interner,
 }
 
-/// The size of [`Pieces`] at some time, to go back to it.
-pub(super) type PiecesMark = (usize, usize);
+/// The size of [`ChunkedTexts`] at some time, to go back to it.
+pub(super) type ChunksMark = (usize, usize);
 
-impl Pieces {
+impl ChunkedTexts {
     /// Returns the code of a text, and the bytes that were added for it.
     pub(super) fn add(&mut self, text: &str) -> (usize, usize) {
         let mut bytes = 0;
-        let mut add = |texts: &mut Texts, piece: &str| {
+        let mut add = |texts: &mut Interner, piece: &str| {
             let known = texts.len();
             let code = texts.add(piece);
             bytes += if code == known { piece.len() + PIECE_BYTES } else { 0 };
@@ -54,11 +54,11 @@ impl Pieces {
         self.outlines.find(&outline(text, &mut |piece| self.pieces.find(piece))?)
     }
 
-    pub(super) fn mark(&self) -> PiecesMark {
+    pub(super) fn mark(&self) -> ChunksMark {
         (self.pieces.len(), self.outlines.len())
     }
 
-    pub(super) fn truncate(&mut self, (pieces, outlines): PiecesMark) {
+    pub(super) fn truncate(&mut self, (pieces, outlines): ChunksMark) {
         self.pieces.truncate(pieces);
         self.outlines.truncate(outlines);
     }

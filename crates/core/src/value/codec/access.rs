@@ -7,11 +7,11 @@ use serde::de::{
     VariantAccess, Visitor,
 };
 
-use super::de::Visited;
-use super::{Datum, DatumReader, Fallback, NamedDatum, Requested, SerdeError};
+use super::de::VisitResult;
+use super::{Datum, DatumReader, Fallback, NamedDatum, RequestedKind, SerdeError};
 use crate::encoding::json::{Elements, Json, Members};
 
-type Seeded<'a, S> = Result<<S as DeserializeSeed<'a>>::Value, SerdeError>;
+type SeededValue<'a, S> = Result<<S as DeserializeSeed<'a>>::Value, SerdeError>;
 type MaybeSeeded<'a, S> = Result<Option<<S as DeserializeSeed<'a>>::Value>, SerdeError>;
 
 /// The elements of a list in JSON.
@@ -72,7 +72,7 @@ impl<'a> MapAccess<'a> for MemberAccess<'a> {
         seed.deserialize(self.object.of(key)).map(Some)
     }
 
-    fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Seeded<'a, S> {
+    fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> SeededValue<'a, S> {
         seed.deserialize(self.object.of(self.value.into()))
             .map_err(|error| error.in_field(&self.name.as_str().unwrap_or_default()))
     }
@@ -103,7 +103,7 @@ impl<'a> MapAccess<'a> for FieldAccess<'a> {
     }
 
     #[inline]
-    fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Seeded<'a, S> {
+    fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> SeededValue<'a, S> {
         let (name, datum) = *self.current;
         let reader = DatumReader { datum, fallback: self.fallback };
         seed.deserialize(reader).map_err(|error| error.in_field(name))
@@ -146,18 +146,17 @@ impl<'a> VariantAccess<'a> for VariantReader<'a> {
     fn unit_variant(self) -> Result<(), SerdeError> {
         match self.content {
             None | Some(Datum::Null) => Ok(()),
-            Some(_) => {
-                self.read_content(|content| Err(content.mismatch(Requested::UnitVariant, &"null")))
-            }
+            Some(_) => self
+                .read_content(|content| Err(content.mismatch(RequestedKind::UnitVariant, &"null"))),
         }
     }
 
     #[inline]
-    fn newtype_variant_seed<S: DeserializeSeed<'a>>(self, seed: S) -> Seeded<'a, S> {
+    fn newtype_variant_seed<S: DeserializeSeed<'a>>(self, seed: S) -> SeededValue<'a, S> {
         self.read_content(|content| seed.deserialize(content))
     }
 
-    fn tuple_variant<V: Visitor<'a>>(self, len: usize, visitor: V) -> Visited<'a, V> {
+    fn tuple_variant<V: Visitor<'a>>(self, len: usize, visitor: V) -> VisitResult<'a, V> {
         self.read_content(|content| content.deserialize_tuple(len, visitor))
     }
 
@@ -166,7 +165,7 @@ impl<'a> VariantAccess<'a> for VariantReader<'a> {
         self,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Visited<'a, V> {
+    ) -> VisitResult<'a, V> {
         self.read_content(|content| content.deserialize_struct("", fields, visitor))
     }
 }

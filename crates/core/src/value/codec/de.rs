@@ -9,7 +9,7 @@ use serde::de::{Deserializer, Error as _, Expected, Unexpected, Visitor};
 
 use super::access::{ElementAccess, FieldAccess, MemberAccess, VariantReader};
 use super::{
-    CellEncoding, Datum, ErrorKind, Fallback, RAW_JSON, Requested, SerdeError, float_json,
+    CellEncoding, Datum, ErrorKind, Fallback, RAW_JSON, RequestedKind, SerdeError, float_json,
 };
 use crate::Decimal;
 use crate::encoding::json::Json;
@@ -75,7 +75,7 @@ impl<'a> DatumReader<'a> {
     }
 
     #[cold]
-    pub(super) fn mismatch(self, requested: Requested, expected: &dyn Expected) -> SerdeError {
+    pub(super) fn mismatch(self, requested: RequestedKind, expected: &dyn Expected) -> SerdeError {
         let text;
         let found = match self.datum {
             Datum::Placeholder => return SerdeError::new(ErrorKind::Requested(requested), &""),
@@ -99,7 +99,7 @@ impl<'a> DatumReader<'a> {
     }
 
     #[inline]
-    fn integer<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+    fn integer<V: Visitor<'a>>(self, requested: RequestedKind, visitor: V) -> VisitResult<'a, V> {
         match self.datum {
             Datum::Int(number @ 0..) => visitor.visit_u64(number.cast_unsigned()),
             _ => self.rare_integer(requested, visitor),
@@ -107,7 +107,11 @@ impl<'a> DatumReader<'a> {
     }
 
     #[cold]
-    fn rare_integer<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+    fn rare_integer<V: Visitor<'a>>(
+        self,
+        requested: RequestedKind,
+        visitor: V,
+    ) -> VisitResult<'a, V> {
         let number = match self.parsed() {
             Datum::Int(number) => number,
             Datum::Number(text) if let Ok(number) = text.parse() => number,
@@ -123,18 +127,18 @@ impl<'a> DatumReader<'a> {
     }
 
     #[cold]
-    fn escaped_text<V: Visitor<'a>>(self, visitor: V) -> Visited<'a, V> {
+    fn escaped_text<V: Visitor<'a>>(self, visitor: V) -> VisitResult<'a, V> {
         match self.datum {
             Datum::Json(json) if let Some(text) = json.as_str() => {
                 visitor.visit_string(text.into_owned())
             }
-            _ => Err(self.mismatch(Requested::Text, &visitor)),
+            _ => Err(self.mismatch(RequestedKind::Text, &visitor)),
         }
     }
 
-    fn any_number<V: Visitor<'a>>(self, text: &'a str, visitor: V) -> Visited<'a, V> {
+    fn any_number<V: Visitor<'a>>(self, text: &'a str, visitor: V) -> VisitResult<'a, V> {
         if text.parse::<i64>().is_ok() || text.parse::<u64>().is_ok() {
-            return self.of(Datum::Number(text)).integer(Requested::Any, visitor);
+            return self.of(Datum::Number(text)).integer(RequestedKind::Any, visitor);
         }
         let float = text.parse::<f64>().ok().filter(|float| float.is_finite());
         let is_enough = |float: &f64| {
@@ -149,7 +153,7 @@ impl<'a> DatumReader<'a> {
         }
     }
 
-    fn list<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+    fn list<V: Visitor<'a>>(self, requested: RequestedKind, visitor: V) -> VisitResult<'a, V> {
         match self.parsed() {
             Datum::Json(json) if is_list(json) => {
                 let mut elements = ElementAccess::new(self, json);
@@ -161,7 +165,7 @@ impl<'a> DatumReader<'a> {
     }
 
     #[inline]
-    fn object<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+    fn object<V: Visitor<'a>>(self, requested: RequestedKind, visitor: V) -> VisitResult<'a, V> {
         match self.datum {
             Datum::Fields(fields) => visitor.visit_map(FieldAccess::new(self, fields)),
             _ => self.json_object(requested, visitor),
@@ -169,7 +173,11 @@ impl<'a> DatumReader<'a> {
     }
 
     #[inline(never)]
-    fn json_object<V: Visitor<'a>>(self, requested: Requested, visitor: V) -> Visited<'a, V> {
+    fn json_object<V: Visitor<'a>>(
+        self,
+        requested: RequestedKind,
+        visitor: V,
+    ) -> VisitResult<'a, V> {
         match self.parsed() {
             Datum::Json(json) if json.text().starts_with('{') => {
                 visitor.visit_map(MemberAccess::new(self, json))
@@ -179,7 +187,7 @@ impl<'a> DatumReader<'a> {
     }
 }
 
-pub(super) type Visited<'a, V> = Result<<V as Visitor<'a>>::Value, SerdeError>;
+pub(super) type VisitResult<'a, V> = Result<<V as Visitor<'a>>::Value, SerdeError>;
 
 fn parse_or_text(text: &str) -> Datum<'_> {
     Json::parse(text).map_or(Datum::Text(text), Datum::from)
@@ -192,20 +200,20 @@ fn is_list(json: Json<'_>) -> bool {
 macro_rules! integers {
     ($($method:ident: $kind:ident $bits:literal,)*) => {$(
         #[inline]
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
-            self.integer(Requested::$kind { bits: $bits }, visitor)
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
+            self.integer(RequestedKind::$kind { bits: $bits }, visitor)
         }
     )*};
 }
 
 macro_rules! wide_integers {
     ($($method:ident: $kind:ident $visit:ident,)*) => {$(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
             match (self.datum, self.parsed()) {
                 // A row has the largest integers as texts.
                 (Datum::Cell(text, _) | Datum::Text(text), _) | (_, Datum::Number(text))
                     if let Ok(number) = text.parse() => visitor.$visit(number),
-                _ => self.integer(Requested::$kind { bits: 128 }, visitor),
+                _ => self.integer(RequestedKind::$kind { bits: 128 }, visitor),
             }
         }
     )*};
@@ -213,9 +221,9 @@ macro_rules! wide_integers {
 
 macro_rules! floats {
     ($($method:ident: $float:ident $visit:ident,)*) => {$(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
             let Datum::Number(text) = self.parsed() else {
-                return self.integer(Requested::Float, visitor);
+                return self.integer(RequestedKind::Float, visitor);
             };
             let float = text.parse::<$float>().ok().filter(|float| float.is_finite());
             visitor.$visit(float.ok_or_else(|| SerdeError::other(&"number out of range"))?)
@@ -226,7 +234,7 @@ macro_rules! floats {
 macro_rules! forward {
     ($($method:ident => $target:ident,)*) => {$(
         #[inline]
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
             self.$target(visitor)
         }
     )*};
@@ -263,28 +271,28 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
         deserialize_byte_buf => deserialize_bytes,
     }
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         let reader = self.of(self.self_described());
         match reader.datum {
             Datum::Null => visitor.visit_unit(),
             Datum::Bool(truth) => visitor.visit_bool(truth),
-            Datum::Int(_) => reader.integer(Requested::Any, visitor),
+            Datum::Int(_) => reader.integer(RequestedKind::Any, visitor),
             Datum::Number(text) => reader.any_number(text, visitor),
             Datum::Text(_) | Datum::Key(_) | Datum::Cell(..) => reader.deserialize_str(visitor),
             Datum::Json(json) if json.text().starts_with('"') => reader.deserialize_str(visitor),
-            _ => reader.object(Requested::Any, visitor),
+            _ => reader.object(RequestedKind::Any, visitor),
         }
     }
 
-    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         match self.parsed() {
             Datum::Bool(truth) => visitor.visit_bool(truth),
-            _ => Err(self.mismatch(Requested::Bool, &visitor)),
+            _ => Err(self.mismatch(RequestedKind::Bool, &visitor)),
         }
     }
 
     #[inline]
-    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         match self.datum {
             Datum::Text(text) | Datum::Key(text) | Datum::Cell(text, _) => {
                 visitor.visit_borrowed_str(text)
@@ -294,35 +302,35 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
     }
 
     #[inline]
-    fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         match self.datum {
             Datum::Variant(index, _) => visitor.visit_u64(index.into()),
             _ => self.deserialize_str(visitor),
         }
     }
 
-    fn deserialize_bytes<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_bytes<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         match self.parsed() {
             Datum::Text(text) => visitor.visit_borrowed_bytes(text.as_bytes()),
             Datum::Json(json) if let Some(text) = json.as_str() => {
                 visitor.visit_bytes(text.as_bytes())
             }
-            _ => self.list(Requested::List, visitor),
+            _ => self.list(RequestedKind::List, visitor),
         }
     }
 
     #[inline]
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         match self.datum {
             Datum::Null => visitor.visit_none(),
             _ => visitor.visit_some(self).map_err(SerdeError::in_option),
         }
     }
 
-    fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         match self.datum {
             Datum::Null => visitor.visit_unit(),
-            _ => Err(self.mismatch(Requested::Null, &visitor)),
+            _ => Err(self.mismatch(RequestedKind::Null, &visitor)),
         }
     }
 
@@ -330,7 +338,7 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
         self,
         _: &'static str,
         visitor: V,
-    ) -> Visited<'de, V> {
+    ) -> VisitResult<'de, V> {
         self.deserialize_unit(visitor)
     }
 
@@ -339,10 +347,10 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
         self,
         name: &'static str,
         visitor: V,
-    ) -> Visited<'de, V> {
+    ) -> VisitResult<'de, V> {
         let json = match self.datum {
             _ if name != RAW_JSON => return visitor.visit_newtype_struct(self),
-            Datum::Placeholder => return Err(self.mismatch(Requested::RawJson, &visitor)),
+            Datum::Placeholder => return Err(self.mismatch(RequestedKind::RawJson, &visitor)),
             Datum::Number(number) => Cow::Borrowed(number),
             other => {
                 let mut json = String::new();
@@ -353,12 +361,12 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
         visitor.visit_map(MapDeserializer::new([(RAW_JSON, json)].into_iter()))
     }
 
-    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
-        self.list(Requested::List, visitor)
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
+        self.list(RequestedKind::List, visitor)
     }
 
-    fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> Visited<'de, V> {
-        self.list(Requested::Tuple { len }, visitor)
+    fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> VisitResult<'de, V> {
+        self.list(RequestedKind::Tuple { len }, visitor)
     }
 
     fn deserialize_tuple_struct<V: Visitor<'de>>(
@@ -366,12 +374,12 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
         _: &'static str,
         len: usize,
         visitor: V,
-    ) -> Visited<'de, V> {
+    ) -> VisitResult<'de, V> {
         self.deserialize_tuple(len, visitor)
     }
 
-    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
-        self.object(Requested::Map, visitor)
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
+        self.object(RequestedKind::Map, visitor)
     }
 
     #[inline]
@@ -380,8 +388,8 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
         _: &'static str,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Visited<'de, V> {
-        self.object(Requested::Struct { fields }, visitor)
+    ) -> VisitResult<'de, V> {
+        self.object(RequestedKind::Struct { fields }, visitor)
     }
 
     #[inline]
@@ -390,7 +398,7 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
         _: &'static str,
         variants: &'static [&'static str],
         visitor: V,
-    ) -> Visited<'de, V> {
+    ) -> VisitResult<'de, V> {
         let datum = match self.datum {
             Datum::Key(name) if variants.contains(&name) => Datum::Text(name),
             _ => self.parsed(),
@@ -401,12 +409,12 @@ impl<'de> Deserializer<'de> for DatumReader<'de> {
             Datum::Json(json) if json.text().starts_with('"') => (datum, None),
             Datum::Fields([(name, content)]) => (Datum::Text(name), Some(*content)),
             Datum::Json(json) if !is_list(json) => only_member(json)?,
-            _ => return Err(self.mismatch(Requested::Enum { variants }, &visitor)),
+            _ => return Err(self.mismatch(RequestedKind::Enum { variants }, &visitor)),
         };
         visitor.visit_enum(VariantReader { tag: self.of(tag), content })
     }
 
-    fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Visited<'de, V> {
+    fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> VisitResult<'de, V> {
         visitor.visit_unit()
     }
 }

@@ -31,13 +31,13 @@ pub(crate) enum ErrorKind {
     /// The names are those of the variants that there are.
     UnknownVariant(&'static [&'static str]),
     /// The value is a placeholder, for which the type has asked in this way.
-    Requested(Requested),
+    Requested(RequestedKind),
     Other,
 }
 
 /// The kind of value that a type requests from a deserializer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Requested {
+pub(crate) enum RequestedKind {
     Any,
     /// The JSON text itself, as a `Decimal` wants it.
     RawJson,

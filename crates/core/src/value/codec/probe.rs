@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Attempt, Datum, ErrorKind, PLACEHOLDER, Requested, SerdeError};
+use super::{Datum, DecodeAttempt, ErrorKind, PLACEHOLDER, RequestedKind, SerdeError};
 use crate::encoding::json::{Json, quote};
 
 /// The most places of a type that are looked at, since a type may contain itself.
@@ -34,13 +34,20 @@ impl TypePlace {
     }
 
     /// Reads JSON that has a value here and nothing beside it. Returns the error, if there is one.
-    pub(crate) fn try_value(&self, value: &str, attempt: &mut Attempt<'_>) -> Option<SerdeError> {
+    pub(crate) fn try_value(
+        &self,
+        value: &str,
+        attempt: &mut DecodeAttempt<'_>,
+    ) -> Option<SerdeError> {
         let json = [&self.before, value, &self.after].concat();
         attempt(Datum::from(Json::from_checked(&json)).into()).err()
     }
 
     /// Returns what the type asks for here, with the error that has the depth and the options.
-    pub(crate) fn probe(&self, attempt: &mut Attempt<'_>) -> Option<(Requested, SerdeError)> {
+    pub(crate) fn probe(
+        &self,
+        attempt: &mut DecodeAttempt<'_>,
+    ) -> Option<(RequestedKind, SerdeError)> {
         let error = self.try_value(PLACEHOLDER, attempt)?;
         let ErrorKind::Requested(requested) = error.kind() else { return None };
         Some((requested, error))
@@ -48,22 +55,24 @@ impl TypePlace {
 }
 
 /// Returns the reason why some values of a type would not come back from JSON, if it has one.
-pub(crate) fn unsupported(attempt: &mut Attempt<'_>) -> Option<String> {
+pub(crate) fn unsupported(attempt: &mut DecodeAttempt<'_>) -> Option<String> {
     let mut places = Vec::from([TypePlace::default()]);
     for index in 0..MAX_PLACES {
         let place = places.get(index)?.clone();
         let Some((requested, error)) = place.probe(attempt) else { continue };
         let problem = |problem| Some(format!("{}{problem}", error.describe("field")));
         match requested {
-            _ if error.options() > usize::from(requested != Requested::Null) => {
+            _ if error.options() > usize::from(requested != RequestedKind::Null) => {
                 return problem("`None` and a `Some` of nothing are both null: use an enum");
             }
-            Requested::Map if has_compound_keys(&place, attempt) => {
+            RequestedKind::Map if has_compound_keys(&place, attempt) => {
                 return problem("the keys of a map must be texts or numbers: use a list of pairs");
             }
-            Requested::Map => places.push(place.member("1")),
-            Requested::List | Requested::Tuple { .. } => places.push(place.between("[", "]")),
-            Requested::Struct { fields: names } | Requested::Enum { variants: names } => {
+            RequestedKind::Map => places.push(place.member("1")),
+            RequestedKind::List | RequestedKind::Tuple { .. } => {
+                places.push(place.between("[", "]"))
+            }
+            RequestedKind::Struct { fields: names } | RequestedKind::Enum { variants: names } => {
                 places.extend(names.iter().map(|name| place.member(name)));
             }
             _ => {}
@@ -72,8 +81,8 @@ pub(crate) fn unsupported(attempt: &mut Attempt<'_>) -> Option<String> {
     None
 }
 
-fn has_compound_keys(map: &TypePlace, attempt: &mut Attempt<'_>) -> bool {
-    use Requested::{List, Map, Struct, Tuple};
+fn has_compound_keys(map: &TypePlace, attempt: &mut DecodeAttempt<'_>) -> bool {
+    use RequestedKind::{List, Map, Struct, Tuple};
 
     map.between("{", " :null}").probe(attempt).is_some_and(|(key, error)| {
         0 < error.options() || matches!(key, List | Map | Struct { .. } | Tuple { .. })

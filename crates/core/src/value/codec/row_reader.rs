@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Attempt, Datum, NamedDatum, Requested, SerdeError};
+use super::{Datum, DecodeAttempt, NamedDatum, RequestedKind, SerdeError};
 use crate::encoding::json::Json;
 use crate::value::codec;
 
@@ -14,7 +14,7 @@ pub(crate) const REST_COLUMN: &str = "$rest";
 
 pub(crate) fn read_row(
     mut fields: Vec<NamedDatum<'_>>,
-    attempt: &mut Attempt<'_>,
+    attempt: &mut DecodeAttempt<'_>,
 ) -> Result<(), SerdeError> {
     let Some((_, rest)) = fields.pop_if(|(name, _)| *name == REST_COLUMN) else {
         return read_fixed(fields, attempt);
@@ -31,13 +31,13 @@ pub(crate) fn read_row(
 /// first member is the `row`.
 pub(crate) fn read_reaction_data(
     data: Json<'_>,
-    attempt: &mut Attempt<'_>,
+    attempt: &mut DecodeAttempt<'_>,
 ) -> Result<(), SerdeError> {
     with_members(data, |members| {
         let [("row", Datum::Json(row)), ("status", _), ..] = members[..] else {
             return read_row(members, attempt);
         };
-        let attempt: &mut Attempt<'_> = &mut |row| {
+        let attempt: &mut DecodeAttempt<'_> = &mut |row| {
             let mut members: Vec<NamedDatum<'_>> = members.clone();
             members[0].1 = row.datum;
             attempt(row.of(Datum::Fields(&members))).map_err(SerdeError::within_field)
@@ -49,7 +49,7 @@ pub(crate) fn read_reaction_data(
 /// Reads columns. A field that refuses NULL gets its `#[serde(default)]`, if it has one.
 fn read_fixed(
     mut fields: Vec<NamedDatum<'_>>,
-    attempt: &mut Attempt<'_>,
+    attempt: &mut DecodeAttempt<'_>,
 ) -> Result<(), SerdeError> {
     // Any of the attempts may be the one that gets as far as such a field.
     let mut refused_null = None;
@@ -63,7 +63,7 @@ fn read_fixed(
     let Err(error) = result else { return Ok(()) };
     // A map would lose the entry without a word.
     let is_struct =
-        matches!(codec::requested(Datum::Placeholder, attempt), Some(Requested::Struct { .. }));
+        matches!(codec::requested(Datum::Placeholder, attempt), Some(RequestedKind::Struct { .. }));
     let Some(index) = refused_null.filter(|_| is_struct) else {
         return Err(error);
     };
@@ -76,13 +76,13 @@ fn read_fixed(
 fn read_varying(
     columns: &[NamedDatum<'_>],
     rest: &[NamedDatum<'_>],
-    attempt: &mut Attempt<'_>,
+    attempt: &mut DecodeAttempt<'_>,
 ) -> Result<(), SerdeError> {
     // A flattened map must not take in the key of a `Projection`, which is no field of its struct.
     let may_be_stream = matches!(columns, [("subject", _), ..])
-        && codec::requested(Datum::Placeholder, attempt) == Some(Requested::Map)
+        && codec::requested(Datum::Placeholder, attempt) == Some(RequestedKind::Map)
         && codec::requested(Datum::Fields(&[("subject", Datum::Placeholder)]), attempt)
-            != Some(Requested::Text);
+            != Some(RequestedKind::Text);
     let mut result = Ok(());
     for columns in [&columns[may_be_stream.into()..], columns] {
         for has_nulls in [false, true] {

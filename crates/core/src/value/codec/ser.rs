@@ -16,18 +16,18 @@ use crate::encoding::json::{Json, MAX_DEPTH, quote};
 /// The name under which `serde_json` writes its numbers if it has the feature `arbitrary_precision`.
 const RAW_NUMBER: &str = "$serde_json::private::Number";
 
-type Serialized = Result<(), SerdeError>;
+type SerializedValue = Result<(), SerdeError>;
 
 /// Takes the fields of a row.
 pub(crate) trait FieldSink {
-    fn field(&mut self, name: &str, value: Datum<'_>) -> Serialized;
+    fn field(&mut self, name: &str, value: Datum<'_>) -> SerializedValue;
 
     /// Takes an integer. It and [`FieldSink::text`] are the common cases, which a sink may handle more quickly.
-    fn integer(&mut self, name: &str, number: i64) -> Serialized {
+    fn integer(&mut self, name: &str, number: i64) -> SerializedValue {
         self.field(name, Datum::Int(number))
     }
 
-    fn text(&mut self, name: &str, text: &str) -> Serialized {
+    fn text(&mut self, name: &str, text: &str) -> SerializedValue {
         self.field(name, Datum::Text(text))
     }
 
@@ -37,7 +37,7 @@ pub(crate) trait FieldSink {
 
 /// The purpose for which a value is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum SerializePurpose {
     /// A command or an event. One machine writes it for all, so only hash collections are sorted.
     Message,
     /// A row of a `Projection` whose readers get lists and objects as texts.
@@ -46,8 +46,8 @@ pub(crate) enum Purpose {
     NestedRow,
 }
 
-pub(super) fn write_json<T: Serialize + ?Sized>(value: &T, json: &mut String) -> Serialized {
-    let purpose = Purpose::Message;
+pub(super) fn write_json<T: Serialize + ?Sized>(value: &T, json: &mut String) -> SerializedValue {
+    let purpose = SerializePurpose::Message;
     value.serialize(DatumWriter { json, target: WriteTarget::Json, purpose, depth: 0 })
 }
 
@@ -55,17 +55,17 @@ pub(super) fn write_json<T: Serialize + ?Sized>(value: &T, json: &mut String) ->
 #[inline]
 pub(crate) fn write_fields(
     row: &impl Serialize,
-    purpose: Purpose,
+    purpose: SerializePurpose,
     sink: &mut dyn FieldSink,
-) -> Serialized {
+) -> SerializedValue {
     let target = WriteTarget::Row(sink);
     row.serialize(DatumWriter { json: &mut String::new(), target, purpose, depth: 0 })
 }
 
 /// Gives a sink a value as a field without a name.
-pub(crate) fn write_field(value: &impl Serialize, sink: &mut dyn FieldSink) -> Serialized {
+pub(crate) fn write_field(value: &impl Serialize, sink: &mut dyn FieldSink) -> SerializedValue {
     let target = WriteTarget::Field(sink, "");
-    let purpose = Purpose::NestedRow;
+    let purpose = SerializePurpose::NestedRow;
     value.serialize(DatumWriter { json: &mut String::new(), target, purpose, depth: 1 })
 }
 
@@ -83,7 +83,7 @@ struct DatumWriter<'a> {
     /// The text so far. In a row, it is that of the current field, if this is a list or an object.
     json: &'a mut String,
     target: WriteTarget<'a>,
-    purpose: Purpose,
+    purpose: SerializePurpose,
     depth: usize,
 }
 
@@ -100,7 +100,7 @@ fn is_hashed<T>() -> bool {
 }
 
 impl<'a> DatumWriter<'a> {
-    fn scalar(self, value: Datum<'_>) -> Serialized {
+    fn scalar(self, value: Datum<'_>) -> SerializedValue {
         match (self.target, value) {
             (WriteTarget::Field(sink, name), _) => return sink.field(name, value),
             (WriteTarget::Row(_), _) => return Err(no_row()),
@@ -111,26 +111,26 @@ impl<'a> DatumWriter<'a> {
     }
 
     #[inline(always)]
-    fn integer(self, number: i64) -> Serialized {
+    fn integer(self, number: i64) -> SerializedValue {
         match self.target {
             WriteTarget::Field(sink, name) => sink.integer(name, number),
             _ => self.scalar(Datum::Int(number)),
         }
     }
 
-    fn float(self, json: &str) -> Serialized {
+    fn float(self, json: &str) -> SerializedValue {
         match (json, self.purpose) {
-            ("null", Purpose::NestedRow | Purpose::Message) => {
+            ("null", SerializePurpose::NestedRow | SerializePurpose::Message) => {
                 Err(SerdeError::other(&"expected a finite number, found NaN or an infinity"))
             }
-            ("null", Purpose::TextRow) => self.scalar(Datum::Null),
+            ("null", SerializePurpose::TextRow) => self.scalar(Datum::Null),
             _ => self.scalar(Datum::Number(json)),
         }
     }
 
     /// Begins a list, an object or raw JSON, which `closing` will end.
     #[inline]
-    fn open(mut self, opening: &str, closing: &'static str) -> Opened<'a> {
+    fn open(mut self, opening: &str, closing: &'static str) -> OpenContainer<'a> {
         self.depth += closing.len();
         match self.target {
             WriteTarget::Row(_) if opening != "{" || closing != "}" => return Err(no_row()),
@@ -144,7 +144,12 @@ impl<'a> DatumWriter<'a> {
         Ok(CompoundWriter { outer: self, closing, start, unsorted: None, key: String::new() })
     }
 
-    fn open_variant(self, variant: &str, opening: &str, closing: &'static str) -> Opened<'a> {
+    fn open_variant(
+        self,
+        variant: &str,
+        opening: &str,
+        closing: &'static str,
+    ) -> OpenContainer<'a> {
         self.json.push('{');
         quote(variant, self.json);
         self.json.push(':');
@@ -152,7 +157,7 @@ impl<'a> DatumWriter<'a> {
     }
 }
 
-type Opened<'a> = Result<CompoundWriter<'a>, SerdeError>;
+type OpenContainer<'a> = Result<CompoundWriter<'a>, SerdeError>;
 
 /// Writes the entries of a list, an object or a row.
 struct CompoundWriter<'a> {
@@ -173,7 +178,7 @@ impl CompoundWriter<'_> {
     }
 
     #[inline(always)]
-    fn entry<T: Serialize + ?Sized>(&mut self, name: Option<&str>, value: &T) -> Serialized {
+    fn entry<T: Serialize + ?Sized>(&mut self, name: Option<&str>, value: &T) -> SerializedValue {
         if let (WriteTarget::Row(sink), Some(name)) = (&mut self.outer.target, name) {
             let target = WriteTarget::Field(&mut **sink, name);
             let writer = DatumWriter { json: self.outer.json, target, ..self.outer };
@@ -183,7 +188,11 @@ impl CompoundWriter<'_> {
     }
 
     #[inline(never)]
-    fn json_entry<T: Serialize + ?Sized>(&mut self, name: Option<&str>, value: &T) -> Serialized {
+    fn json_entry<T: Serialize + ?Sized>(
+        &mut self,
+        name: Option<&str>,
+        value: &T,
+    ) -> SerializedValue {
         value.serialize(self.begin_entry(name)?)?;
         if let Some(entries) = &mut self.unsorted {
             entries.push(self.outer.json.split_off(self.start));
@@ -212,11 +221,11 @@ impl CompoundWriter<'_> {
     }
 
     #[inline]
-    fn close(self) -> Serialized {
+    fn close(self) -> SerializedValue {
         if let WriteTarget::Row(_) = self.outer.target { Ok(()) } else { self.close_json() }
     }
 
-    fn close_json(self) -> Serialized {
+    fn close_json(self) -> SerializedValue {
         let DatumWriter { json, target, .. } = self.outer;
         if let Some(mut entries) = self.unsorted {
             sort::sort(&mut entries, Ord::cmp);
@@ -237,7 +246,7 @@ impl CompoundWriter<'_> {
 macro_rules! integers {
     ($($method:ident: $integer:ty,)*) => {$(
         #[inline]
-        fn $method(self, number: $integer) -> Serialized {
+        fn $method(self, number: $integer) -> SerializedValue {
             match i64::try_from(number).ok() {
                 Some(number) => self.integer(number),
                 None => self.scalar(Datum::Number(&number.to_string())),
@@ -263,54 +272,59 @@ impl<'a> Serializer for DatumWriter<'a> {
     }
 
     #[inline]
-    fn serialize_bool(self, truth: bool) -> Serialized {
+    fn serialize_bool(self, truth: bool) -> SerializedValue {
         self.scalar(Datum::Bool(truth))
     }
 
-    fn serialize_f32(self, float: f32) -> Serialized {
+    fn serialize_f32(self, float: f32) -> SerializedValue {
         self.float(&float_json(float))
     }
 
-    fn serialize_f64(self, float: f64) -> Serialized {
+    fn serialize_f64(self, float: f64) -> SerializedValue {
         self.float(&float_json(float))
     }
 
-    fn serialize_char(self, letter: char) -> Serialized {
+    fn serialize_char(self, letter: char) -> SerializedValue {
         self.serialize_str(letter.encode_utf8(&mut [0; 4]))
     }
 
     #[inline(always)]
-    fn serialize_str(self, text: &str) -> Serialized {
+    fn serialize_str(self, text: &str) -> SerializedValue {
         match self.target {
             WriteTarget::Field(sink, name) => sink.text(name, text),
             _ => self.scalar(Datum::Text(text)),
         }
     }
 
-    fn serialize_bytes(self, bytes: &[u8]) -> Serialized {
+    fn serialize_bytes(self, bytes: &[u8]) -> SerializedValue {
         self.collect_seq(bytes)
     }
 
     #[inline]
-    fn serialize_none(self) -> Serialized {
+    fn serialize_none(self) -> SerializedValue {
         self.scalar(Datum::Null)
     }
 
     #[inline]
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Serialized {
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> SerializedValue {
         value.serialize(self)
     }
 
-    fn serialize_unit(self) -> Serialized {
+    fn serialize_unit(self) -> SerializedValue {
         self.serialize_none()
     }
 
-    fn serialize_unit_struct(self, _: &'static str) -> Serialized {
+    fn serialize_unit_struct(self, _: &'static str) -> SerializedValue {
         self.serialize_none()
     }
 
     #[inline]
-    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Serialized {
+    fn serialize_unit_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+    ) -> SerializedValue {
         self.serialize_str(variant)
     }
 
@@ -319,7 +333,7 @@ impl<'a> Serializer for DatumWriter<'a> {
         self,
         _: &'static str,
         value: &T,
-    ) -> Serialized {
+    ) -> SerializedValue {
         value.serialize(self)
     }
 
@@ -329,27 +343,27 @@ impl<'a> Serializer for DatumWriter<'a> {
         _: u32,
         variant: &'static str,
         value: &T,
-    ) -> Serialized {
+    ) -> SerializedValue {
         let mut content = self.open_variant(variant, "", "}")?;
         content.entry(None, value)?;
         content.close()
     }
 
-    fn serialize_seq(self, _: Option<usize>) -> Opened<'a> {
+    fn serialize_seq(self, _: Option<usize>) -> OpenContainer<'a> {
         self.open("[", "]")
     }
 
-    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> Serialized {
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> SerializedValue {
         let mut list = self.open("[", "]")?.sorted_if(is_hashed::<I>());
         elements.into_iter().try_for_each(|element| list.entry(None, &element))?;
         list.close()
     }
 
-    fn serialize_tuple(self, _: usize) -> Opened<'a> {
+    fn serialize_tuple(self, _: usize) -> OpenContainer<'a> {
         self.open("[", "]")
     }
 
-    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Opened<'a> {
+    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> OpenContainer<'a> {
         self.open("[", "]")
     }
 
@@ -359,28 +373,28 @@ impl<'a> Serializer for DatumWriter<'a> {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Opened<'a> {
+    ) -> OpenContainer<'a> {
         self.open_variant(variant, "[", "]}")
     }
 
     /// Nothing is known about the order of such a map. It may have a flattened hash map, or be a
     /// `serde_json::Value`, whose order depends on a Cargo feature.
-    fn serialize_map(self, _: Option<usize>) -> Opened<'a> {
-        let is_sorted = self.purpose != Purpose::Message;
+    fn serialize_map(self, _: Option<usize>) -> OpenContainer<'a> {
+        let is_sorted = self.purpose != SerializePurpose::Message;
         Ok(self.open("{", "}")?.sorted_if(is_sorted))
     }
 
     fn collect_map<K: Serialize, V: Serialize, I: IntoIterator<Item = (K, V)>>(
         self,
         entries: I,
-    ) -> Serialized {
+    ) -> SerializedValue {
         let mut map = self.open("{", "}")?.sorted_if(is_hashed::<I>());
         entries.into_iter().try_for_each(|(key, value)| map.serialize_entry(&key, &value))?;
         map.close()
     }
 
     #[inline]
-    fn serialize_struct(self, name: &'static str, _: usize) -> Opened<'a> {
+    fn serialize_struct(self, name: &'static str, _: usize) -> OpenContainer<'a> {
         if matches!(name, RAW_JSON | RAW_NUMBER) { self.open("", "") } else { self.open("{", "}") }
     }
 
@@ -390,7 +404,7 @@ impl<'a> Serializer for DatumWriter<'a> {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Opened<'a> {
+    ) -> OpenContainer<'a> {
         self.open_variant(variant, "{", "}}")
     }
 }
@@ -401,11 +415,11 @@ macro_rules! lists {
             type Ok = ();
             type Error = SerdeError;
 
-            fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Serialized {
+            fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> SerializedValue {
                 self.entry(None, value)
             }
 
-            fn end(self) -> Serialized {
+            fn end(self) -> SerializedValue {
                 self.close()
             }
         }
@@ -430,11 +444,11 @@ macro_rules! structs {
                 &mut self,
                 name: &'static str,
                 value: &T,
-            ) -> Serialized {
+            ) -> SerializedValue {
                 self.entry(Some(name), value)
             }
 
-            fn skip_field(&mut self, name: &'static str) -> Serialized {
+            fn skip_field(&mut self, name: &'static str) -> SerializedValue {
                 if let WriteTarget::Row(sink) = &mut self.outer.target {
                     sink.skipped(name);
                 }
@@ -442,7 +456,7 @@ macro_rules! structs {
             }
 
             #[inline]
-            fn end(self) -> Serialized {
+            fn end(self) -> SerializedValue {
                 self.close()
             }
         }
@@ -455,17 +469,17 @@ impl ser::SerializeMap for CompoundWriter<'_> {
     type Ok = ();
     type Error = SerdeError;
 
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Serialized {
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> SerializedValue {
         self.key = member_name(&super::to_json(key)?)?;
         Ok(())
     }
 
-    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Serialized {
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> SerializedValue {
         let key = mem::take(&mut self.key);
         self.entry(Some(&key), value)
     }
 
-    fn end(self) -> Serialized {
+    fn end(self) -> SerializedValue {
         self.close()
     }
 }

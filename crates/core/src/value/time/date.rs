@@ -4,7 +4,7 @@ use alloc::string::String;
 use core::fmt;
 use core::str::FromStr;
 
-use super::{Civil, MICROS_PER_DAY, Timestamp};
+use super::{CivilTime, MICROS_PER_DAY, Timestamp};
 
 /// A day of the calendar, written like `2026-01-31`.
 ///
@@ -60,7 +60,7 @@ impl FromStr for Date {
 
 impl fmt::Display for Date {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Civil { year, month, day, .. } = Civil::of(self.0 * MICROS_PER_DAY);
+        let CivilTime { year, month, day, .. } = CivilTime::of(self.0 * MICROS_PER_DAY);
         write!(f, "{year:04}-{month:02}-{day:02}")
     }
 }

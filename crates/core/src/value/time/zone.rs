@@ -16,7 +16,7 @@ use core::cmp::Ordering;
 
 use memchr::{memchr, memrchr};
 
-use super::{Civil, MICROS_PER_DAY as DAY, Timestamp, days_from_civil, days_in_month};
+use super::{CivilTime, MICROS_PER_DAY as DAY, Timestamp, days_from_civil, days_in_month};
 
 static ZONES: &[u8] = include_bytes!("zone/zones.txt");
 
@@ -116,7 +116,7 @@ impl Zone {
         let mut since = numbers.next().map_or(i64::MIN, |back| -back * SECOND);
         let mut offset = winter;
         if since <= moment && winter != summer {
-            let (this_year, mut last) = (Civil::of(moment).year, i64::MIN);
+            let (this_year, mut last) = (CivilTime::of(moment).year, i64::MIN);
             for year in [this_year - 1, this_year] {
                 for (rule, before, after) in
                     [(rules[0], winter, summer), (rules[1], summer, winter)]

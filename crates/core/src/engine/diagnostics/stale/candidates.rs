@@ -14,7 +14,7 @@ use crate::collections::sort;
 use crate::encoding::json::Json;
 use crate::engine::{Engine, ViewState};
 use crate::stale::StaleSearch;
-use crate::table::Candidates;
+use crate::table::CandidateRows;
 use crate::value::cell::Cell;
 use crate::{Format, Limits, Mapping, Position, Reader, Value};
 
@@ -71,7 +71,7 @@ impl Engine {
         &self,
         view: &ViewState,
         stream: &str,
-        candidates: &mut Candidates,
+        candidates: &mut CandidateRows,
         search: &mut StaleSearch<'_>,
     ) -> Option<()> {
         let version = Some(self.log.version(stream));
@@ -101,7 +101,7 @@ impl Engine {
         &self,
         view: &ViewState,
         events: &[(Position, String)],
-        candidates: &mut Candidates,
+        candidates: &mut CandidateRows,
         search: &mut StaleSearch<'_>,
     ) -> Option<()> {
         let mut engine = self.emptied().ok()?;

@@ -3,22 +3,22 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::engine::snapshot::blob::{Blob, Writer};
-use crate::engine::{Fold, Interpreter, RestoreError, ViewState, Views};
-use crate::log::Block;
+use crate::engine::snapshot::blob::{BlobReader, BlobWriter};
+use crate::engine::{FoldStrategy, RestoreError, SqlInterpreter, ViewSet, ViewState};
+use crate::log::EventBlock;
 use crate::projection::{EventScope, HeldEvent};
-use crate::table::{Held, HeldEffect};
+use crate::table::{HeldEffect, QuarantineEffects};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Log, Position};
 
-impl Views {
+impl ViewSet {
     /// Notes an event of the present batch that a view has set aside.
     pub(in crate::engine) fn hold(
         &mut self,
         index: usize,
         position: Position,
         log: &Log,
-        block: &Block,
+        block: &EventBlock,
     ) {
         let Self { all, kinds, upcasters, paths, dictionary, batch, .. } = self;
         let view = &mut all[index];
@@ -49,7 +49,7 @@ impl Views {
             };
             let aside: Vec<_> = view.table.aside.iter().collect();
             for &(position, key) in &aside {
-                if let Fold::Declared(declared) = &view.fold {
+                if let FoldStrategy::Declared(declared) = &view.fold {
                     let key = view.table.key(key).to_vec();
                     declared.hold_key(event(position, None), &key, None, &mut view.table);
                 } else if view.quarantine.has(position) {
@@ -76,12 +76,12 @@ fn stream_cell(stream: Option<&str>, dictionary: &mut Dictionary) -> Cell {
 impl ViewState {
     fn hold(
         &mut self,
-        interpreter: Option<&Interpreter>,
+        interpreter: Option<&SqlInterpreter>,
         event: HeldEvent,
         values: Option<&mut EventScope<'_>>,
     ) {
         let table = &mut self.table;
-        if let (Fold::Declared(declared), Some(interpreter)) = (&self.fold, interpreter) {
+        if let (FoldStrategy::Declared(declared), Some(interpreter)) = (&self.fold, interpreter) {
             return (interpreter.hold)(declared, event, values, table);
         }
         let part = |name| if name == "subject" { event.stream } else { Cell::UNREADABLE };
@@ -93,12 +93,12 @@ impl ViewState {
     }
 }
 
-impl Held {
+impl QuarantineEffects {
     /// Writes the latest effects for an image.
-    pub(in crate::engine) fn write(&self, out: &mut Writer, dictionary: &Dictionary) {
-        let cell = |out: &mut Writer, cell: &Cell| {
+    pub(in crate::engine) fn write(&self, out: &mut BlobWriter, dictionary: &Dictionary) {
+        let cell = |out: &mut BlobWriter, cell: &Cell| {
             let known = (*cell != Cell::UNREADABLE).then(|| dictionary.value(*cell));
-            out.list(known.iter(), Writer::value);
+            out.list(known.iter(), BlobWriter::value);
         };
         out.list(self.keys.iter(), |out, held| {
             let (_, effect) = &held.effects[held.effects.len() - 1];
@@ -111,11 +111,14 @@ impl Held {
     }
 
     pub(in crate::engine) fn read(
-        blob: &mut Blob<'_, RestoreError>,
+        blob: &mut BlobReader<'_, RestoreError>,
         dictionary: &mut Dictionary,
     ) -> Result<Self, RestoreError> {
-        let mut cell = |blob: &mut Blob<'_, RestoreError>| {
-            Ok(blob.list(Blob::value)?.pop().map_or(Cell::UNREADABLE, |it| dictionary.cell(&it)))
+        let mut cell = |blob: &mut BlobReader<'_, RestoreError>| {
+            Ok(blob
+                .list(BlobReader::value)?
+                .pop()
+                .map_or(Cell::UNREADABLE, |it| dictionary.cell(&it)))
         };
         let mut held = Self::default();
         blob.list(|blob| {

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use crate::dataflow::{Operand, RowScope};
 use crate::encoding::json::Json;
 use crate::engine::{Engine, ViewState};
-use crate::sql::{Aggregation, Expr, Function, Leaf, Name, Nesting, PathStep};
+use crate::sql::{Aggregation, Expr, Function, JsonNesting, Leaf, PathStep, QualifiedName};
 use crate::value::cell::Dictionary;
 use crate::value::time::moment;
 use crate::{Position, Value};
@@ -52,12 +52,12 @@ pub(super) struct OperandSampler<'a> {
     pub(super) views: &'a [&'a ViewState],
 }
 
-type Samples<'a> = Box<dyn Iterator<Item = Value> + 'a>;
+type OperandSamples<'a> = Box<dyn Iterator<Item = Value> + 'a>;
 
 impl<'a> OperandSampler<'a> {
     /// Returns the kind that all values of an operand have, NULL aside. Returns none if there is no such kind.
     pub(super) fn kind(self, operand: &Expr<Leaf>) -> Option<OperandKind> {
-        let is_json = Nesting::Text <= operand.nesting(&|_| Nesting::Plain);
+        let is_json = JsonNesting::Text <= operand.nesting(&|_| JsonNesting::Plain);
         let mut kinds = self.values(operand).filter_map(|value| match value {
             Value::Null => None,
             Value::Bool(_) => Some(OperandKind::Boolean),
@@ -73,7 +73,7 @@ impl<'a> OperandSampler<'a> {
     }
 
     /// Returns values of an operand. With several views, it pairs their rows in any way.
-    pub(super) fn values(self, operand: &Expr<Leaf>) -> Samples<'a> {
+    pub(super) fn values(self, operand: &Expr<Leaf>) -> OperandSamples<'a> {
         let mut columns = Vec::new();
         let Some(bound) = self.bind(operand, &mut columns) else {
             return Box::new(core::iter::empty());
@@ -90,7 +90,11 @@ impl<'a> OperandSampler<'a> {
     }
 
     /// Replaces each name by the index of its samples, and each aggregate by a value of its kind.
-    fn bind(self, operand: &Expr<Leaf>, columns: &mut Vec<Samples<'a>>) -> Option<Expr<Operand>> {
+    fn bind(
+        self,
+        operand: &Expr<Leaf>,
+        columns: &mut Vec<OperandSamples<'a>>,
+    ) -> Option<Expr<Operand>> {
         let bound = operand.try_map(&mut |node| {
             Ok(Some(match node {
                 Expr::Leaf(Leaf::Name(name)) => {
@@ -116,7 +120,7 @@ impl<'a> OperandSampler<'a> {
     }
 
     /// Returns the values of a field of the events, or else of the first column with the name's last part.
-    fn named(self, name: &Name) -> Option<Samples<'a>> {
+    fn named(self, name: &QualifiedName) -> Option<OperandSamples<'a>> {
         if let [root, path @ ..] = &*name.steps
             && root.is_field("data")
             && !path.is_empty()
@@ -129,7 +133,7 @@ impl<'a> OperandSampler<'a> {
         let PathStep::Field(column) = name.steps.last()? else { return None };
         self.views.iter().find_map(|view| {
             let index = view.table.columns.iter().position(|it| it.eq_ignore_ascii_case(column))?;
-            Some(Box::new(self.engine.first_values(view, index)) as Samples<'a>)
+            Some(Box::new(self.engine.first_values(view, index)) as OperandSamples<'a>)
         })
     }
 

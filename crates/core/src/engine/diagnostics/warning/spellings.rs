@@ -9,7 +9,7 @@ use crate::engine::define::expressions::{
     for_each_in_expr, for_each_in_select, for_each_in_upcaster,
 };
 use crate::engine::{Engine, ViewState};
-use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, Reads, parse_select};
+use crate::sql::{Aggregation, CastType, Expr, Function, Leaf, Operator, SourceKind, parse_select};
 use crate::{Selection, Value, ViewDefinition, dataflow};
 
 const BACKSLASH: &str = "a backslash in LIKE is a character like any other; write ESCAPE '\\'";
@@ -70,7 +70,7 @@ impl Engine {
         let selects = parse_select(sql).unwrap_or_default();
         let sources = selects.iter().flat_map(|select| dataflow::sources(&select.statement));
         let names = sources.filter_map(|(reads, _)| match reads {
-            Reads::View(name) => Some(&**name),
+            SourceKind::View(name) => Some(&**name),
             _ => None,
         });
         let numbers = names.chain([selection.view()]).filter_map(|it| self.views.number(it).ok());

@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::{invalid, undefined};
-use crate::dataflow::Term;
-use crate::engine::{Fold, Views};
-use crate::sql::{Nesting, changed_view};
+use crate::dataflow::TopKSortKey;
+use crate::engine::{FoldStrategy, ViewSet};
+use crate::sql::{JsonNesting, changed_view};
 use crate::table::{EventCursor, RowCursor, Slot, Table};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{Log, Position, ReadError, SqlError};
@@ -22,8 +22,8 @@ const PASSED_ROWS: usize = 2_048;
 /// The properties of a copied view that a query needs beside its table.
 #[derive(Debug, Clone)]
 pub(in crate::engine) struct CopiedShape {
-    pub(in crate::engine) nesting: Vec<Nesting>,
-    pub(in crate::engine) order: Option<Vec<Term>>,
+    pub(in crate::engine) nesting: Vec<JsonNesting>,
+    pub(in crate::engine) order: Option<Vec<TopKSortKey>>,
     pub(in crate::engine) identity: u64,
 }
 
@@ -51,8 +51,8 @@ impl CopiedSource {
     pub(super) fn add(
         name: &str,
         offset: usize,
-        engine: &Views,
-        private: &mut Views,
+        engine: &ViewSet,
+        private: &mut ViewSet,
     ) -> Result<Self, ReadError> {
         let changed = changed_view(name).filter(|_| engine.index(name).is_none());
         let view = engine.number(changed.unwrap_or(name))?;
@@ -72,19 +72,21 @@ impl CopiedSource {
                 return Err(invalid(SqlError::unsupported(construct, offset)));
             }
             columns.extend(CHANGE_COLUMNS.map(Into::into));
-            copied.nesting.resize(columns.len(), Nesting::Plain);
+            copied.nesting.resize(columns.len(), JsonNesting::Plain);
             // The position and the sign come before the key of the row.
             key_width += 2;
             SourceCursor::Changes(EventCursor::new(&original.table))
         } else {
-            copied.order = shape.order.map(<[Term]>::to_vec);
+            copied.order = shape.order.map(<[TopKSortKey]>::to_vec);
             copied.identity = shape.identity;
             key_columns = original.key_columns;
             SourceCursor::Rows(RowCursor::new(&original.table))
         };
         let copy = private.all.len();
         let table = Table::new(columns, key_width);
-        private.add(name, key_columns, table, Fold::Copied(Rc::new(copied))).map_err(undefined)?;
+        private
+            .add(name, key_columns, table, FoldStrategy::Copied(Rc::new(copied)))
+            .map_err(undefined)?;
         Ok(Self { view, copy, columns: BTreeSet::new(), keeps_rows: false, cursor })
     }
 
@@ -98,7 +100,7 @@ impl CopiedSource {
         matches!(self.cursor, SourceCursor::Changes(_))
     }
 
-    pub(super) fn is_ahead_of(&self, engine: &Views) -> bool {
+    pub(super) fn is_ahead_of(&self, engine: &ViewSet) -> bool {
         let table = &engine.all[self.view].table;
         matches!(&self.cursor, SourceCursor::Changes(cursor) if cursor.is_ahead_of(table))
     }
@@ -106,10 +108,10 @@ impl CopiedSource {
     /// Copies up to `max_rows` changed rows. Returns true if no others are left.
     pub(super) fn copy(
         &mut self,
-        engine: &Views,
+        engine: &ViewSet,
         log: &Log,
         max_rows: usize,
-        private: &mut Views,
+        private: &mut ViewSet,
     ) -> Result<bool, ReadError> {
         engine.check(self.view)?;
         let original = &engine.all[self.view].table;
@@ -157,7 +159,7 @@ impl CopiedSource {
     }
 
     /// Drops the rows that the copy has passed on.
-    pub(super) fn release(&self, private: &mut Views) {
+    pub(super) fn release(&self, private: &mut ViewSet) {
         let table = &mut private.all[self.copy].table;
         if !self.keeps_rows && table.slots() > 0 {
             *table = Table::new(table.columns.to_vec(), table.key_width());

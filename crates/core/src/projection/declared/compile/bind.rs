@@ -4,23 +4,25 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::Compiler;
+use super::ViewCompiler;
 use crate::log::event::EventField;
 use crate::projection::declared::plan::ClauseOperand;
-use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, Scope, SqlError};
+use crate::sql::{
+    EvalScope, EvaluateError, Expr, Function, Leaf, Operator, PathStep, QualifiedName, SqlError,
+};
 use crate::value::cell::{Cell, Dictionary};
 use crate::{ColumnType, DefineError, USER_ATTRIBUTE};
 
 /// Returns true if a name is a path into an event's data.
-pub(super) fn is_data(name: &Name) -> bool {
+pub(super) fn is_data(name: &QualifiedName) -> bool {
     is_first(name, "data")
 }
 
-fn is_first(name: &Name, root: &str) -> bool {
+fn is_first(name: &QualifiedName, root: &str) -> bool {
     matches!(name.steps.first(), Some(PathStep::Field(first)) if first.eq_ignore_ascii_case(root))
 }
 
-impl Compiler<'_> {
+impl ViewCompiler<'_> {
     /// Binds the names of an expression. `columns` are those of the row, if there is one. A
     /// constant expression is evaluated now, unless that fails.
     pub(super) fn bind(
@@ -57,7 +59,7 @@ impl Compiler<'_> {
 
     fn source(
         &mut self,
-        name: &Name,
+        name: &QualifiedName,
         columns: Option<&[String]>,
     ) -> Result<ClauseOperand, SqlError> {
         if is_data(name) {
@@ -111,7 +113,7 @@ impl Compiler<'_> {
         is_known.then(|| ClauseOperand::Attribute(self.paths.attribute(name)))
     }
 
-    fn unknown(&self, name: &Name, columns: Option<&[String]>) -> SqlError {
+    fn unknown(&self, name: &QualifiedName, columns: Option<&[String]>) -> SqlError {
         let mut known = EventField::names();
         known.extend(["extension.…".into(), "caused_by".into()]);
         if self.item_paths.is_some() {
@@ -152,7 +154,7 @@ fn first_name(arguments: &[Expr<Leaf>]) -> usize {
     let mut first = None;
     for argument in arguments {
         argument.for_each_leaf(&mut |leaf| {
-            let (Leaf::Name(Name { offset, .. }) | Leaf::Aggregate(_, _, offset)) = leaf;
+            let (Leaf::Name(QualifiedName { offset, .. }) | Leaf::Aggregate(_, _, offset)) = leaf;
             first = first.or(Some(*offset));
         });
     }
@@ -166,13 +168,13 @@ pub(super) fn constant(
 ) -> Option<Result<Cell, EvaluateError>> {
     let mut is_constant = true;
     expr.for_each_leaf(&mut |source| is_constant &= matches!(source, ClauseOperand::Constant(_)));
-    is_constant.then(|| expr.evaluate(&mut Constants(dictionary)))
+    is_constant.then(|| expr.evaluate(&mut ConstantScope(dictionary)))
 }
 
 /// The scope of constant expressions.
-struct Constants<'a>(&'a mut Dictionary);
+struct ConstantScope<'a>(&'a mut Dictionary);
 
-impl Scope<ClauseOperand> for Constants<'_> {
+impl EvalScope<ClauseOperand> for ConstantScope<'_> {
     fn leaf(&mut self, source: &ClauseOperand) -> Result<Cell, EvaluateError> {
         Ok(match source {
             ClauseOperand::Constant(cell) => *cell,

@@ -4,10 +4,10 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{Compiler, assignments, bind};
+use super::{ViewCompiler, assignments, bind};
 use crate::collections::sort;
 use crate::projection::declared::column::{InferredType, admit};
-use crate::sql::{Expr, Leaf, MAX_COLUMNS, Name, Nesting, PathStep};
+use crate::sql::{Expr, JsonNesting, Leaf, MAX_COLUMNS, PathStep, QualifiedName};
 use crate::value::cell::Cell;
 use crate::{ColumnDefinition, ColumnType, DefineError, DefineProblem, TableDefinition};
 
@@ -22,7 +22,7 @@ pub(super) struct TableColumns {
     /// The types that the clauses so far imply.
     pub(super) kinds: Vec<InferredType>,
     /// The extent to which the clauses so far make the columns JSON.
-    pub(super) nesting: Vec<Nesting>,
+    pub(super) nesting: Vec<JsonNesting>,
     pub(super) defaults: Vec<Cell>,
 }
 
@@ -30,7 +30,7 @@ impl TableColumns {
     /// Finds the columns: first those of the key, then those that the definition describes, then
     /// the others in the order in which clauses first name them.
     pub(super) fn find(
-        compiler: &Compiler<'_>,
+        compiler: &ViewCompiler<'_>,
         definition: &TableDefinition,
         key: &[Expr<Leaf>],
     ) -> Result<Self, DefineError> {
@@ -80,7 +80,7 @@ impl TableColumns {
             key,
             declared: alloc::vec![None; width],
             kinds: alloc::vec![InferredType::Null; width],
-            nesting: alloc::vec![Nesting::Plain; width],
+            nesting: alloc::vec![JsonNesting::Plain; width],
             defaults: alloc::vec![Cell::NULL; width],
         };
         Ok(columns)
@@ -89,7 +89,7 @@ impl TableColumns {
     /// Takes over the types and defaults in the definition.
     pub(super) fn describe(
         &mut self,
-        compiler: &mut Compiler<'_>,
+        compiler: &mut ViewCompiler<'_>,
         definition: &TableDefinition,
     ) -> Result<(), DefineError> {
         for (name, ColumnDefinition { column_type, default }) in &definition.columns {
@@ -134,7 +134,7 @@ impl TableColumns {
 /// `key`, with a number if there are several parts.
 fn key_names(key: &[Expr<Leaf>]) -> Vec<String> {
     let name = |(index, expr): (usize, &Expr<Leaf>)| match expr {
-        Expr::Leaf(Leaf::Name(Name { steps, .. })) => match steps.last() {
+        Expr::Leaf(Leaf::Name(QualifiedName { steps, .. })) => match steps.last() {
             Some(PathStep::Field(field)) => field.clone(),
             _ => unnamed(index, key.len()),
         },
