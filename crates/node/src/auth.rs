@@ -13,14 +13,14 @@ mod token;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::platform::file_watch::Watched;
+use crate::platform::file_watch::WatchedValue;
 pub use api_key::NewKey;
-pub(crate) use permission::Need;
 use permission::Permission;
-pub(crate) use policy::{Identity, Refusal};
-use policy::{Policy, Proof};
-use rate_limit::Buckets;
-pub(crate) use rate_limit::Taken;
+pub(crate) use permission::RequiredPermission;
+use policy::{AccessPolicy, Credential};
+pub(crate) use policy::{AccessRefusal, Identity};
+pub(crate) use rate_limit::BucketOutcome;
+use rate_limit::TokenBuckets;
 use token::TokenRules;
 
 /// Why an access file cannot be used.
@@ -60,8 +60,8 @@ impl Expiry {
     /// Returns the end of a token. An API key has none.
     pub(crate) const fn of(identity: &Identity) -> Option<Self> {
         match identity.proof {
-            Proof::Key(_) => None,
-            Proof::Token { expires, .. } => Some(Self(expires)),
+            Credential::Key(_) => None,
+            Credential::Token { expires, .. } => Some(Self(expires)),
         }
     }
 
@@ -73,24 +73,24 @@ impl Expiry {
 
 /// The rules of a node.
 #[derive(Debug)]
-pub(crate) struct Access {
+pub(crate) struct AccessControl {
     file: PathBuf,
-    policy: Watched<Policy>,
-    buckets: Buckets,
+    policy: WatchedValue<AccessPolicy>,
+    buckets: TokenBuckets,
 }
 
-impl Access {
+impl AccessControl {
     /// Reads an access file.
     pub(crate) fn open(file: &Path) -> Result<Self, AccessError> {
-        let policy = Watched::new(|files| Policy::read(file, files, None))?;
-        Ok(Self { file: file.to_owned(), policy, buckets: Buckets::default() })
+        let policy = WatchedValue::new(|files| AccessPolicy::read(file, files, None))?;
+        Ok(Self { file: file.to_owned(), policy, buckets: TokenBuckets::default() })
     }
 
     /// Reads the files again if one changed, and describes the changes. An invalid file changes
     /// nothing.
     pub(crate) fn refresh(&self) -> Vec<String> {
         let earlier = self.policy.get();
-        self.policy.refresh(|files| Policy::read(&self.file, files, Some(&earlier)));
+        self.policy.refresh(|files| AccessPolicy::read(&self.file, files, Some(&earlier)));
         self.policy.get().changes_since(&earlier)
     }
 
@@ -106,9 +106,9 @@ impl Access {
 
     /// Returns the identity that an API key or token proves. If the key of a token is not known, this
     /// waits for the issuer's current ones.
-    pub(crate) async fn authenticate(&self, credential: &str) -> Result<Identity, Refusal> {
+    pub(crate) async fn authenticate(&self, credential: &str) -> Result<Identity, AccessRefusal> {
         let identity = self.identify(credential);
-        if let Err(Refusal::UnknownSigner | Refusal::IssuerAway) = identity {
+        if let Err(AccessRefusal::UnknownSigner | AccessRefusal::IssuerAway) = identity {
             let policy = self.policy.get();
             if let Some(issuer) = policy.tokens.as_ref().and_then(TokenRules::issuer) {
                 issuer.renew().await;
@@ -119,7 +119,7 @@ impl Access {
     }
 
     /// Returns the identity that an API key or token proves with the keys at hand.
-    fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
+    fn identify(&self, credential: &str) -> Result<Identity, AccessRefusal> {
         self.policy.get().identify(credential)
     }
 
@@ -129,7 +129,11 @@ impl Access {
     }
 
     /// Takes a request from the rate of an identity. Returns none if there is no limit.
-    pub(crate) async fn take(&self, identity: &Identity, permission: Permission) -> Option<Taken> {
+    pub(crate) async fn take(
+        &self,
+        identity: &Identity,
+        permission: Permission,
+    ) -> Option<BucketOutcome> {
         let policy = self.policy.get();
         let rate = policy.rate(permission)?;
         #[cfg(feature = "redis")]

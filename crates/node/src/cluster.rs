@@ -26,13 +26,13 @@ use tokio::sync::watch;
 use crate::log::{COPY, LogError, SqliteLog};
 use crate::platform::logging;
 use crate::platform::logging::printable;
-use crate::platform::tls::{Certificate, CertificateError, Trust};
-pub(crate) use entry::Change;
+use crate::platform::tls::{Certificate, CertificateError, TrustStore};
+pub(crate) use entry::EntryChange;
 pub(crate) use erasures::ErasureTicket;
-pub(crate) use members::{Heard, Members, Roster};
-pub(crate) use replica::Copied;
+pub(crate) use members::{ClusterMembers, PeerState, Roster};
+pub(crate) use replica::CopyProgress;
 pub use replica::Replica;
-pub(crate) use status_gossip::Bulletin;
+pub(crate) use status_gossip::StatusGossip;
 
 /// Which nodes take writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -195,7 +195,7 @@ impl SharedLog {
 
     /// Returns an error if the files for TLS to the store cannot be used.
     pub(crate) fn check_certificates(&self) -> Result<(), CertificateError> {
-        self.log_trust.as_deref().map(Trust::read).transpose()?;
+        self.log_trust.as_deref().map(TrustStore::read).transpose()?;
         Certificate::of(self.log_certificate.as_deref()).map(drop)
     }
 
@@ -208,7 +208,7 @@ impl SharedLog {
 /// The part of a node's knowledge about its cluster that all of its threads share.
 #[derive(Debug)]
 pub struct Cluster {
-    members: Mutex<Members>,
+    members: Mutex<ClusterMembers>,
     /// The latest definitions in the shared log.
     pub definitions: watch::Sender<Option<String>>,
     /// The thread that writes, which parks while it has nothing to do.
@@ -218,7 +218,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) fn members(&self) -> MutexGuard<'_, Members> {
+    pub(crate) fn members(&self) -> MutexGuard<'_, ClusterMembers> {
         self.members.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

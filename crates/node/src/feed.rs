@@ -19,9 +19,9 @@ use everview_core::{Epoch, Position};
 use everview_protocol::wire::{self, PieceWriter};
 use tokio::sync::{Notify, watch};
 
-use crate::log::{Draft, Histories, Record};
+use crate::log::{Draft, FollowerHistories, Record};
 use crate::platform::traces::Spans;
-pub(crate) use publisher::{Hold, LogChange, Publisher};
+pub(crate) use publisher::{CommitPublisher, LogChange, TransactionHold};
 pub(crate) use uniform::{for_followers, uniform};
 
 /// The most memory of the commits that are kept, in bytes.
@@ -174,13 +174,13 @@ impl Commit {
 
 /// The kinds of followers that are told different histories.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Followed {
+pub(crate) enum FollowerKind {
     Log,
     Slice,
 }
 
-impl Followed {
-    const fn history(self, histories: &Histories) -> &History {
+impl FollowerKind {
+    const fn history(self, histories: &FollowerHistories) -> &History {
         match self {
             Self::Log => &histories.of_log,
             Self::Slice => &histories.of_slices,
@@ -190,7 +190,7 @@ impl Followed {
 
 /// The next events for a follower.
 #[derive(Debug)]
-pub(crate) enum Next {
+pub(crate) enum NextEvents {
     /// Server-sent events, and the position that the follower is at after them. There may be none
     /// up to there that it asked for.
     Frames(Bytes, Position),
@@ -202,12 +202,12 @@ pub(crate) enum Next {
 
 /// The latest commits, and notifications for those who wait for the next one.
 #[derive(Debug)]
-pub(crate) struct Feed {
+pub(crate) struct CommitFeed {
     recent: RwLock<RecentCommits>,
     head: watch::Sender<Position>,
     /// The number of times that events of the past have changed.
     rewrites: AtomicU64,
-    histories: watch::Sender<Histories>,
+    histories: watch::Sender<FollowerHistories>,
     /// Wakes only the followers of a stream when it changes, since there may be thousands of
     /// others.
     streams: Mutex<HashMap<String, Arc<Notify>>>,
@@ -219,9 +219,9 @@ struct RecentCommits {
     bytes: usize,
 }
 
-impl Feed {
+impl CommitFeed {
     /// Creates a feed for a log that ends at `head`.
-    pub(crate) fn new(histories: Histories, head: Position) -> Self {
+    pub(crate) fn new(histories: FollowerHistories, head: Position) -> Self {
         let (head, _) = watch::channel(head);
         Self {
             recent: RwLock::default(),
@@ -234,23 +234,23 @@ impl Feed {
 
     /// Returns the history of the log.
     pub(crate) fn history(&self) -> History {
-        self.history_of(Followed::Log)
+        self.history_of(FollowerKind::Log)
     }
 
     /// Returns the history that a follower is told.
-    pub(crate) fn history_of(&self, followed: Followed) -> History {
+    pub(crate) fn history_of(&self, followed: FollowerKind) -> History {
         followed.history(&self.histories.borrow()).clone()
     }
 
     /// Returns the latest lineage of that history.
-    pub(crate) fn lineage(&self, followed: Followed) -> Lineage {
+    pub(crate) fn lineage(&self, followed: FollowerKind) -> Lineage {
         followed.history(&self.histories.borrow()).lineage()
     }
 
     /// Waits until that is another lineage than this one.
     pub(crate) fn until_other_than(
         &self,
-        followed: Followed,
+        followed: FollowerKind,
         lineage: Lineage,
     ) -> impl Future<Output = ()> + use<> {
         let mut histories = self.histories.subscribe();
@@ -259,20 +259,20 @@ impl Feed {
     }
 
     /// Drops all commits, since they may have erased events, and begins another history.
-    pub(crate) fn rewrite(&self, histories: Histories, head: Position) {
+    pub(crate) fn rewrite(&self, histories: FollowerHistories, head: Position) {
         *self.recent.write().unwrap_or_else(PoisonError::into_inner) = RecentCommits::default();
         self.rewrites.fetch_add(1, Ordering::Relaxed);
         self.head.send_replace(head);
         self.begin(histories);
     }
 
-    /// Returns the number of calls of [`Feed::rewrite`].
+    /// Returns the number of calls of [`CommitFeed::rewrite`].
     pub(crate) fn rewrites(&self) -> u64 {
         self.rewrites.load(Ordering::Relaxed)
     }
 
     /// Replaces the histories. The connections of followers end with the one that they were told.
-    pub(crate) fn begin(&self, histories: Histories) {
+    pub(crate) fn begin(&self, histories: FollowerHistories) {
         self.histories.send_replace(histories);
     }
 
@@ -315,7 +315,7 @@ impl Feed {
         }
     }
 
-    /// Moves the head like [`Feed::publish`], past events that followers have to read from the log.
+    /// Moves the head like [`CommitFeed::publish`], past events that followers have to read from the log.
     pub(crate) fn skip_to(&self, last: Position, queue_for_views: impl FnOnce()) {
         let mut recent = self.recent.write().unwrap_or_else(PoisonError::into_inner);
         *recent = RecentCommits::default();
@@ -366,7 +366,7 @@ impl Feed {
 
     /// Returns the next events after a position as a piece, with the position after it, if they are
     /// many and still in memory.
-    pub(crate) fn piece_after(&self, position: Position) -> Option<Next> {
+    pub(crate) fn piece_after(&self, position: Position) -> Option<NextEvents> {
         let head = self.head();
         if head.get() < position.get() + MIN_PIECE_EVENTS {
             return None;
@@ -389,32 +389,32 @@ impl Feed {
                 break;
             }
         }
-        Some(Next::Frames(piece.finish().into(), last))
+        Some(NextEvents::Frames(piece.finish().into(), last))
     }
 
     /// Returns the next events after a position that the filter lets through.
-    pub(crate) fn after(&self, position: Position, wanted: &EventFilter) -> Next {
+    pub(crate) fn after(&self, position: Position, wanted: &EventFilter) -> NextEvents {
         if self.head() <= position {
-            return Next::Nothing;
+            return NextEvents::Nothing;
         }
         let recent = self.recent.read().unwrap_or_else(PoisonError::into_inner);
         let at = recent.commits.partition_point(|commit| commit.last() <= position);
-        let Some(first) = recent.commits.get(at) else { return Next::Older };
+        let Some(first) = recent.commits.get(at) else { return NextEvents::Older };
         if position < first.after {
-            return Next::Older;
+            return NextEvents::Older;
         }
         if wanted.is_all() {
-            return Next::Frames(first.frames_after(position, wanted), first.last());
+            return NextEvents::Frames(first.frames_after(position, wanted), first.last());
         }
         let mut last = position;
         for commit in recent.commits.range(at..) {
             let frames = commit.frames_after(position, wanted);
             last = commit.last();
             if !frames.is_empty() {
-                return Next::Frames(frames, last);
+                return NextEvents::Frames(frames, last);
             }
         }
-        Next::Frames(Bytes::new(), last)
+        NextEvents::Frames(Bytes::new(), last)
     }
 }
 
@@ -462,7 +462,7 @@ mod tests {
 
     #[test]
     fn streams_without_followers_are_dropped() {
-        let feed = Feed::new(Histories::default(), Position::START);
+        let feed = CommitFeed::new(FollowerHistories::default(), Position::START);
         let followed = feed.follow("order-0");
 
         for number in 1..1_000 {

@@ -17,13 +17,13 @@ use axum::response::Response;
 use axum::routing::post;
 use axum::{Extension, Router};
 
-use crate::platform::metrics::{Answered, Requests};
+use crate::platform::metrics::{RequestMetrics, ServedRequest};
 use crate::platform::traces;
 use crate::services::Services;
-use crate::views::Stopped;
+use crate::views::NodeStopped;
 pub(crate) use listener::Listener;
-pub(crate) use middleware::authorization::Guard;
-pub(crate) use middleware::cors::{Allowed, InvalidAllowed};
+pub(crate) use middleware::authorization::AccessGuard;
+pub(crate) use middleware::cors::{AllowedOrigins, InvalidAllowed};
 pub(crate) use middleware::forward::Forwarder;
 use middleware::{authorization, body_limits, cors, forward, gzip, preconditions};
 use problem::Problem;
@@ -33,8 +33,8 @@ pub(crate) use service::ServiceOwner;
 /// Returns the service that answers all requests, from the first check to the dashboard.
 pub(crate) fn router(
     services: Arc<Services>,
-    allowed: Allowed,
-    guard: Guard,
+    allowed: AllowedOrigins,
+    guard: AccessGuard,
     forwarder: Forwarder,
 ) -> Router {
     let node = Arc::clone(&services.node);
@@ -53,7 +53,7 @@ pub(crate) fn router(
         .layer(from_fn_with_state(Arc::clone(&node), routes::views::tell_source))
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(
-            body_limits::Memory::new(node.memory, node.views.clone()),
+            body_limits::RequestMemory::new(node.memory, node.views.clone()),
             body_limits::receive,
         ))
         .layer(from_fn(problem::explain))
@@ -67,7 +67,7 @@ pub(crate) fn router(
 
 /// Traces a request, and counts it.
 async fn observe(
-    State((requests, scheme)): State<(Arc<Requests>, &'static str)>,
+    State((requests, scheme)): State<(Arc<RequestMetrics>, &'static str)>,
     route: Option<MatchedPath>,
     request: Request,
     next: Next,
@@ -77,13 +77,13 @@ async fn observe(
     let response = traces::request(scheme, route, request, next).await;
     let (status, code) = (response.status(), response.extensions().get::<problem::ProblemCode>());
     let (code, took) = (code.map(|code| code.0), start.elapsed());
-    requests.record(&Answered { method: &method, route, status, code, took });
+    requests.record(&ServedRequest { method: &method, route, status, code, took });
     response
 }
 
 /// Runs a change to its end, so that a client cannot keep it out of the audit by hanging up.
 async fn to_its_end<T: Send + 'static>(
     change: impl Future<Output = T> + Send + 'static,
-) -> Result<T, Stopped> {
-    tokio::spawn(change).await.map_err(|_| Stopped)
+) -> Result<T, NodeStopped> {
+    tokio::spawn(change).await.map_err(|_| NodeStopped)
 }

@@ -22,23 +22,23 @@ use everview_protocol::wire::AUDIT_STREAM;
 
 pub(crate) use folder_permissions::close_to_others;
 pub(crate) use memory::MemoryLog;
-pub(crate) use readers::{BlockingReader, Readers};
-#[doc(hidden)]
-pub use sqlite::Arrival;
+pub(crate) use readers::{BlockingReader, ReaderPool};
 #[doc(hidden)]
 pub use sqlite::DefinitionsMismatch;
 #[doc(hidden)]
-pub use sqlite::Locations;
+pub use sqlite::FileLocations;
 #[doc(hidden)]
-pub use sqlite::Moment;
-#[doc(hidden)]
-pub use sqlite::MovedAnswer;
+pub use sqlite::ImportOutcome;
 #[doc(hidden)]
 pub use sqlite::MovedEvent;
 #[doc(hidden)]
+pub use sqlite::MovedReceipt;
+#[doc(hidden)]
 pub use sqlite::MovedRows;
 #[doc(hidden)]
-pub use sqlite::Salvage;
+pub use sqlite::RestorePoint;
+#[doc(hidden)]
+pub use sqlite::SalvageReport;
 #[doc(hidden)]
 pub use sqlite::SourceLog;
 #[doc(hidden)]
@@ -52,7 +52,7 @@ pub use sqlite::definitions::StoredDefinitions;
 pub(crate) use sqlite::definitions::{LAST_READ, PROPOSED};
 #[doc(hidden)]
 pub use sqlite::restore;
-pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
+pub(crate) use sqlite::{BatchRows, ERASED_SECRET, ErasedStreams, SLOT_BYTES};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The folder in a data folder that has the copy of the shared log.
@@ -118,14 +118,14 @@ pub struct Erasure {
 
 /// The two histories that followers are told.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Histories {
+pub(crate) struct FollowerHistories {
     /// An erasure changes all its lineages, so followers read the log again.
     pub(crate) of_log: History,
     /// An erasure leaves it alone, since an erased stream only leaves a slice.
     pub(crate) of_slices: History,
 }
 
-impl Histories {
+impl FollowerHistories {
     pub(crate) fn of(log: &dyn EventLog) -> Self {
         Self { of_log: log.history().clone(), of_slices: log.stored_history().clone() }
     }

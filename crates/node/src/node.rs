@@ -28,15 +28,15 @@ use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
-use crate::feed::{Feed, Hold, LogChange, Publisher};
-use crate::log::{EventLog, Histories, LogError, LogKeys, Readers};
+use crate::feed::{CommitFeed, CommitPublisher, LogChange, TransactionHold};
+use crate::log::{EventLog, FollowerHistories, LogError, LogKeys, ReaderPool};
 use crate::platform::metrics::Metrics;
 use crate::reads::SharedLists;
 use crate::reads::slice::replay::ReplayBudget;
-use crate::reads::slice::snapshot::SnapshotTurns;
-use crate::views::{Archive, LogStreams, MemoryBudget, Views};
+use crate::reads::slice::snapshot::SnapshotPermits;
+use crate::views::{LogStreams, MemoryBudget, ViewArchive, ViewsHandle};
 use crate::writer::{NodeLog, RecentCommands, Writer, WriterSetup};
-pub(crate) use audit::{Action, Audit, RefusedRequest};
+pub(crate) use audit::{AuditAction, AuditLog, RefusedRequest};
 pub use clock_skew::TimeAhead;
 pub(crate) use definitions::{
     DefinitionsFileError, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
@@ -45,7 +45,7 @@ pub(crate) use definitions::{
 pub(crate) use definitions_versions::{KEPT_BYTES, Publication};
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
-pub(crate) use health::NodeTrouble;
+pub(crate) use health::NodeFailure;
 pub(crate) use hooks::NodeHooks;
 pub(crate) use memory_pool::{MemoryPool, MemoryReservation};
 use paging::ResponseMemory;
@@ -61,16 +61,16 @@ pub(crate) struct Node {
     /// The number of its region, if there are two, and why events of the other one do not arrive.
     pub(crate) region: Option<u8>,
     pub(crate) exchange_problem: watch::Sender<Option<String>>,
-    pub(crate) audit: Audit,
-    pub(crate) feed: Arc<Feed>,
+    pub(crate) audit: AuditLog,
+    pub(crate) feed: Arc<CommitFeed>,
     pub(crate) writer: Writer,
-    pub(crate) views: Views,
+    pub(crate) views: ViewsHandle,
     pub(crate) lists: SharedLists,
     pub(crate) replay_budget: ReplayBudget,
-    pub(crate) snapshot_turns: SnapshotTurns,
+    pub(crate) snapshot_turns: SnapshotPermits,
     /// Locked while a board is computed, so that only one takes memory.
     pub(crate) computing_tiles: tokio::sync::Mutex<()>,
-    pub(crate) readers: Readers,
+    pub(crate) readers: ReaderPool,
     pub(crate) response_memory: ResponseMemory,
     pub(crate) metrics: Metrics,
     pub(crate) supervisor: Supervisor,
@@ -92,9 +92,9 @@ pub(crate) struct Node {
 }
 
 /// The threads of a node. They end after the node is dropped, and dropping this waits for that.
-pub(crate) struct Threads(Vec<JoinHandle<()>>);
+pub(crate) struct NodeThreads(Vec<JoinHandle<()>>);
 
-impl Drop for Threads {
+impl Drop for NodeThreads {
     fn drop(&mut self) {
         // A task on one of the threads may own the last handle, and must not wait for itself.
         if self.0.iter().all(|own| own.thread().id() != thread::current().id()) {
@@ -120,7 +120,7 @@ impl Node {
         mut node_log: NodeLog,
         setup: NodeSetup<E>,
         guards_tables: bool,
-    ) -> Result<(Arc<Self>, Threads), E> {
+    ) -> Result<(Arc<Self>, NodeThreads), E> {
         let cluster = node_log.cluster();
         let log: &mut dyn EventLog = match &mut node_log {
             NodeLog::Own(log) => {
@@ -130,20 +130,20 @@ impl Node {
             NodeLog::Shared(replica) => &mut replica.copy,
         };
         folder.as_deref().into_iter().for_each(crate::log::close_to_others);
-        let hold = Hold::of(log);
+        let hold = TransactionHold::of(log);
         let head = hold.head(log);
-        let feed = Arc::new(Feed::new(Histories::of(log), head));
-        let readers = Readers::new([log.reader()?, log.reader()?]);
+        let feed = Arc::new(CommitFeed::new(FollowerHistories::of(log), head));
+        let readers = ReaderPool::new([log.reader()?, log.reader()?]);
         let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
         let whole = (log.reader()?, log.history().clone(), head);
         let budget = MemoryBudget::new(setup.memory);
-        let mut archive = Archive::new(whole, folder.as_deref(), keys.as_ref(), budget);
+        let mut archive = ViewArchive::new(whole, folder.as_deref(), keys.as_ref(), budget);
         archive.ahead = Some(log.reader()?);
         if region.is_some() {
             archive.keep_all();
         }
         let streams = LogStreams(log.reader()?.into());
-        let (views, folding) = Views::start::<E>(archive, move || {
+        let (views, folding) = ViewsHandle::start::<E>(archive, move || {
             let mut engine = (setup.make_engine)()?;
             engine.set_stream_reader(streams);
             Ok(engine)
@@ -167,14 +167,14 @@ impl Node {
             cluster,
             region,
             exchange_problem: watch::Sender::new(None),
-            audit: Audit::new(is_audited.then(|| writer.clone())),
+            audit: AuditLog::new(is_audited.then(|| writer.clone())),
             feed,
             writer,
             views,
             computing_tiles: tokio::sync::Mutex::default(),
             lists: SharedLists::default(),
             replay_budget: ReplayBudget::default(),
-            snapshot_turns: SnapshotTurns::default(),
+            snapshot_turns: SnapshotPermits::default(),
             readers,
             response_memory: ResponseMemory::new(budget),
             metrics,
@@ -189,7 +189,7 @@ impl Node {
             heartbeat: Mutex::default(),
             stopping: watch::Sender::new(false),
         };
-        Ok((Arc::new(node), Threads(vec![writing, folding])))
+        Ok((Arc::new(node), NodeThreads(vec![writing, folding])))
     }
 
     /// Returns the state of the node, for heartbeats and `/cluster`.
@@ -286,7 +286,7 @@ impl Node {
         let definitions = blake3::hash(self.definitions().await.as_bytes()).to_string();
         let epoch = self.feed.history().epoch().get();
         self.audit
-            .record(&Action::LogTakenOver { epoch, log_keys, erased, definitions, access })
+            .record(&AuditAction::LogTakenOver { epoch, log_keys, erased, definitions, access })
             .await;
     }
 
@@ -303,8 +303,13 @@ impl Node {
 }
 
 /// Returns the publisher that passes each change of the log to the views and the followers.
-fn publisher(hold: Hold, feed: Arc<Feed>, views: Views, recent: Arc<RecentCommands>) -> Publisher {
-    Publisher::new(hold, move |change| match change {
+fn publisher(
+    hold: TransactionHold,
+    feed: Arc<CommitFeed>,
+    views: ViewsHandle,
+    recent: Arc<RecentCommands>,
+) -> CommitPublisher {
+    CommitPublisher::new(hold, move |change| match change {
         LogChange::Appended(commit) => feed.publish(&commit, || views.fold(&commit)),
         LogChange::Released(last) => feed.skip_to(last, || views.fold_log(last)),
         LogChange::Term(histories) => {

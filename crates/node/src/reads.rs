@@ -11,7 +11,7 @@ pub(crate) mod slice;
 use everview_core::{AtTime, CursorError, Engine, Found, ReadError, Selection};
 
 use crate::slices::Slice;
-use crate::views::{PastEngine, PastError, PointInTime, Stopped, Views};
+use crate::views::{NodeStopped, PastEngine, PastError, PointInTime, ViewsHandle};
 pub(crate) use keyed::{KeyedChanges, KeyedFollower};
 pub(crate) use permissions::group_column;
 use permissions::narrow;
@@ -28,8 +28,8 @@ pub(crate) enum RowsError {
     Past(#[from] PastError),
 }
 
-impl From<Stopped> for RowsError {
-    fn from(stopped: Stopped) -> Self {
+impl From<NodeStopped> for RowsError {
+    fn from(stopped: NodeStopped) -> Self {
         PastError::Stopped(stopped).into()
     }
 }
@@ -37,7 +37,7 @@ impl From<Stopped> for RowsError {
 /// Returns the rows of a selection that a slice opens, or all without one. They are the latest, or those
 /// at a point. For a time, it also returns what the log has there.
 pub(crate) async fn find(
-    views: &Views,
+    views: &ViewsHandle,
     selection: Selection,
     at: Option<PointInTime>,
     slice: Option<Slice>,
@@ -72,7 +72,7 @@ pub(crate) async fn find(
 /// Looks up the row that the cursor of a selection refers to, if it has such a cursor. If the latest engine
 /// has forgotten the events since the previous page, an engine of the past does that.
 async fn resolve_cursor(
-    views: &Views,
+    views: &ViewsHandle,
     selection: Selection,
     slice: Option<Slice>,
 ) -> Result<Selection, RowsError> {
@@ -93,7 +93,7 @@ async fn resolve_cursor(
 /// Runs a closure that shapes rows for a screen, on the latest views or those at a point. It gets all rows,
 /// so the caller must have no slice.
 pub(crate) async fn run<T: Send + 'static>(
-    views: &Views,
+    views: &ViewsHandle,
     at: Option<PointInTime>,
     past_engine: PastEngine,
     task: impl FnOnce(&mut Engine) -> T + Send + 'static,

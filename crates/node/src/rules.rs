@@ -35,14 +35,14 @@ use tokio::sync::{Mutex, OwnedMutexGuard, watch};
 use crate::log::LogError;
 pub(crate) use ambiguity::VersionAmbiguity;
 pub(crate) use compatibility::CommandChange;
-use decider::{AppDecider, Loaded, key_of};
+use decider::{AppDecider, LoadedModule, key_of};
 pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
 pub(crate) use description::AppDescription;
 pub(crate) use module::AppModule;
 use sandbox::Sandbox;
-pub(crate) use sandbox::{Abandoned, RulesError};
-pub(crate) use state_cache::Folded;
-use state_cache::KeptStates;
+pub(crate) use sandbox::{AbandonedThreads, RulesError};
+pub(crate) use state_cache::LastFoldedEvent;
+use state_cache::StateCache;
 
 /// The time in rules after which a group is written, and a leader renews its lease.
 pub(crate) const GROUP_TIME: Duration = Duration::from_millis(50);
@@ -71,7 +71,7 @@ pub(crate) struct RulesStatus {
     pub(crate) ambiguities: Vec<VersionAmbiguity>,
     /// Why the node cannot run the module of its definitions.
     pub(crate) trouble: Option<String>,
-    pub(crate) abandoned: Abandoned,
+    pub(crate) abandoned: AbandonedThreads,
     /// True until the module is in the bus, or has failed.
     pub(crate) is_awaited: bool,
     /// The number of threads that load a module.
@@ -99,19 +99,19 @@ impl RulesStatus {
     }
 }
 
-type Load = Result<(Sandbox, AppDescription), RulesError>;
+type ModuleLoad = Result<(Sandbox, AppDescription), RulesError>;
 
-enum Stage {
+enum RulesStage {
     /// The definitions name no module.
     Without,
     /// The module is to be loaded, not before this time.
     Due(Instant),
-    Loading(Arc<AppModule>, Receiver<Load>),
-    Ready(Rc<RefCell<Loaded>>),
+    Loading(Arc<AppModule>, Receiver<ModuleLoad>),
+    Ready(Rc<RefCell<LoadedModule>>),
 }
 
 /// The answer of [`Rules::admit`].
-pub(crate) enum Admission {
+pub(crate) enum RulesAdmission {
     /// The command is not for the module.
     Other,
     /// The module can decide it now.
@@ -126,7 +126,7 @@ pub(crate) struct Rules {
     hash: Option<String>,
     /// The module of `--app`. The log gets it only once the writer runs.
     given: Option<Arc<AppModule>>,
-    stage: Stage,
+    stage: RulesStage,
     status: watch::Sender<RulesStatus>,
     is_shared: bool,
     has_regions: bool,
@@ -147,7 +147,7 @@ impl Rules {
         Self {
             hash: None,
             given,
-            stage: Stage::Without,
+            stage: RulesStage::Without,
             status,
             is_shared,
             has_regions,
@@ -159,14 +159,15 @@ impl Rules {
 
     /// Ends the current module, unless it has this hash. [`Rules::advance`] loads the next one.
     pub(crate) fn switch(&mut self, hash: Option<String>, bus: &mut CommandBus) {
-        if self.hash == hash && !matches!(self.stage, Stage::Due(_)) {
+        if self.hash == hash && !matches!(self.stage, RulesStage::Due(_)) {
             return;
         }
         self.unload(bus);
         self.status.send_modify(|status| {
             (status.trouble, status.slow, status.is_awaited) = (None, BTreeMap::new(), false);
         });
-        self.stage = if hash.is_some() { Stage::Due(Instant::now()) } else { Stage::Without };
+        self.stage =
+            if hash.is_some() { RulesStage::Due(Instant::now()) } else { RulesStage::Without };
         self.hash = hash;
     }
 
@@ -177,7 +178,7 @@ impl Rules {
             }
             status.ambiguities.clear();
         });
-        self.stage = Stage::Due(Instant::now());
+        self.stage = RulesStage::Due(Instant::now());
     }
 
     /// Takes the next step towards a loaded module. `memo` reads a memo of the log.
@@ -190,27 +191,27 @@ impl Rules {
             self.unload(bus);
         }
         let step = match &self.stage {
-            Stage::Due(time) if *time <= Instant::now() => self.begin_load(memo),
-            Stage::Loading(module, load) => match load.try_recv() {
+            RulesStage::Due(time) if *time <= Instant::now() => self.begin_load(memo),
+            RulesStage::Loading(module, load) => match load.try_recv() {
                 Ok(load) => load.and_then(|load| self.install(module, load, bus)),
                 Err(TryRecvError::Empty) => return,
-                Err(TryRecvError::Disconnected) => Ok(Stage::Due(Instant::now())),
+                Err(TryRecvError::Disconnected) => Ok(RulesStage::Due(Instant::now())),
             },
             _ => return,
         };
         self.stage = step.unwrap_or_else(|error| {
             let trouble = Some(format!("the node cannot run its module: {error}"));
             self.status.send_modify(|status| status.trouble = trouble);
-            Stage::Due(Instant::now() + RETRY_PAUSE)
+            RulesStage::Due(Instant::now() + RETRY_PAUSE)
         });
-        let is_awaited = matches!(self.stage, Stage::Loading(..));
+        let is_awaited = matches!(self.stage, RulesStage::Loading(..));
         self.status.send_modify(|status| status.is_awaited = is_awaited);
     }
 
     fn begin_load(
         &self,
         memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
-    ) -> Result<Stage, RulesError> {
+    ) -> Result<RulesStage, RulesError> {
         let hash = self.hash.as_deref().unwrap_or_default();
         let module = AppModule::of_memos(hash, memo).map_err(|error| error.to_string());
         let lacking = || format!("the log lacks {hash}: send it to PUT /app, or start with --app");
@@ -225,7 +226,7 @@ impl Rules {
             let _ = loaded.send(AppDescription::load(&own, abandoned));
             status.send_modify(|status| status.loading -= 1);
         });
-        spawned.map(|_| Stage::Loading(module, load)).map_err(|error| {
+        spawned.map(|_| RulesStage::Loading(module, load)).map_err(|error| {
             self.status.send_modify(|status| status.loading -= 1);
             RulesError::Unavailable(error.to_string())
         })
@@ -236,7 +237,7 @@ impl Rules {
         module: &AppModule,
         (sandbox, description): (Sandbox, AppDescription),
         bus: &mut CommandBus,
-    ) -> Result<Stage, RulesError> {
+    ) -> Result<RulesStage, RulesError> {
         description.check_beside(module, |name| bus.command_types().any(|known| known == name))?;
         let schemas =
             description.commands().map(|it| (it.name.clone(), it.schema.clone())).collect();
@@ -250,10 +251,10 @@ impl Rules {
         }
         let sources: Vec<_> = description.deciders.iter().map(|it| it.source.clone()).collect();
         let critical = description.critical.clone();
-        let loaded = Rc::new(RefCell::new(Loaded {
+        let loaded = Rc::new(RefCell::new(LoadedModule {
             sandbox,
             description,
-            kept: KeptStates::default(),
+            kept: StateCache::default(),
             keeps_states: !self.has_regions,
             patience: if self.is_shared { SHARED_PATIENCE } else { OWN_PATIENCE },
             head: self.head,
@@ -270,18 +271,18 @@ impl Rules {
             })
             .unwrap_or_else(|error| unreachable!("the types were checked: {error}"));
         }
-        Ok(Stage::Ready(loaded))
+        Ok(RulesStage::Ready(loaded))
     }
 
-    const fn loaded(&self) -> Option<&Rc<RefCell<Loaded>>> {
-        if let Stage::Ready(loaded) = &self.stage { Some(loaded) } else { None }
+    const fn loaded(&self) -> Option<&Rc<RefCell<LoadedModule>>> {
+        if let RulesStage::Ready(loaded) = &self.stage { Some(loaded) } else { None }
     }
 
     /// Drops all kept states, also those of deciders in Rust.
     pub(crate) fn forget(&self, bus: &CommandBus) {
         bus.forget_after(Position::START);
         if let Some(loaded) = self.loaded() {
-            let Loaded { sandbox, kept, .. } = &mut *loaded.borrow_mut();
+            let LoadedModule { sandbox, kept, .. } = &mut *loaded.borrow_mut();
             sandbox.forget(kept.drop_all());
         }
     }
@@ -305,7 +306,7 @@ impl Rules {
     pub(crate) fn forget_unwritten(&self, bus: &CommandBus) {
         bus.forget_after(self.written);
         if let Some(loaded) = self.loaded() {
-            let Loaded { sandbox, kept, .. } = &mut *loaded.borrow_mut();
+            let LoadedModule { sandbox, kept, .. } = &mut *loaded.borrow_mut();
             sandbox.forget(kept.drop_unwritten());
         }
     }
@@ -336,25 +337,27 @@ impl Rules {
     }
 
     /// Returns what becomes of a command of a type.
-    pub(crate) fn admit(&self, name: &str, has_turn: bool, bus: &CommandBus) -> Admission {
-        if matches!(self.stage, Stage::Without) {
-            return Admission::Other;
+    pub(crate) fn admit(&self, name: &str, has_turn: bool, bus: &CommandBus) -> RulesAdmission {
+        if matches!(self.stage, RulesStage::Without) {
+            return RulesAdmission::Other;
         }
         let status = self.status.borrow();
         let is_slow = || status.slow.get(name).is_some_and(|(at, _)| at.elapsed() < SLOW_TIME);
         match (&self.stage, &status.trouble) {
             // Other nodes may decide it by the module, even if this one has a decider in Rust.
-            (_, Some(trouble)) => Admission::Refused(trouble.clone()),
-            (Stage::Ready(_), _) if !status.schemas.contains_key(name) => Admission::Other,
-            (Stage::Ready(_), _) if has_turn || !is_slow() => Admission::Now,
-            (Stage::Ready(_), _) => Admission::Later,
-            _ if bus.command_types().any(|known| known == name) => Admission::Other,
-            _ => Admission::Later,
+            (_, Some(trouble)) => RulesAdmission::Refused(trouble.clone()),
+            (RulesStage::Ready(_), _) if !status.schemas.contains_key(name) => {
+                RulesAdmission::Other
+            }
+            (RulesStage::Ready(_), _) if has_turn || !is_slow() => RulesAdmission::Now,
+            (RulesStage::Ready(_), _) => RulesAdmission::Later,
+            _ if bus.command_types().any(|known| known == name) => RulesAdmission::Other,
+            _ => RulesAdmission::Later,
         }
     }
 
     /// Returns how far the decider of a type has folded a stream, if it keeps states.
-    pub(crate) fn folded(&self, name: &str, stream: &str) -> Option<Folded> {
+    pub(crate) fn folded(&self, name: &str, stream: &str) -> Option<LastFoldedEvent> {
         let loaded = self.loaded()?.borrow();
         let decider = loaded.decider_of(name).filter(|_| loaded.keeps_states)?;
         Some(loaded.kept.get(&key_of(decider, stream)))

@@ -23,29 +23,29 @@ use everview_core::{Domain, Engine};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::auth::Access;
+use crate::auth::AccessControl;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
-use crate::http::{Allowed, Forwarder};
+use crate::http::{AllowedOrigins, Forwarder};
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, NodeSetup};
-use crate::platform::tls::{Acceptor, Certificate, CertificateError};
+use crate::platform::tls::{Certificate, CertificateError, ReloadingAcceptor};
 use crate::platform::{logging, missing_feature, os};
 use crate::services::example::ExamplePast;
 use crate::services::reactions::{
     ReactionCall, ReactionError, ReactionFunctions, ReactionSettings,
 };
-use crate::services::region::{self, Exchange, Region};
+use crate::services::region::{self, Region, RegionExchange};
 use crate::services::sources::Source;
 use crate::services::{ServiceSettings, example};
 use crate::writer::NodeLog;
 use app_file::AppFile;
-pub use check::Checked;
+pub use check::CheckResult;
 pub(crate) use engine::new_engine;
 use engine::{RegisterViews, add_views, checking_reactions};
 pub use error::ServeError;
 use everview::Everview;
 pub use running::Running;
-use running::{Entrance, ServiceScope};
+use running::{ListenerSetup, ServiceScope};
 pub(crate) use runtime::{in_blocking_pool, outside_runtime};
 use views_file::ViewsFile;
 
@@ -71,7 +71,7 @@ pub struct Server {
     register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
     register_views: RegisterViews,
     tables: Domain,
-    allowed: Allowed,
+    allowed: AllowedOrigins,
     example: Option<f64>,
     example_past: ExamplePast,
     view_budget: Option<u64>,
@@ -112,7 +112,7 @@ impl Server {
             first_definitions: None,
             register_commands: Box::new(|_| {}),
             register_views: Box::new(|_| Ok(())),
-            allowed: Allowed::default(),
+            allowed: AllowedOrigins::default(),
             example: None,
             example_past: ExamplePast::None,
             view_budget: None,
@@ -448,7 +448,7 @@ impl Server {
             memory: self.memory,
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
-        let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;
+        let exchange = self.region.map(|region| RegionExchange::new(region, own)).transpose()?;
         let settings = ServiceSettings { reactions, source };
         let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
         app.iter().try_for_each(|app| app.check(everview.node()))?;
@@ -513,7 +513,7 @@ impl Server {
         self.app.clone().map(AppFile::open).transpose()
     }
 
-    pub(crate) fn entrance(&self) -> Result<Entrance, ServeError> {
+    pub(crate) fn entrance(&self) -> Result<ListenerSetup, ServeError> {
         let (address, access) = (self.listen, open_access(self.access.clone())?);
         let certificate = open_certificate(self.certificate.clone())?;
         let is_guarded = access.is_some() && certificate.is_some();
@@ -525,7 +525,8 @@ impl Server {
             return Err(ServeError::Exposed { address });
         }
         let clients = self.client_certificates.clone();
-        let tls = certificate.clone().map(|own| Acceptor::new(own, clients)).transpose()?;
+        let tls =
+            certificate.clone().map(|own| ReloadingAcceptor::new(own, clients)).transpose()?;
         self.shared_log.iter().try_for_each(SharedLog::check_certificates)?;
         let forwarder = Forwarder::new(certificate.clone(), self.shared_log.as_ref())?;
         let service_scope = if self.is_unguarded {
@@ -537,7 +538,7 @@ impl Server {
         } else {
             ServiceScope::Loopback
         };
-        Ok(Entrance {
+        Ok(ListenerSetup {
             address,
             allowed: self.allowed.checked()?,
             access,
@@ -576,10 +577,10 @@ pub(crate) fn open_log(
     Ok(log)
 }
 
-fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<Access>>, ServeError> {
+fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<AccessControl>>, ServeError> {
     let open = |file: PathBuf| {
         let failed = |error| ServeError::Access { file: file.display().to_string(), error };
-        Access::open(&file).map(Arc::new).map_err(failed)
+        AccessControl::open(&file).map(Arc::new).map_err(failed)
     };
     file.map(open).transpose()
 }

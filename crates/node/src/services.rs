@@ -14,18 +14,18 @@ use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
 
 use crate::log::LogError;
-use crate::node::{Node, NodeHooks, NodeSetup, ReplaceError, Threads};
+use crate::node::{Node, NodeHooks, NodeSetup, NodeThreads, ReplaceError};
 use crate::writer::{NodeLog, WriteError};
 use reactions::{ReactionSettings, Reactions};
 use sources::{Source, SourceWatch};
-use status::Status;
+use status::StatusState;
 
 /// A node, and the state of the services that run on it.
 pub(crate) struct Services {
     pub(crate) node: Arc<Node>,
     pub(crate) reactions: Reactions,
     source: SourceWatch,
-    status: Status,
+    status: StatusState,
 }
 
 /// The settings of the services.
@@ -42,12 +42,12 @@ impl Services {
         log: NodeLog,
         setup: NodeSetup<E>,
         settings: ServiceSettings,
-    ) -> Result<(Arc<Self>, Threads), E> {
+    ) -> Result<(Arc<Self>, NodeThreads), E> {
         let definitions = setup.definitions.text().to_owned();
         let source = SourceWatch::new(settings.source, &definitions);
         let (node, threads) = Node::start(folder, log, setup, source.owns_tables())?;
         let reactions = Reactions::new(settings.reactions, &definitions, node.head_at_start);
-        let services = Arc::new(Self { node, reactions, source, status: Status::default() });
+        let services = Arc::new(Self { node, reactions, source, status: StatusState::default() });
         services.node.set_hooks(Arc::<Self>::downgrade(&services));
         Ok((services, threads))
     }

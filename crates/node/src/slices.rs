@@ -1,6 +1,6 @@
 //! Decides which streams a key or token may read, and tells their followers what has changed.
 //!
-//! The thread of the views brings an [`Index`] up to date after each commit and before each task.
+//! The thread of the views brings an [`SliceIndex`] up to date after each commit and before each task.
 //! Followers, readers and the writer ask that index, so no event leaves a node before the relations
 //! of its definitions have folded it. A node has no index until it has slices.
 
@@ -19,12 +19,12 @@ use everview_core::Position;
 use tokio::sync::Notify;
 
 pub(crate) use closing::{ClosingCause, name_of, values_of};
-use index::Index;
+use index::SliceIndex;
 pub(crate) use index::{
-    ENTRY_BYTES, GainedRight, Held, Missing, PatternError, PatternLease, SliceChange,
+    ClaimedEvents, ENTRY_BYTES, GainedRight, MissingEvents, PatternError, PatternLease, SliceChange,
 };
-use logins::Logins;
-use samples::Samples;
+use logins::RecentLogins;
+use samples::SampledUsers;
 
 /// The group that reads the streams of `slices.everyone`. No value of a view and no claim can name it,
 /// since an empty text is no name there.
@@ -35,7 +35,7 @@ const WRITER_PATIENCE: Duration = Duration::from_millis(100);
 
 /// The sources of a slice, as a key or token has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Reach {
+pub(crate) struct AccessScope {
     /// The name of an end user. Other roles have no groups.
     pub(crate) user: Option<String>,
     /// The groups in the token.
@@ -58,7 +58,7 @@ pub(crate) fn matches(patterns: &[String], name: &str) -> bool {
 /// The slices of a node.
 #[derive(Debug, Default)]
 pub(crate) struct Slices {
-    state: Mutex<State>,
+    state: Mutex<SlicesState>,
     /// Notified when the index has moved on.
     pub(crate) moved: Condvar,
     /// Notified when a user begins to follow.
@@ -68,10 +68,10 @@ pub(crate) struct Slices {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct State {
-    pub(crate) index: Option<Index>,
-    pub(crate) samples: Samples,
-    logins: Logins,
+pub(crate) struct SlicesState {
+    pub(crate) index: Option<SliceIndex>,
+    pub(crate) samples: SampledUsers,
+    logins: RecentLogins,
     /// The number of the latest follower. Those of an earlier index never return.
     followers: usize,
     /// The position that the writer has last waited for in vain.
@@ -87,12 +87,12 @@ pub(crate) struct TypeEffect {
 }
 
 impl Slices {
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, SlicesState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the slice of a key or token. The views have an index for it from their next task on.
-    pub(crate) fn of(self: &Arc<Self>, reach: Reach) -> Slice {
+    pub(crate) fn of(self: &Arc<Self>, reach: AccessScope) -> Slice {
         self.is_wanted.store(true, Ordering::Release);
         Slice { slices: Arc::clone(self), reach: Arc::new(reach) }
     }
@@ -104,7 +104,7 @@ impl Slices {
 
     /// Returns a sentence for each thing that closes streams or groups, after a name for it.
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
-        self.state().index.as_ref().map(Index::notices).unwrap_or_default()
+        self.state().index.as_ref().map(SliceIndex::notices).unwrap_or_default()
     }
 }
 
@@ -112,7 +112,7 @@ impl Slices {
 #[derive(Debug, Clone)]
 pub(crate) struct Slice {
     pub(crate) slices: Arc<Slices>,
-    pub(crate) reach: Arc<Reach>,
+    pub(crate) reach: Arc<AccessScope>,
 }
 
 impl Slice {
@@ -123,15 +123,17 @@ impl Slice {
 
     /// Returns true if a stream is in the slice.
     pub(crate) fn has(&self, stream: &str) -> bool {
-        let has =
-            |it: &Index| it.may_write(&self.reach, stream) || it.is_reader(&self.reach, stream);
+        let has = |it: &SliceIndex| {
+            it.may_write(&self.reach, stream) || it.is_reader(&self.reach, stream)
+        };
         self.slices.state().index.as_ref().is_some_and(has)
     }
 
     /// Returns true if a stream is in the slice, but takes no commands of its user.
     pub(crate) fn is_read_only(&self, stream: &str) -> bool {
-        let is =
-            |it: &Index| it.is_reader(&self.reach, stream) && !it.may_write(&self.reach, stream);
+        let is = |it: &SliceIndex| {
+            it.is_reader(&self.reach, stream) && !it.may_write(&self.reach, stream)
+        };
         self.slices.state().index.as_ref().is_some_and(is)
     }
 
@@ -144,8 +146,9 @@ impl Slice {
     /// Returns true if its user may send a command to a stream, with the rights at `head`. Returns
     /// none if the views do not get there soon.
     pub(crate) fn may_send(&self, stream: &str, is_new: bool, head: Position) -> Option<bool> {
-        let is_behind = |state: &State| state.index.as_ref().is_none_or(|it| it.position < head);
-        let waits = |state: &mut State| is_behind(state) && state.missed != Some(head);
+        let is_behind =
+            |state: &SlicesState| state.index.as_ref().is_none_or(|it| it.position < head);
+        let waits = |state: &mut SlicesState| is_behind(state) && state.missed != Some(head);
         let waited =
             self.slices.moved.wait_timeout_while(self.slices.state(), WRITER_PATIENCE, waits);
         let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
@@ -189,7 +192,7 @@ impl Slice {
 
     /// Begins to follow the slice. Returns the first change, or none without an index that has
     /// [loaded](Self::load_patterns) its patterns.
-    pub(crate) fn follow(&self, held: &Held) -> Option<(Following, SliceChange)> {
+    pub(crate) fn follow(&self, held: &ClaimedEvents) -> Option<(SliceSubscription, SliceChange)> {
         if self.reach.user.is_some() {
             self.slices.state().samples.add(&self.reach);
             self.slices.joined.notify_one();
@@ -197,8 +200,11 @@ impl Slice {
         self.add_follower(held)
     }
 
-    pub(crate) fn add_follower(&self, held: &Held) -> Option<(Following, SliceChange)> {
-        let (mut state, signal) = (self.slices.state(), Arc::<Signal>::default());
+    pub(crate) fn add_follower(
+        &self,
+        held: &ClaimedEvents,
+    ) -> Option<(SliceSubscription, SliceChange)> {
+        let (mut state, signal) = (self.slices.state(), Arc::<FollowerSignal>::default());
         state.followers += 1;
         let number = state.followers;
         let follower = (number, Arc::clone(&self.reach), Arc::clone(&signal));
@@ -206,7 +212,7 @@ impl Slice {
         let lease = index.lease_loaded(&self.reach.streams)?;
         let change = index.follow(follower, held);
         Some((
-            Following { slices: Arc::clone(&self.slices), number, signal, _lease: lease },
+            SliceSubscription { slices: Arc::clone(&self.slices), number, signal, _lease: lease },
             change,
         ))
     }
@@ -214,7 +220,7 @@ impl Slice {
 
 /// The way by which the index wakes a follower.
 #[derive(Debug, Default)]
-struct Signal {
+struct FollowerSignal {
     news: Notify,
     /// True if a stream may have left the slice since the last change was taken.
     has_lost: AtomicBool,
@@ -222,14 +228,14 @@ struct Signal {
 
 /// A follower that the index knows until this is dropped.
 #[derive(Debug)]
-pub(crate) struct Following {
+pub(crate) struct SliceSubscription {
     slices: Arc<Slices>,
     number: usize,
-    signal: Arc<Signal>,
+    signal: Arc<FollowerSignal>,
     _lease: PatternLease,
 }
 
-impl Following {
+impl SliceSubscription {
     /// Waits until the slice may have changed.
     pub(crate) async fn news(&self) {
         self.signal.news.notified().await;
@@ -251,7 +257,7 @@ impl Following {
     }
 }
 
-impl Drop for Following {
+impl Drop for SliceSubscription {
     fn drop(&mut self) {
         if let Some(index) = &mut self.slices.state().index {
             index.unfollow(self.number);

@@ -41,26 +41,26 @@ use crate::log::LogError;
 use crate::slices::{ClosingCause, Slices};
 pub use admission::FullBudget;
 pub(crate) use admission::{AdmissionRequest, AdmissionTicket, LimitedWrite};
-pub(crate) use archive::Archive;
+pub(crate) use archive::ViewArchive;
 use bounded_engine::MemoryPressure;
 pub(crate) use budget::{MemoryBudget, ReactionMemory, WORK_BYTES};
 use dry_run::DryRunRequest;
 pub(crate) use dry_run::{DryRunError, ReactionForecast};
 use erasure::ErasureStep;
 pub(crate) use erasure::effects::ErasureEffect;
-pub(crate) use erasure::{ErasurePlan, Objection, Preparation};
+pub(crate) use erasure::{ErasureObjection, ErasurePlan, ErasurePreparation};
 use far_past::PastQuestion;
 pub(crate) use far_past::{PastEngine, PastError};
 pub use log_engine::LogEngine;
 pub(crate) use notices::notices;
-pub(crate) use past::Past;
+pub(crate) use past::RewoundViews;
 pub use point_in_time::{NotInLog, PointInTime};
 pub(crate) use ranges::RangeScans;
 use scans::LatestQuery;
-use slice_relations::Relations;
-use spill::Spilling;
+use slice_relations::SliceRelations;
+use spill::SpillSettings;
 pub(crate) use streams::LogStreams;
-use views_thread::Folding;
+use views_thread::ViewsThread;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);
@@ -70,22 +70,22 @@ const MAX_WAITING_EVENTS: u64 = 20_000;
 const MAX_WAITING_BYTES: usize = 8 << 20;
 
 /// A closure to run on the engine.
-type Task = Box<dyn FnOnce(&mut Engine, &mut Archive) + Send>;
+type EngineTask = Box<dyn FnOnce(&mut Engine, &mut ViewArchive) + Send>;
 
 /// A closure to run on an engine with all events.
 type WholeTask = Box<dyn FnOnce(Result<&mut Engine, PastError>) + Send>;
 
-enum Message {
+enum ViewsMessage {
     Run(WholeTask),
     RunAt(PastQuestion),
     /// A task that needs only the latest rows.
-    RunOnLatest(Task),
+    RunOnLatest(EngineTask),
     Query(LatestQuery),
     Ranges(ranges::RangeTask),
     Admission(admission::AdmissionTask),
     DryRun(DryRunRequest),
     /// A task that moves the views among the events that the engine has, and wants those after a position.
-    RunInPast(Option<Position>, Box<dyn FnOnce(&mut Past<'_>) + Send>),
+    RunInPast(Option<Position>, Box<dyn FnOnce(&mut RewoundViews<'_>) + Send>),
     /// A commit with its share of [`MAX_WAITING_BYTES`].
     Commit(Arc<Commit>, OwnedSemaphorePermit),
     /// Commits that were not sent, because the views are far behind. The log has their events, up to
@@ -129,12 +129,12 @@ pub(crate) struct ViewsState {
 /// The node is stopping and runs no more tasks.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 #[error("the node is stopping")]
-pub(crate) struct Stopped;
+pub(crate) struct NodeStopped;
 
 /// Sends commits and tasks to the thread of the views.
 #[derive(Debug, Clone)]
-pub(crate) struct Views {
-    messages: mpsc::Sender<Message>,
+pub(crate) struct ViewsHandle {
+    messages: mpsc::Sender<ViewsMessage>,
     state: watch::Receiver<ViewsState>,
     /// A permit for each byte that further commits may take in the queue.
     queue_bytes: Arc<Semaphore>,
@@ -143,11 +143,11 @@ pub(crate) struct Views {
     pub(crate) rust_upcasters: Arc<[(String, String)]>,
 }
 
-impl Views {
+impl ViewsHandle {
     /// Starts the thread, which creates the engine and folds the log into it. The thread ends when
-    /// the last `Views` is dropped.
+    /// the last `ViewsHandle` is dropped.
     pub(crate) fn start<E: From<LogError> + Send + 'static>(
-        archive: Archive,
+        archive: ViewArchive,
         make: impl FnOnce() -> Result<Engine, E> + Send + 'static,
     ) -> Result<(Self, thread::JoinHandle<()>), E> {
         let (messages, received) = mpsc::channel();
@@ -165,7 +165,8 @@ impl Views {
                 }
             };
             let _ = report.send(Ok(engine.rust_upcasters()));
-            let folding = Folding::start(engine, archive, (sender, Relations::new(shared)));
+            let folding =
+                ViewsThread::start(engine, archive, (sender, SliceRelations::new(shared)));
             drop(alive);
             folding.run(&received);
         };
@@ -184,7 +185,7 @@ impl Views {
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T, PastError> {
-        self.ask(|answer| Message::Run(Box::new(|engine| drop(answer.send(engine.map(task))))))
+        self.ask(|answer| ViewsMessage::Run(Box::new(|engine| drop(answer.send(engine.map(task))))))
             .await?
     }
 
@@ -210,22 +211,22 @@ impl Views {
         let found = self.ask(|answer| {
             let task: far_past::PastTask =
                 Box::new(|found| drop(answer.send(found.map(|(engine, at)| task(engine, at)))));
-            Message::RunAt(PastQuestion { point, engine, task, asker })
+            ViewsMessage::RunAt(PastQuestion { point, engine, task, asker })
         });
         found.await?
     }
 
     /// Runs a closure that reads only the latest rows. This never waits for the log, so the engine
-    /// may lack earlier events. To read the past, use [`Views::run_at`], and to explain a row
-    /// [`Views::run`].
+    /// may lack earlier events. To read the past, use [`ViewsHandle::run_at`], and to explain a row
+    /// [`ViewsHandle::run`].
     pub(crate) async fn run_on_latest<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
-    ) -> Result<T, Stopped> {
+    ) -> Result<T, NodeStopped> {
         self.run_with_archive(|engine, _| task(engine)).await
     }
 
-    /// Runs a closure that moves the views. Like [`Views::run_on_latest`], this never waits for the log.
+    /// Runs a closure that moves the views. Like [`ViewsHandle::run_on_latest`], this never waits for the log.
     /// It fails if the views cannot go on.
     ///
     /// The engine keeps the events after `cursor` for a while. If it has forgotten some, it gets them
@@ -233,21 +234,21 @@ impl Views {
     pub(crate) async fn run_in_past<T: Send + 'static>(
         &self,
         cursor: Option<Position>,
-        task: impl FnOnce(&mut Past<'_>) -> T + Send + 'static,
-    ) -> Result<T, Stopped> {
+        task: impl FnOnce(&mut RewoundViews<'_>) -> T + Send + 'static,
+    ) -> Result<T, NodeStopped> {
         let (answer, answered) = oneshot::channel();
-        let task = Box::new(move |past: &mut Past<'_>| drop(answer.send(task(past))));
-        self.messages.send(Message::RunInPast(cursor, task)).map_err(|_| Stopped)?;
-        answered.await.map_err(|_| Stopped)
+        let task = Box::new(move |past: &mut RewoundViews<'_>| drop(answer.send(task(past))));
+        self.messages.send(ViewsMessage::RunInPast(cursor, task)).map_err(|_| NodeStopped)?;
+        answered.await.map_err(|_| NodeStopped)
     }
 
     /// Finds some of the latest rows. A long query lets other work go on meanwhile. Returns none if
     /// `select` does.
     pub(crate) async fn find(
         &self,
-        select: scans::Select,
-    ) -> Result<Option<Result<Found, ReadError>>, Stopped> {
-        self.ask(|answer| Message::Query(LatestQuery { select, answer })).await
+        select: scans::SelectFn,
+    ) -> Result<Option<Result<Found, ReadError>>, NodeStopped> {
+        self.ask(|answer| ViewsMessage::Query(LatestQuery { select, answer })).await
     }
 
     /// Replays the log with a draft, while other work goes on. Dropping this future ends the dry run.
@@ -256,17 +257,18 @@ impl Views {
         text: String,
         event: Option<u64>,
         forecast: ReactionForecast,
-    ) -> Result<Result<DryRun, DryRunError>, Stopped> {
-        self.ask(|answer| Message::DryRun(DryRunRequest { text, event, forecast, answer })).await
+    ) -> Result<Result<DryRun, DryRunError>, NodeStopped> {
+        self.ask(|answer| ViewsMessage::DryRun(DryRunRequest { text, event, forecast, answer }))
+            .await
     }
 
-    /// Runs a closure like [`Views::run_on_latest`] that also asks about the forgotten events.
+    /// Runs a closure like [`ViewsHandle::run_on_latest`] that also asks about the forgotten events.
     pub(crate) async fn run_with_archive<T: Send + 'static>(
         &self,
-        task: impl FnOnce(&mut Engine, &mut Archive) -> T + Send + 'static,
-    ) -> Result<T, Stopped> {
+        task: impl FnOnce(&mut Engine, &mut ViewArchive) -> T + Send + 'static,
+    ) -> Result<T, NodeStopped> {
         let message = |answer: oneshot::Sender<T>| {
-            Message::RunOnLatest(Box::new(|engine, archive| {
+            ViewsMessage::RunOnLatest(Box::new(|engine, archive| {
                 drop(answer.send(task(engine, archive)));
             }))
         };
@@ -276,17 +278,17 @@ impl Views {
     /// Sends a message and waits for its answer. Sending that fails if the client has hung up.
     async fn ask<T>(
         &self,
-        message: impl FnOnce(oneshot::Sender<T>) -> Message,
-    ) -> Result<T, Stopped> {
+        message: impl FnOnce(oneshot::Sender<T>) -> ViewsMessage,
+    ) -> Result<T, NodeStopped> {
         let (answer, answered) = oneshot::channel();
-        self.messages.send(message(answer)).map_err(|_| Stopped)?;
-        answered.await.map_err(|_| Stopped)
+        self.messages.send(message(answer)).map_err(|_| NodeStopped)?;
+        answered.await.map_err(|_| NodeStopped)
     }
 
-    /// Runs a closure like [`Views::run_on_latest`], without waiting for it.
+    /// Runs a closure like [`ViewsHandle::run_on_latest`], without waiting for it.
     pub(crate) fn run_detached_on_latest(&self, task: impl FnOnce(&mut Engine) + Send + 'static) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::RunOnLatest(Box::new(|engine, _| task(engine))));
+        let _ = self.messages.send(ViewsMessage::RunOnLatest(Box::new(|engine, _| task(engine))));
     }
 
     /// Waits until the views have folded the commits so far, and any build has taken a step. Returns
@@ -300,7 +302,7 @@ impl Views {
     }
 
     /// Waits until the views have folded the commits so far, and returns freed memory to the system.
-    pub(crate) async fn release_memory(&self) -> Result<(), Stopped> {
+    pub(crate) async fn release_memory(&self) -> Result<(), NodeStopped> {
         self.run_on_latest(|_| views_thread::give_back_memory()).await
     }
 
@@ -310,9 +312,9 @@ impl Views {
         let bytes = u32::try_from(commit.bytes()).unwrap_or(u32::MAX);
         let message = match Arc::clone(&self.queue_bytes).try_acquire_many_owned(bytes) {
             Ok(permit) if waiting <= MAX_WAITING_EVENTS => {
-                Message::Commit(Arc::clone(commit), permit)
+                ViewsMessage::Commit(Arc::clone(commit), permit)
             }
-            _ => Message::MoreInLog(commit.last()),
+            _ => ViewsMessage::MoreInLog(commit.last()),
         };
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(message);
@@ -321,32 +323,32 @@ impl Views {
     /// Queues the events of the log up to a position. No task runs between them.
     pub(crate) fn fold_log(&self, last: Position) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::MoreInLog(last));
+        let _ = self.messages.send(ViewsMessage::MoreInLog(last));
     }
 
     /// Replaces all rows. Later tasks wait until the log is folded again, unless the only change is a
     /// prepared erasure of the streams that have these names now.
     pub(crate) fn rewrite(&self, history: History, head: Position, erased: BTreeSet<String>) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::Rewritten { history, head, erased });
+        let _ = self.messages.send(ViewsMessage::Rewritten { history, head, erased });
     }
 
     /// Labels later snapshots with this history.
     pub(crate) fn begin_term(&self, history: History) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::Term(history));
+        let _ = self.messages.send(ViewsMessage::Term(history));
     }
 
     /// Wakes those who wait for a change of the state. New definitions that need no build make none.
     pub(crate) fn note_definitions(&self) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::Defined);
+        let _ = self.messages.send(ViewsMessage::Defined);
     }
 
     /// Counts the open work of reactions against the budget of the views.
     pub(crate) fn count_reactions(&self, memory: ReactionMemory) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::ReactionMemory(memory));
+        let _ = self.messages.send(ViewsMessage::ReactionMemory(memory));
     }
 
     /// Returns true if the thread is gone.
@@ -359,7 +361,7 @@ impl Views {
         self.state.borrow().clone()
     }
 
-    /// Returns a receiver that changes with [`Views::state`].
+    /// Returns a receiver that changes with [`ViewsHandle::state`].
     pub(crate) fn states(&self) -> watch::Receiver<ViewsState> {
         let mut states = self.state.clone();
         // Otherwise the first wait for a change would end at once.

@@ -40,19 +40,19 @@ use prometheus_client::metrics::counter::Counter;
 use tokio::sync::{Semaphore, oneshot, watch};
 
 use crate::cluster::{Cluster, Replica};
-use crate::feed::{Hold, Publisher};
+use crate::feed::{CommitPublisher, TransactionHold};
 use crate::log::metadata::module_of;
 use crate::log::{EventLog, LogError, LogReader, is_reserved};
-use crate::platform::metrics::{AnswerTimes, Metrics};
+use crate::platform::metrics::{Metrics, WriteLatency};
 use crate::rules::{AppModule, Rules, RulesStatus, SlowTurn, development};
 use crate::slices::Slice;
-use crate::views::{AdmissionTicket, Views};
+use crate::views::{AdmissionTicket, ViewsHandle};
 use admission::LimitedAppend;
-use commit_batch::Group;
-use erasure::{Erase, Erased};
+use commit_batch::CommitBatch;
+use erasure::{EraseOutcome, EraseRequest};
 pub use error::WriteError;
 use local_log::OwnLog;
-pub(crate) use precondition::{Precondition, Versions};
+pub(crate) use precondition::{Precondition, VersionSet};
 pub(crate) use recent_commands::RecentCommands;
 use region_clock::RegionClock;
 pub(crate) use rows::NeededRow;
@@ -83,14 +83,14 @@ const MAX_RANGE_SCANS: usize = 32;
 
 /// A request to append events, all of them or none.
 #[derive(Debug, Clone)]
-pub(crate) struct Append {
+pub(crate) struct AppendRequest {
     /// Each event with its JSON as one line.
     pub(crate) events: Vec<(NewEvent, String)>,
     /// A stream, and the numbers of events that it may have.
     pub(crate) expected: Option<(String, Precondition)>,
 }
 
-impl Append {
+impl AppendRequest {
     fn check_unreserved(&self) -> Result<(), WriteError> {
         for (event, json) in &self.events {
             if EventStamp::of(json).is_some() {
@@ -105,7 +105,7 @@ impl Append {
 
 /// A request to decide a command.
 #[derive(Debug)]
-pub(crate) struct Dispatch {
+pub(crate) struct DispatchRequest {
     pub(crate) envelope: Envelope,
     /// Checked if the command expects no single version itself.
     pub(crate) precondition: Precondition,
@@ -122,7 +122,7 @@ pub(crate) struct Dispatch {
     pub(crate) time: OnceLock<Timestamp>,
 }
 
-impl Dispatch {
+impl DispatchRequest {
     /// Creates a request without conditions, of a sender without limits.
     pub(crate) fn new(envelope: Envelope) -> Self {
         Self {
@@ -137,9 +137,9 @@ impl Dispatch {
     }
 }
 
-/// The answer to an [`Append`].
+/// The answer to an [`AppendRequest`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Appended {
+pub(crate) struct AppendReceipt {
     /// The positions of the events, in the order of the request.
     pub(crate) positions: Vec<Position>,
     /// The number of events that the stream of the last event had after these. It is the same if
@@ -149,31 +149,31 @@ pub(crate) struct Appended {
     pub(crate) is_repeated: bool,
 }
 
-type Answer<T> = oneshot::Sender<Result<T, WriteError>>;
+type ReplySender<T> = oneshot::Sender<Result<T, WriteError>>;
 
 /// A task that writes nothing, and so needs no group.
-type Aside = Box<dyn FnOnce(&mut CommandBus, &mut dyn EventLog) + Send>;
+type ReadOnlyTask = Box<dyn FnOnce(&mut CommandBus, &mut dyn EventLog) + Send>;
 
 /// An attempt to decide a command.
 struct CommandJob {
-    dispatch: Arc<Dispatch>,
+    dispatch: Arc<DispatchRequest>,
     /// Held until the writer is done with it, also if the client hangs up.
     turn: Option<SlowTurn>,
 }
 
-enum Job {
-    Append(Append, Answer<Appended>),
-    LimitedAppend(LimitedAppend, Answer<Appended>),
-    Command(CommandJob, Answer<Outcome>),
-    Memos(Vec<(String, String)>, Answer<bool>),
-    Source(SourceBatch, Answer<SourceReceipt>),
-    Aside(Aside),
-    Erase(Erase, Answer<Erased>),
-    Cluster(ClusterJob, Answer<()>),
+enum WriterJob {
+    Append(AppendRequest, ReplySender<AppendReceipt>),
+    LimitedAppend(LimitedAppend, ReplySender<AppendReceipt>),
+    Command(CommandJob, ReplySender<Outcome>),
+    Memos(Vec<(String, String)>, ReplySender<bool>),
+    Source(SourceBatch, ReplySender<SourceReceipt>),
+    Aside(ReadOnlyTask),
+    Erase(EraseRequest, ReplySender<EraseOutcome>),
+    Cluster(ClusterJob, ReplySender<()>),
 }
 
 /// A job with its trace context and the time at which it was sent.
-type Request = (Context, Job, Instant);
+type WriterRequest = (Context, WriterJob, Instant);
 
 /// The data of a command, as its decider describes it.
 pub(crate) enum CommandShape {
@@ -254,7 +254,7 @@ struct WriterThread<L> {
     clock: Option<RegionClock>,
     metrics: Metrics,
     trouble: watch::Sender<Option<String>>,
-    hold: watch::Receiver<Hold>,
+    hold: watch::Receiver<TransactionHold>,
     /// The tables of the source, if it guards them.
     tables: Option<Vec<SourceTable>>,
 }
@@ -274,7 +274,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         self.advance_rules();
     }
 
-    fn run_aside(&mut self, task: Aside) {
+    fn run_aside(&mut self, task: ReadOnlyTask) {
         self.advance_rules();
         task(&mut self.bus, self.log.as_mut());
     }
@@ -284,30 +284,30 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 pub(crate) struct WriterSetup {
     pub(crate) metrics: Metrics,
     pub(crate) region: Option<u8>,
-    pub(crate) views: Views,
+    pub(crate) views: ViewsHandle,
     /// The text of the definitions that the node starts with.
     pub(crate) definitions: String,
     /// The module that they come from, if they come from its file.
     pub(crate) module: Option<Arc<AppModule>>,
     /// True if only the source writes the events of tables.
     pub(crate) guards_tables: bool,
-    pub(crate) hold: watch::Receiver<Hold>,
+    pub(crate) hold: watch::Receiver<TransactionHold>,
     pub(crate) recent: Arc<RecentCommands>,
 }
 
 /// Sends requests to the thread that writes.
 #[derive(Debug, Clone)]
 pub(crate) struct Writer {
-    jobs: mpsc::Sender<Request>,
+    jobs: mpsc::Sender<WriterRequest>,
     trouble: watch::Receiver<Option<String>>,
     cluster: Option<Arc<Cluster>>,
-    views: Views,
-    answers: Arc<AnswerTimes>,
+    views: ViewsHandle,
+    answers: Arc<WriteLatency>,
     unadmitted: Counter,
     scan_permits: Arc<Semaphore>,
     pub(crate) recent: Arc<RecentCommands>,
     pub(crate) rules: watch::Receiver<RulesStatus>,
-    pub(crate) hold: watch::Receiver<Hold>,
+    pub(crate) hold: watch::Receiver<TransactionHold>,
 }
 
 impl Writer {
@@ -316,7 +316,7 @@ impl Writer {
         log: NodeLog,
         setup: WriterSetup,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
-        publisher: Publisher,
+        publisher: CommitPublisher,
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         let cluster = log.cluster();
         match log {
@@ -336,7 +336,7 @@ impl Writer {
         setup: WriterSetup,
         cluster: Option<Arc<Cluster>>,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
-        run: fn(WriterThread<L>, &Receiver<Request>),
+        run: fn(WriterThread<L>, &Receiver<WriterRequest>),
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         let WriterSetup { metrics, region, views, definitions, module, hold, recent, .. } = setup;
         let (jobs, received) = channel();
@@ -387,7 +387,7 @@ impl Writer {
     }
 
     /// Appends events, and returns when they are on disk.
-    pub(crate) async fn append(&self, append: Append) -> Result<Appended, WriteError> {
+    pub(crate) async fn append(&self, append: AppendRequest) -> Result<AppendReceipt, WriteError> {
         append.check_unreserved()?;
         self.wait_for_release().await?;
         self.timed(self.append_own(append)).await
@@ -407,8 +407,11 @@ impl Writer {
     }
 
     /// Appends events that the node made itself, or fetched from another region.
-    pub(crate) async fn append_own(&self, append: Append) -> Result<Appended, WriteError> {
-        self.send(|answer| Job::Append(append, answer)).await
+    pub(crate) async fn append_own(
+        &self,
+        append: AppendRequest,
+    ) -> Result<AppendReceipt, WriteError> {
+        self.send(|answer| WriterJob::Append(append, answer)).await
     }
 
     /// Decides a command, and returns when its events and its receipt are on disk.
@@ -416,11 +419,14 @@ impl Writer {
         &self,
         command: impl Into<Envelope>,
     ) -> Result<Outcome, WriteError> {
-        self.decide(Dispatch::new(command.into())).await
+        self.decide(DispatchRequest::new(command.into())).await
     }
 
     /// Decides the command of a client like [`Writer::dispatch`].
-    pub(crate) async fn decide(&self, mut dispatch: Dispatch) -> Result<Outcome, WriteError> {
+    pub(crate) async fn decide(
+        &self,
+        mut dispatch: DispatchRequest,
+    ) -> Result<Outcome, WriteError> {
         if dispatch.patterns.is_some() || dispatch.slice.is_some() {
             dispatch.ticket = Some(AdmissionTicket::new(dispatch.envelope.identity()));
         }
@@ -439,7 +445,10 @@ impl Writer {
     }
 
     /// Decides a command, and in between has the long ranges scanned that it reads.
-    async fn decide_with_scans(&self, dispatch: &Arc<Dispatch>) -> Result<Outcome, WriteError> {
+    async fn decide_with_scans(
+        &self,
+        dispatch: &Arc<DispatchRequest>,
+    ) -> Result<Outcome, WriteError> {
         let mut permit = None;
         let mut scans = Vec::new();
         loop {
@@ -456,13 +465,16 @@ impl Writer {
         }
     }
 
-    async fn decide_when_ready(&self, dispatch: &Arc<Dispatch>) -> Result<Outcome, WriteError> {
+    async fn decide_when_ready(
+        &self,
+        dispatch: &Arc<DispatchRequest>,
+    ) -> Result<Outcome, WriteError> {
         let start = Instant::now();
         let mut turn = None;
         loop {
             self.wait_for_release().await?;
             let job = CommandJob { dispatch: Arc::clone(dispatch), turn: turn.take() };
-            let decided = self.timed(self.send(|answer| Job::Command(job, answer))).await;
+            let decided = self.timed(self.send(|answer| WriterJob::Command(job, answer))).await;
             if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_PATIENCE {
                 turn =
                     RulesStatus::wait(&self.rules, &dispatch.envelope.command.command_type).await;
@@ -480,7 +492,7 @@ impl Writer {
 
     /// Runs a job for the cluster, if there is one.
     pub(crate) async fn in_cluster(&self, job: ClusterJob) -> Result<(), WriteError> {
-        self.send(|answer| Job::Cluster(job, answer)).await
+        self.send(|answer| WriterJob::Cluster(job, answer)).await
     }
 
     /// Returns the commands that the node decides.
@@ -525,13 +537,16 @@ impl Writer {
         task: impl FnOnce(&mut CommandBus, &mut dyn EventLog) -> T + Send + 'static,
     ) -> Result<T, WriteError> {
         // The client may have hung up.
-        let job = |answer: Answer<T>| {
-            Job::Aside(Box::new(|bus, log| drop(answer.send(Ok(task(bus, log))))))
+        let job = |answer: ReplySender<T>| {
+            WriterJob::Aside(Box::new(|bus, log| drop(answer.send(Ok(task(bus, log))))))
         };
         self.send(job).await
     }
 
-    async fn send<T>(&self, job: impl FnOnce(Answer<T>) -> Job) -> Result<T, WriteError> {
+    async fn send<T>(
+        &self,
+        job: impl FnOnce(ReplySender<T>) -> WriterJob,
+    ) -> Result<T, WriteError> {
         let (answer, answered) = oneshot::channel();
         let request = (Context::current(), job(answer), Instant::now());
         self.jobs.send(request).map_err(|_| WriteError::Stopped)?;

@@ -47,9 +47,9 @@ enum Command {
     LogKey(backup::NewLogKey),
     Erase(erase::EraseOptions),
     /// Copy the log of a node and its definitions to one file, also while the node runs
-    Backup(backup::Backup),
+    Backup(backup::BackupOptions),
     /// Create a log from a backup
-    Restore(backup::Restore),
+    Restore(backup::RestoreOptions),
     /// Add event files, a backup or the log of a node to a node or a store
     Import(Box<import::ImportOptions>),
     /// Check a log or a backup to its end

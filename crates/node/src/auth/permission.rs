@@ -71,7 +71,7 @@ impl Role {
 
 /// The data that a request is about.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum RequestTarget {
     Everything,
     /// The caller's slice, or what a follower of it has to know of the node.
     Slice,
@@ -85,10 +85,10 @@ pub(crate) enum Target {
 
 /// The permission that a request needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Need {
+pub(crate) enum RequiredPermission {
     /// Anybody may ask.
     Nothing,
-    Permission(Permission, Target),
+    Permission(Permission, RequestTarget),
 }
 
 /// The part of a query that names a stream.
@@ -97,7 +97,7 @@ struct StreamQuery {
     stream: String,
 }
 
-impl Need {
+impl RequiredPermission {
     /// Returns the need of a request. `route` is the pattern of its address. Returns none for an
     /// address that is not listed here, which nobody may use.
     pub(crate) fn of(method: &Method, route: &str, address: &Uri) -> Option<Self> {
@@ -112,17 +112,17 @@ impl Need {
             ("GET", "/healthz" | "/readyz") | ("POST" | "DELETE", "/login") => {
                 return Some(Self::Nothing);
             }
-            ("GET", "/streams/{stream}/events") => (Read, Target::Stream(name())),
-            ("POST", "/streams/{stream}/events") => (Write, Target::Stream(name())),
-            ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),
-            ("GET", "/inquiry") => (Read, Target::Views),
+            ("GET", "/streams/{stream}/events") => (Read, RequestTarget::Stream(name())),
+            ("POST", "/streams/{stream}/events") => (Write, RequestTarget::Stream(name())),
+            ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, RequestTarget::View(name())),
+            ("GET", "/inquiry") => (Read, RequestTarget::Views),
             (
                 "GET",
                 "/slice" | "/slice/snapshot" | "/views" | "/definitions" | "/commands" | "/cluster"
                 | "/status",
             )
             // Each command of a batch is checked again.
-            | ("POST", "/slice" | "/slice/check" | "/commands") => (Read, Target::Slice),
+            | ("POST", "/slice" | "/slice/check" | "/commands") => (Read, RequestTarget::Slice),
             (
                 "GET",
                 "/events"
@@ -136,15 +136,15 @@ impl Need {
                 | "/definitions/versions/{version}",
             )
             | ("POST", "/boards/answer" | "/boards/tiles" | "/definitions/dry-run") => {
-                (Read, Target::Everything)
+                (Read, RequestTarget::Everything)
             }
-            ("POST", "/events" | "/imports") => (Write, Target::Everything),
+            ("POST", "/events" | "/imports") => (Write, RequestTarget::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
-                Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),
-                Err(_) => (Write, Target::Everything),
+                Ok(Query(StreamQuery { stream })) => (Write, RequestTarget::Command(stream)),
+                Err(_) => (Write, RequestTarget::Everything),
             },
-            ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
-            ("POST", "/erasures" | "/erasures/dry-run") => (Erase, Target::Everything),
+            ("DELETE", "/streams/{stream}") => (Erase, RequestTarget::Stream(name())),
+            ("POST", "/erasures" | "/erasures/dry-run") => (Erase, RequestTarget::Everything),
             ("PUT", "/definitions" | "/app")
             | ("GET", "/metrics" | "/reactions" | "/reactions/secret" | "/application/commands")
             | (
@@ -158,7 +158,7 @@ impl Need {
                 | "/reactions/resume"
                 | "/reactions/retry"
                 | "/reactions/discard",
-            ) => (Operate, Target::Everything),
+            ) => (Operate, RequestTarget::Everything),
             _ => return None,
         };
         Some(Self::Permission(permission, target))

@@ -10,14 +10,14 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use serde::Deserialize;
 
 use super::api_key::{PREFIX, digest};
-use super::permission::{Permission, Role, Target};
+use super::permission::{Permission, RequestTarget, Role};
 #[cfg(feature = "redis")]
 use super::rate_limit::SharedBuckets;
 use super::token::{TokenRules, TokenSettings};
 use super::{AccessError, api_key};
-use crate::platform::file_watch::Files;
+use crate::platform::file_watch::WatchedFiles;
 use crate::platform::missing_feature;
-use crate::slices::{Reach, matches};
+use crate::slices::{AccessScope, matches};
 
 /// The content of an access file.
 #[derive(Debug, Deserialize)]
@@ -27,7 +27,7 @@ struct AccessFile {
     keys: BTreeMap<String, KeyEntry>,
     tokens: Option<TokenSettings>,
     #[serde(default)]
-    rates: Rates,
+    rates: RateLimits,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -43,7 +43,7 @@ struct KeyEntry {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(not(feature = "redis"), expect(dead_code, reason = "only Redis has files"))]
-struct Rates {
+struct RateLimits {
     read: Option<NonZeroU32>,
     write: Option<NonZeroU32>,
     /// The address of a Redis server in which several nodes count together.
@@ -57,7 +57,7 @@ struct Rates {
 }
 
 #[cfg(feature = "redis")]
-impl Rates {
+impl RateLimits {
     fn shared_buckets(&self, folder: &Path) -> Result<Option<SharedBuckets>, String> {
         let files = (self.redis_trust.clone(), self.redis_certificate.clone());
         self.redis.as_deref().map(|address| SharedBuckets::new(address, files, folder)).transpose()
@@ -94,12 +94,12 @@ pub(crate) struct Identity {
     pub(crate) claims: Option<Arc<str>>,
     /// True if the access file takes groups from tokens.
     pub(super) has_token_groups: bool,
-    pub(super) proof: Proof,
+    pub(super) proof: Credential,
 }
 
 /// What an identity was proved with, to notice when that is withdrawn.
 #[derive(Debug, Clone)]
-pub(super) enum Proof {
+pub(super) enum Credential {
     /// The digest of an API key.
     Key(String),
     /// The digests of the key that signed a token and of the rules for it, and its end since 1970.
@@ -108,7 +108,7 @@ pub(super) enum Proof {
 
 /// Why a request is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum AccessRefusal {
     #[error("expected an API key or a token in the header Authorization, as `Bearer …`")]
     Missing,
     #[error("the API key is not known to this node")]
@@ -132,22 +132,22 @@ pub(crate) enum Refusal {
 }
 
 #[derive(Debug)]
-pub(super) struct Policy {
+pub(super) struct AccessPolicy {
     /// The keys by their digests.
     keys: BTreeMap<String, (String, Grant)>,
     pub(super) tokens: Option<TokenRules>,
-    rates: Rates,
+    rates: RateLimits,
     #[cfg(feature = "redis")]
     pub(super) shared: Option<SharedBuckets>,
     /// The digest of the file.
     pub(super) digest: String,
 }
 
-impl Policy {
+impl AccessPolicy {
     /// Reads an access file. `earlier` are the rules that it replaces.
     pub(super) fn read(
         file: &Path,
-        files: &mut Files,
+        files: &mut WatchedFiles,
         earlier: Option<&Self>,
     ) -> Result<Self, AccessError> {
         let text = io::read_to_string(&*files.read(file)?)?;
@@ -224,15 +224,15 @@ impl Policy {
         self.tokens.iter().flat_map(TokenRules::signers)
     }
 
-    pub(super) fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
+    pub(super) fn identify(&self, credential: &str) -> Result<Identity, AccessRefusal> {
         if credential.starts_with(PREFIX) {
             // Only digests are compared, and nobody can choose a key by its digest. So the time
             // that this takes says nothing.
-            return self.key(digest(credential)).ok_or(Refusal::UnknownKey);
+            return self.key(digest(credential)).ok_or(AccessRefusal::UnknownKey);
         }
         match &self.tokens {
             Some(tokens) => tokens.identify(credential),
-            None => Err(Refusal::UnknownKey),
+            None => Err(AccessRefusal::UnknownKey),
         }
     }
 
@@ -243,16 +243,22 @@ impl Policy {
     fn key(&self, digest: String) -> Option<Identity> {
         let (name, grant) = self.keys.get(&digest)?.clone();
         let has_token_groups = self.tokens.as_ref().is_some_and(TokenRules::has_groups);
-        Some(Identity { name, grant, claims: None, has_token_groups, proof: Proof::Key(digest) })
+        Some(Identity {
+            name,
+            grant,
+            claims: None,
+            has_token_groups,
+            proof: Credential::Key(digest),
+        })
     }
 
     pub(super) fn knows(&self, identity: &Identity) -> bool {
         match &identity.proof {
-            Proof::Key(digest) => self
+            Credential::Key(digest) => self
                 .keys
                 .get(digest)
                 .is_some_and(|(name, grant)| *name == identity.name && *grant == identity.grant),
-            Proof::Token { signer, rules, expires } => {
+            Credential::Token { signer, rules, expires } => {
                 now() < *expires
                     && self.token_rules() == Some(*rules)
                     && self.signers().any(|known| known == *signer)
@@ -290,13 +296,13 @@ impl Identity {
     }
 
     /// Returns the sources of its slice, or none if it may read the whole log or no stream.
-    pub(crate) fn reach(&self) -> Option<Reach> {
+    pub(crate) fn reach(&self) -> Option<AccessScope> {
         let [streams, views] = self.grant.limits()?.map(<[String]>::to_vec);
         let user = (self.grant.role == Role::User).then(|| self.name.clone());
         let groups = user.as_ref().map(|_| self.grant.groups.clone()).unwrap_or_default();
         let has_token_groups = user.is_some() && self.has_token_groups;
         let has_slice = user.is_some() || !streams.is_empty();
-        has_slice.then_some(Reach { user, groups, has_token_groups, streams, views })
+        has_slice.then_some(AccessScope { user, groups, has_token_groups, streams, views })
     }
 
     /// Returns true if it has the role of an operator, or a higher one.
@@ -309,40 +315,40 @@ impl Identity {
     pub(crate) fn check(
         &self,
         permission: Permission,
-        target: &Target,
-    ) -> Result<Option<Reach>, Refusal> {
+        target: &RequestTarget,
+    ) -> Result<Option<AccessScope>, AccessRefusal> {
         let (name, role) = (self.name.clone(), self.grant.role);
         let is_user = role == Role::User;
-        let is_command = matches!(target, Target::Command(_));
+        let is_command = matches!(target, RequestTarget::Command(_));
         // Events of their own would let users go around the rules.
         if !role.may(permission) || is_user && permission == Permission::Write && !is_command {
-            return Err(Refusal::Role { name, role: role.name() });
+            return Err(AccessRefusal::Role { name, role: role.name() });
         }
         let Some([streams, views]) = self.grant.limits() else { return Ok(None) };
         match target {
-            Target::View(view) if matches(views, view) => return Ok(None),
-            Target::Everything | Target::Views if is_user => {
-                return Err(Refusal::OnlySlice { name });
+            RequestTarget::View(view) if matches(views, view) => return Ok(None),
+            RequestTarget::Everything | RequestTarget::Views if is_user => {
+                return Err(AccessRefusal::OnlySlice { name });
             }
             _ if is_user => return Ok(self.reach()),
-            Target::Views if streams.is_empty() && !views.is_empty() => {
-                return Ok(Some(Reach { views: views.to_vec(), ..Reach::default() }));
+            RequestTarget::Views if streams.is_empty() && !views.is_empty() => {
+                return Ok(Some(AccessScope { views: views.to_vec(), ..AccessScope::default() }));
             }
-            Target::Slice if !streams.is_empty() => return Ok(self.reach()),
+            RequestTarget::Slice if !streams.is_empty() => return Ok(self.reach()),
             // Its rules may name other streams.
-            Target::Command(stream) if matches(streams, stream) => return Ok(self.reach()),
-            Target::Stream(stream) if matches(streams, stream) => {
+            RequestTarget::Command(stream) if matches(streams, stream) => return Ok(self.reach()),
+            RequestTarget::Stream(stream) if matches(streams, stream) => {
                 return Ok(None);
             }
             _ => {}
         }
         if streams.is_empty() && views.is_empty() {
-            return Err(Refusal::EmptyLists { name });
+            return Err(AccessRefusal::EmptyLists { name });
         }
         let streams = streams.iter().map(|stream| format!("/streams/{stream}/events"));
         let views = views.iter().map(|view| format!("/views/{view}"));
         let allowed = streams.chain(views).collect::<Vec<_>>().join(", ");
-        Err(Refusal::Elsewhere { name, allowed })
+        Err(AccessRefusal::Elsewhere { name, allowed })
     }
 }
 

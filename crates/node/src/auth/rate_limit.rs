@@ -19,18 +19,18 @@ const MAX_BUCKETS: usize = 10_000;
 
 /// The buckets of all identities.
 #[derive(Debug, Default)]
-pub(super) struct Buckets(Mutex<BTreeMap<(String, Permission), Bucket>>);
+pub(super) struct TokenBuckets(Mutex<BTreeMap<(String, Permission), TokenBucket>>);
 
 /// The requests that are left at a moment.
 #[derive(Debug, Clone, Copy)]
-struct Bucket {
+struct TokenBucket {
     left: f64,
     at: Instant,
 }
 
 /// The state of a bucket after a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Taken {
+pub(crate) struct BucketOutcome {
     pub(crate) is_allowed: bool,
     /// The requests in a second.
     pub(crate) rate: u32,
@@ -40,18 +40,18 @@ pub(crate) struct Taken {
     pub(crate) wait: u64,
 }
 
-impl Buckets {
-    pub(super) fn take(&self, key: (String, Permission), rate: u32) -> Taken {
+impl TokenBuckets {
+    pub(super) fn take(&self, key: (String, Permission), rate: u32) -> BucketOutcome {
         self.take_at(Instant::now(), key, rate)
     }
 
-    fn take_at(&self, now: Instant, key: (String, Permission), rate: u32) -> Taken {
+    fn take_at(&self, now: Instant, key: (String, Permission), rate: u32) -> BucketOutcome {
         let (speed, size) = (f64::from(rate), f64::from(rate) * BURST_SECONDS);
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if buckets.len() >= MAX_BUCKETS {
             buckets.retain(|_, bucket| bucket.left_at(now, speed, size) < size);
         }
-        let bucket = buckets.entry(key).or_insert(Bucket { left: size, at: now });
+        let bucket = buckets.entry(key).or_insert(TokenBucket { left: size, at: now });
         bucket.left = bucket.left_at(now, speed, size);
         bucket.at = now;
         let is_allowed = 1.0 <= bucket.left;
@@ -65,11 +65,11 @@ impl Buckets {
             reason = "both are small and not negative"
         )]
         let (left, wait) = (bucket.left as u64, (missing / speed).ceil() as u64);
-        Taken { is_allowed, rate, left, wait }
+        BucketOutcome { is_allowed, rate, left, wait }
     }
 }
 
-impl Bucket {
+impl TokenBucket {
     fn left_at(&self, now: Instant, speed: f64, size: f64) -> f64 {
         let passed = now.saturating_duration_since(self.at).as_secs_f64();
         (self.left + passed * speed).min(size)
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn a_bucket_gives_its_rate_and_a_burst_after_a_pause() {
-        let (buckets, start) = (Buckets::default(), Instant::now());
+        let (buckets, start) = (TokenBuckets::default(), Instant::now());
         let take = |seconds: u64, name: &str| {
             let now = start + Duration::from_secs(seconds);
             buckets.take_at(now, (name.into(), Permission::Read), 2)
@@ -92,7 +92,7 @@ mod tests {
         for left in (0..20).rev() {
             assert_eq!(
                 take(0, "a"),
-                Taken { is_allowed: true, rate: 2, left, wait: u64::from(left == 0) }
+                BucketOutcome { is_allowed: true, rate: 2, left, wait: u64::from(left == 0) }
             );
         }
         assert!(!take(0, "a").is_allowed);

@@ -14,20 +14,21 @@ fn now() -> u64 {
     policy::now().as_secs()
 }
 
-fn open(text: &str) -> (tempfile::TempDir, Result<Access, AccessError>) {
+fn open(text: &str) -> (tempfile::TempDir, Result<AccessControl, AccessError>) {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("secret"), SECRET).unwrap();
     let file = folder.path().join("access.toml");
     fs::write(&file, text).unwrap();
-    let access = Access::open(&file);
+    let access = AccessControl::open(&file);
     (folder, access)
 }
 
 /// Returns whether an identity may read the events of a stream.
-fn reads(identity: &Identity, stream: &str) -> Result<(), Refusal> {
+fn reads(identity: &Identity, stream: &str) -> Result<(), AccessRefusal> {
     let path = format!("/streams/{stream}/events");
-    let need = Need::of(&Method::GET, "/streams/{stream}/events", &path.parse().unwrap());
-    let Some(Need::Permission(permission, target)) = need else { panic!("{need:?}") };
+    let need =
+        RequiredPermission::of(&Method::GET, "/streams/{stream}/events", &path.parse().unwrap());
+    let Some(RequiredPermission::Permission(permission, target)) = need else { panic!("{need:?}") };
     identity.check(permission, &target).map(drop)
 }
 
@@ -50,7 +51,7 @@ fn a_token_must_be_signed_for_this_node_and_not_expired() {
     let ann = access.identify(&sign(("jti", 1.into()), SECRET)).unwrap();
     assert!(access.knows(&ann));
     assert_eq!(reads(&ann, "order-1"), Ok(()));
-    assert!(matches!(reads(&ann, "stock"), Err(Refusal::Elsewhere { .. })));
+    assert!(matches!(reads(&ann, "stock"), Err(AccessRefusal::Elsewhere { .. })));
     for change in [
         ("iss", json!("https://other.example")),
         ("aud", json!("stock")),
@@ -59,10 +60,10 @@ fn a_token_must_be_signed_for_this_node_and_not_expired() {
         ("sub", json!(null)),
     ] {
         let refused = access.identify(&sign(change.clone(), SECRET));
-        assert!(matches!(refused, Err(Refusal::Token(_))), "{change:?}: {refused:?}");
+        assert!(matches!(refused, Err(AccessRefusal::Token(_))), "{change:?}: {refused:?}");
     }
     let forged = sign(("jti", 1.into()), b"another secret, as long as it has to be");
-    assert_eq!(access.identify(&forged).unwrap_err(), Refusal::UnknownSigner);
+    assert_eq!(access.identify(&forged).unwrap_err(), AccessRefusal::UnknownSigner);
     let other = Header::new(jsonwebtoken::Algorithm::HS512);
     let other = encode(&other, &claims, &EncodingKey::from_secret(SECRET).unwrap()).unwrap();
     assert!(access.identify(&other).is_err(), "another algorithm");
@@ -92,7 +93,7 @@ fn jwk(id: &str) -> serde_json::Value {
     json!({ "kty": "oct", "kid": id, "k": secret })
 }
 
-fn signed_by(access: &Access, id: &str) -> Result<Identity, Refusal> {
+fn signed_by(access: &AccessControl, id: &str) -> Result<Identity, AccessRefusal> {
     access.identify(&token(&json!({}), id, id.repeat(32).as_bytes()))
 }
 
@@ -165,7 +166,7 @@ fn a_withdrawn_signing_key_lets_nobody_in_or_stay() {
         written.set_modified(std::time::UNIX_EPOCH).unwrap();
     };
     publish(["a", "b"]);
-    let access = Access::open(&folder.path().join("access.toml")).unwrap();
+    let access = AccessControl::open(&folder.path().join("access.toml")).unwrap();
     let [withdrawn, kept] = ["a", "b"].map(|id| signed_by(&access, id).unwrap());
 
     publish(["c", "b"]);
@@ -201,7 +202,7 @@ fn only_keys_that_are_fit_for_signatures_are_used() {
     let with = |algorithm: &str, keys: &str| {
         let (folder, _) = open(&format!("{TOKENS}keys = 'keys'").replace("HS256", algorithm));
         fs::write(folder.path().join("keys"), keys).unwrap();
-        Access::open(&folder.path().join("access.toml"))
+        AccessControl::open(&folder.path().join("access.toml"))
     };
     for (name, value, is_fit) in [
         ("use", json!("sig"), true),

@@ -13,13 +13,13 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::AccessError;
-use super::policy::{Identity, Proof, Refusal};
-use crate::platform::file_watch::Files;
+use super::policy::{AccessRefusal, Credential, Identity};
+use crate::platform::file_watch::WatchedFiles;
 use crate::platform::logging;
 use claims::Claims;
 use issuer::Issuer;
 use keys::SigningKey;
-use parts::Parts;
+use parts::TokenParts;
 pub(super) use settings::TokenSettings;
 
 /// The most keys with which a token is tried, since anybody can send one without a `kid`.
@@ -31,12 +31,12 @@ pub(super) struct TokenRules {
     settings: TokenSettings,
     /// The digest of the settings. With other ones, a token may have other rights.
     pub(super) digest: blake3::Hash,
-    keys: Keys,
+    keys: SigningKeys,
 }
 
 /// The source of the keys that sign tokens.
 #[derive(Debug, Clone)]
-enum Keys {
+enum SigningKeys {
     File(Arc<[SigningKey]>),
     Fetched(Arc<Issuer>),
 }
@@ -47,7 +47,7 @@ impl TokenRules {
     /// access file.
     pub(super) fn new(
         settings: TokenSettings,
-        (folder, files): (&Path, &mut Files),
+        (folder, files): (&Path, &mut WatchedFiles),
         earlier: Option<&Self>,
     ) -> Result<Self, AccessError> {
         settings.check()?;
@@ -56,9 +56,9 @@ impl TokenRules {
         let earlier = earlier.map(|earlier| earlier.keys.clone());
         let keys = match (settings.file(), earlier) {
             (None, Some(earlier)) => earlier,
-            (None, None) => Keys::Fetched(Arc::new(Issuer::start(&settings, folder)?)),
+            (None, None) => SigningKeys::Fetched(Arc::new(Issuer::start(&settings, folder)?)),
             (Some(file), earlier) => match keys::read(&folder.join(file), files, algorithm) {
-                Ok(keys) => Keys::File(keys.into()),
+                Ok(keys) => SigningKeys::File(keys.into()),
                 Err(error) => {
                     let problem = format!("{file} has no key for {algorithm}: {error}");
                     let earlier = earlier.ok_or_else(|| settings::invalid("keys", &problem))?;
@@ -74,8 +74,8 @@ impl TokenRules {
     /// Returns the issuer, if the keys are fetched from it.
     pub(super) fn issuer(&self) -> Option<&Issuer> {
         match &self.keys {
-            Keys::File(_) => None,
-            Keys::Fetched(issuer) => Some(issuer),
+            SigningKeys::File(_) => None,
+            SigningKeys::Fetched(issuer) => Some(issuer),
         }
     }
 
@@ -86,8 +86,8 @@ impl TokenRules {
 
     fn keys(&self) -> Arc<[SigningKey]> {
         match &self.keys {
-            Keys::File(keys) => Arc::clone(keys),
-            Keys::Fetched(issuer) => issuer.keys(),
+            SigningKeys::File(keys) => Arc::clone(keys),
+            SigningKeys::Fetched(issuer) => issuer.keys(),
         }
     }
 
@@ -97,12 +97,12 @@ impl TokenRules {
         (0..keys.len()).map(move |at| keys[at].digest)
     }
 
-    pub(super) fn identify(&self, token: &str) -> Result<Identity, Refusal> {
+    pub(super) fn identify(&self, token: &str) -> Result<Identity, AccessRefusal> {
         let (signer, claims) = self.verify(token)?;
         let claims = Claims::new(&claims, &self.settings);
         let identity = || {
             let expires = claims.check()?;
-            let proof = Proof::Token { signer, rules: self.digest, expires };
+            let proof = Credential::Token { signer, rules: self.digest, expires };
             Ok(Identity {
                 name: claims.user()?,
                 grant: claims.grant()?,
@@ -111,15 +111,16 @@ impl TokenRules {
                 proof,
             })
         };
-        identity().map_err(Refusal::Token)
+        identity().map_err(AccessRefusal::Token)
     }
 
     /// Returns the digest of the key that signed a token, and its claims.
-    fn verify(&self, token: &str) -> Result<(blake3::Hash, Value), Refusal> {
-        let parts = Parts::read(token, &self.settings)?;
+    fn verify(&self, token: &str) -> Result<(blake3::Hash, Value), AccessRefusal> {
+        let parts = TokenParts::read(token, &self.settings)?;
         // It is read before the keys, so that a fetch in between cannot turn 503 into 401.
         let is_away = self.issuer().is_some_and(Issuer::is_away);
-        let mut refusal = if is_away { Refusal::IssuerAway } else { Refusal::UnknownSigner };
+        let mut refusal =
+            if is_away { AccessRefusal::IssuerAway } else { AccessRefusal::UnknownSigner };
         let may_fit = |key: &&SigningKey| {
             key.id.is_none() || parts.key_id.is_none() || key.id == parts.key_id
         };
@@ -128,7 +129,7 @@ impl TokenRules {
                 return Ok((key.digest, parts.claims()?));
             }
             if key.id.is_some() && key.id == parts.key_id {
-                refusal = Refusal::Token("its signature is wrong".into());
+                refusal = AccessRefusal::Token("its signature is wrong".into());
             }
         }
         Err(refusal)

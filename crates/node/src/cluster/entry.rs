@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::{GroupRows, LogError, LogKeys};
+use crate::log::{BatchRows, LogError, LogKeys};
 
-/// The first byte of everything in the store. A change to [`Entry`] needs a new format.
+/// The first byte of everything in the store. A change to [`SharedLogEntry`] needs a new format.
 const FORMAT: u8 = 1;
 
-/// The first byte of an entry with [`Change::Erasures`]. All else keeps format 1, which every release reads.
+/// The first byte of an entry with [`EntryChange::Erasures`]. All else keeps format 1, which every release reads.
 const ERASURES_FORMAT: u8 = 2;
 
 /// The BLAKE3 hash of the bytes of an entry.
@@ -17,19 +17,19 @@ pub(super) type EntryHash = [u8; 32];
 
 /// An entry of the shared log.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Entry {
+pub(super) struct SharedLogEntry {
     /// The entry that its writer had read last. After another one, it has no effect.
     pub(super) previous: EntryHash,
     /// A random number, by which a writer knows its own entry from an equal one.
     pub(super) nonce: u64,
-    pub(super) change: Change,
+    pub(super) change: EntryChange,
 }
 
 /// The effect of an entry.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Change {
+pub(crate) enum EntryChange {
     /// Events, and answers to commands.
-    Group(GroupRows),
+    Group(BatchRows),
     /// A term begins. With a leader it is that node's lease, which its heartbeats renew.
     Term { lineage: u128, epoch: u64, leader: Option<String> },
     /// The secret in this slot is to be destroyed.
@@ -42,7 +42,7 @@ pub(crate) enum Change {
     Erasures(Vec<u32>),
 }
 
-impl Change {
+impl EntryChange {
     /// Returns the erasure of some slots, in the oldest format that can hold it.
     pub(crate) fn erasure(slots: Vec<u32>) -> Self {
         if let [slot] = slots[..] { Self::Erasure(slot) } else { Self::Erasures(slots) }
@@ -51,9 +51,9 @@ impl Change {
 
 /// Adds the format to bytes for the store, and encrypts them if the log has keys.
 #[derive(Debug, Clone)]
-pub(super) struct Wrapping(pub(super) Option<Arc<LogKeys>>);
+pub(super) struct EntryCodec(pub(super) Option<Arc<LogKeys>>);
 
-impl Wrapping {
+impl EntryCodec {
     /// Wraps bytes. Encrypted ones can be opened only with the same `place`.
     pub(super) fn wrap(&self, place: u64, bytes: &[u8]) -> Result<Vec<u8>, LogError> {
         Ok(match &self.0 {
@@ -87,20 +87,20 @@ impl Wrapping {
     }
 }
 
-impl Entry {
+impl SharedLogEntry {
     /// Returns the bytes of the entry with this number.
-    pub(super) fn write(&self, number: u64, wrapping: &Wrapping) -> Result<Vec<u8>, LogError> {
+    pub(super) fn write(&self, number: u64, wrapping: &EntryCodec) -> Result<Vec<u8>, LogError> {
         let mut bytes = encode(self)?;
         bytes.extend(hash(&bytes));
         let mut wrapped = wrapping.wrap(number, &bytes)?;
-        if matches!(self.change, Change::Erasures(_)) {
+        if matches!(self.change, EntryChange::Erasures(_)) {
             wrapped[0] = ERASURES_FORMAT;
         }
         Ok(wrapped)
     }
 
     /// Reads the entry with this number.
-    pub(super) fn read(number: u64, bytes: &[u8], wrapping: &Wrapping) -> Result<Self, LogError> {
+    pub(super) fn read(number: u64, bytes: &[u8], wrapping: &EntryCodec) -> Result<Self, LogError> {
         let bytes = wrapping.open(number, bytes)?;
         let whole = bytes.split_last_chunk().filter(|(entry, sum)| hash(entry) == **sum);
         whole.and_then(|(entry, _)| postcard::from_bytes(entry).ok()).ok_or_else(|| {
@@ -113,10 +113,10 @@ impl Entry {
 /// entry, and unreadable ones whose number an operator has put into `skipped`.
 pub(super) fn read_or_skip(
     (number, bytes): (u64, &[u8]),
-    wrapping: &Wrapping,
+    wrapping: &EntryCodec,
     skipped: &[u64],
-) -> Result<Option<Entry>, LogError> {
-    match Entry::read(number, bytes, wrapping) {
+) -> Result<Option<SharedLogEntry>, LogError> {
+    match SharedLogEntry::read(number, bytes, wrapping) {
         Err(LogError::Foreign { .. }) => Ok(None),
         Err(_) if skipped.contains(&number) => Ok(None),
         read => read.map(Some),
@@ -136,8 +136,8 @@ mod tests {
     use super::*;
 
     fn term() -> Vec<u8> {
-        let change = Change::Term { lineage: 300, epoch: 2, leader: Some("A".into()) };
-        Entry { previous: [9; 32], nonce: 7, change }.write(1, &Wrapping(None)).unwrap()
+        let change = EntryChange::Term { lineage: 300, epoch: 2, leader: Some("A".into()) };
+        SharedLogEntry { previous: [9; 32], nonce: 7, change }.write(1, &EntryCodec(None)).unwrap()
     }
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
 
     #[test]
     fn every_changed_or_missing_byte_is_noticed() {
-        let read = |bytes: &[u8]| Entry::read(1, bytes, &Wrapping(None));
+        let read = |bytes: &[u8]| SharedLogEntry::read(1, bytes, &EntryCodec(None));
         assert!(read(&term()).is_ok());
         for at in 0..term().len() {
             let mut changed = term();
@@ -162,9 +162,12 @@ mod tests {
     #[test]
     fn only_an_erasure_of_several_streams_has_format_2() {
         let write = |slots: &[u32]| {
-            let entry =
-                Entry { previous: [9; 32], nonce: 7, change: Change::erasure(slots.into()) };
-            let bytes = entry.write(1, &Wrapping(None)).unwrap();
+            let entry = SharedLogEntry {
+                previous: [9; 32],
+                nonce: 7,
+                change: EntryChange::erasure(slots.into()),
+            };
+            let bytes = entry.write(1, &EntryCodec(None)).unwrap();
             [&bytes[..1], &bytes[35..bytes.len() - 32]].concat()
         };
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use everview_protocol::wire::Liveness;
 use serde::{Deserialize, Serialize};
 
-use super::members::{Heard, Members};
+use super::members::{ClusterMembers, PeerState};
 
 /// How long a node may be silent while the store is away, before erasures go on without it.
 const MAX_SILENCE: Duration = Duration::from_secs(10);
@@ -42,14 +42,14 @@ pub(crate) struct ClusterErasures {
     pub(crate) doomed: BTreeSet<u32>,
 }
 
-impl Heard {
+impl PeerState {
     /// Returns true if an erasure waits for this node.
     pub(crate) fn is_reachable(&self, now: Instant) -> bool {
         self.state != Liveness::Down && now - self.at < MAX_SILENCE
     }
 }
 
-impl Members {
+impl ClusterMembers {
     /// Returns the names of the other nodes that can be reached.
     fn reachable(&self, now: Instant) -> impl Iterator<Item = String> {
         self.heard_nodes(now)

@@ -14,7 +14,7 @@ use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole,
 use serde::{Deserialize, Serialize};
 
 use super::erasures::{ClusterErasures, ErasureNotice};
-use super::{Bulletin, Mode};
+use super::{Mode, StatusGossip};
 use crate::log::LogError;
 use crate::platform::metrics::Fact;
 pub(crate) use roster::Roster;
@@ -39,17 +39,17 @@ pub(super) const THIS_NODE: NodeId = NodeId::new(0);
 const ANOTHER_NODE: NodeId = NodeId::new(1);
 
 /// The time at which a process started, and a random number. It tells nodes of one name apart.
-pub(super) type Start = (i64, u32);
+pub(super) type ProcessStart = (i64, u32);
 
 /// A message to all nodes, as JSON. It may be lost.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Notice {
+pub(super) enum Gossip {
     Heartbeat {
         #[serde(flatten)]
         report: MemberReport,
         /// The first release sends none, and so keeps its name against every later one.
         #[serde(default)]
-        started: Start,
+        started: ProcessStart,
         #[serde(default)]
         erasure: Option<ErasureNotice>,
     },
@@ -57,25 +57,25 @@ pub(super) enum Notice {
     Appended(String, u64),
     /// A node has been waiting to append since the entry with this number.
     Waiting(String, u64),
-    Bulletin(Box<Bulletin>),
+    Bulletin(Box<StatusGossip>),
 }
 
 /// Another node, as it was last heard.
 #[derive(Debug)]
-pub(crate) struct Heard {
+pub(crate) struct PeerState {
     pub(crate) report: MemberReport,
     pub(crate) at: Instant,
     pub(crate) state: Liveness,
-    pub(crate) bulletin: Option<(Arc<Bulletin>, Instant)>,
+    pub(crate) bulletin: Option<(Arc<StatusGossip>, Instant)>,
 }
 
 /// The state of a cluster.
 #[derive(Debug)]
-pub(crate) struct Members {
+pub(crate) struct ClusterMembers {
     pub(crate) mode: Mode,
     /// This node. It has no name until it listens.
     pub(crate) own: MemberReport,
-    pub(super) started: Start,
+    pub(super) started: ProcessStart,
     /// The leader of the latest term.
     pub(crate) leader: Option<String>,
     /// The report of the cluster, without its nodes.
@@ -83,7 +83,7 @@ pub(crate) struct Members {
     /// The servers of the store.
     pub(crate) store: StoreStatus,
     /// This node's next bulletin.
-    pub(crate) unsent: Option<Bulletin>,
+    pub(crate) unsent: Option<StatusGossip>,
     /// The takeovers and lost events that the observer has not recorded yet.
     pub(crate) new_facts: Vec<Fact>,
     /// The number of events that this node had since its start, and the store has lost.
@@ -108,8 +108,8 @@ pub(crate) struct Members {
     /// Since when the store has answered this node without a gap.
     connected: Instant,
     /// The last bulletin of each other node, and those that the observer has not seen.
-    bulletins: BTreeMap<String, (Arc<Bulletin>, Instant)>,
-    unread: Vec<Arc<Bulletin>>,
+    bulletins: BTreeMap<String, (Arc<StatusGossip>, Instant)>,
+    unread: Vec<Arc<StatusGossip>>,
 }
 
 /// Returns a time of the [`Timing`] that the simulator uses.
@@ -121,12 +121,12 @@ pub(super) fn millis(duration: Duration) -> u64 {
     duration.as_millis().try_into().unwrap_or(u64::MAX)
 }
 
-impl Members {
+impl ClusterMembers {
     pub(super) fn new(mode: Mode, now: Instant) -> Self {
         Self {
             mode,
             own: MemberReport::default(),
-            started: Start::default(),
+            started: ProcessStart::default(),
             leader: None,
             facts: ClusterReport::default(),
             store: StoreStatus::default(),
@@ -149,28 +149,28 @@ impl Members {
         }
     }
 
-    pub(super) fn hear(&mut self, notice: Notice, now: Instant) {
+    pub(super) fn hear(&mut self, notice: Gossip, now: Instant) {
         match notice {
             // A name belongs to the node that started first, unless this one does not listen yet.
-            Notice::Heartbeat { report, started, .. }
+            Gossip::Heartbeat { report, started, .. }
                 if report.node == self.own.node
                     && self.started <= started
                     && !self.own.lineage.is_empty() => {}
-            Notice::Heartbeat { report, erasure, .. } => {
+            Gossip::Heartbeat { report, erasure, .. } => {
                 self.others.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
                 let notices = &mut self.erasures.others;
                 notices.retain(|node, _| *node != report.node && self.others.contains_key(node));
                 notices.extend(erasure.map(|notice| (report.node.clone(), notice)));
                 self.others.insert(report.node.clone(), (report, now));
             }
-            Notice::Appended(node, number) => {
+            Gossip::Appended(node, number) => {
                 self.waiting.remove(&node);
                 self.announced = self.announced.max(number);
             }
-            Notice::Waiting(node, since) => drop(self.waiting.insert(node, (since, now))),
-            Notice::Bulletin(bulletin) if bulletin.node == self.own.node => {}
-            Notice::Bulletin(bulletin) => {
-                let bulletin: Arc<Bulletin> = bulletin.into();
+            Gossip::Waiting(node, since) => drop(self.waiting.insert(node, (since, now))),
+            Gossip::Bulletin(bulletin) if bulletin.node == self.own.node => {}
+            Gossip::Bulletin(bulletin) => {
+                let bulletin: Arc<StatusGossip> = bulletin.into();
                 self.bulletins.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
                 self.bulletins.insert(bulletin.node.clone(), (Arc::clone(&bulletin), now));
                 self.unread.truncate(UNREAD);
@@ -180,7 +180,7 @@ impl Members {
     }
 
     /// Returns the bulletins that have come since the last call.
-    pub(crate) fn take_bulletins(&mut self) -> Vec<Arc<Bulletin>> {
+    pub(crate) fn take_bulletins(&mut self) -> Vec<Arc<StatusGossip>> {
         std::mem::take(&mut self.unread)
     }
 
@@ -190,7 +190,7 @@ impl Members {
     }
 
     /// Returns the other nodes by name. One is down only if it was silent while the store answered.
-    pub(crate) fn heard_nodes(&self, now: Instant) -> Vec<Heard> {
+    pub(crate) fn heard_nodes(&self, now: Instant) -> Vec<PeerState> {
         let touched = self.touched.filter(|_| self.store_silence(now).is_none());
         let heard = |(report, at): &(MemberReport, Instant)| {
             let state = match touched {
@@ -206,7 +206,7 @@ impl Members {
             let mut report = report.clone();
             report.role = self.role_by_term(&report);
             let bulletin = self.bulletins.get(&report.node).cloned();
-            Heard { report, at: *at, state, bulletin }
+            PeerState { report, at: *at, state, bulletin }
         };
         self.known(now).map(heard).collect()
     }
@@ -369,7 +369,7 @@ mod tests {
 
     #[test]
     fn gossip_keeps_the_spelling_in_which_releases_send_it() {
-        let resent = |sent| json!(serde_json::from_value::<Notice>(sent).unwrap());
+        let resent = |sent| json!(serde_json::from_value::<Gossip>(sent).unwrap());
         for sent in [json!({"Appended": ["A", 1]}), json!({"Waiting": ["A", 1]})] {
             assert_eq!(resent(sent.clone()), sent);
         }
@@ -391,17 +391,17 @@ mod tests {
     }
 
     /// Returns the standby B, which has just heard its leader A, and a clock in milliseconds.
-    fn standby() -> (Members, impl Fn(u64) -> Instant) {
+    fn standby() -> (ClusterMembers, impl Fn(u64) -> Instant) {
         let (start, mut leader) = (Instant::now(), MemberReport::default());
-        let mut members = Members::new(Mode::ActivePassive, start);
+        let mut members = ClusterMembers::new(Mode::ActivePassive, start);
         (members.own.node, leader.node, members.leader) =
             ("B".into(), "A".into(), Some("A".into()));
-        members.hear(Notice::Heartbeat { report: leader, started: (0, 0), erasure: None }, start);
+        members.hear(Gossip::Heartbeat { report: leader, started: (0, 0), erasure: None }, start);
         members.touch(start);
         (members, move |millis| start + Duration::from_millis(millis))
     }
 
-    fn is_free(members: &Members, now: Instant) -> bool {
+    fn is_free(members: &ClusterMembers, now: Instant) -> bool {
         members.lease(Epoch::new(1), now).grant.is_none()
     }
 
@@ -420,7 +420,7 @@ mod tests {
         let mut reader = members.others["A"].0.clone();
         reader.role = MemberRole::Reader;
         members
-            .hear(Notice::Heartbeat { report: reader, started: (0, 0), erasure: None }, at(1_400));
+            .hear(Gossip::Heartbeat { report: reader, started: (0, 0), erasure: None }, at(1_400));
 
         assert!(is_free(&members, at(1_500)));
     }
@@ -432,11 +432,11 @@ mod tests {
         let report = members.own.clone();
         for started in [(5, 0), (6, 0)] {
             members
-                .hear(Notice::Heartbeat { report: report.clone(), started, erasure: None }, at(0));
+                .hear(Gossip::Heartbeat { report: report.clone(), started, erasure: None }, at(0));
         }
         assert!(members.check_name(at(1)).is_ok());
 
-        members.hear(Notice::Heartbeat { report, started: (4, 9), erasure: None }, at(1));
+        members.hear(Gossip::Heartbeat { report, started: (4, 9), erasure: None }, at(1));
         assert!(members.check_name(at(2_000)).is_err() && members.role() == MemberRole::Reader);
         assert!(members.check_name(at(2_001)).is_ok() && members.role() == MemberRole::Standby);
     }
@@ -448,7 +448,7 @@ mod tests {
             Heartbeat(MemberReport),
         }
         let own = standby().0.own;
-        let new = serde_json::to_vec(&Notice::Heartbeat {
+        let new = serde_json::to_vec(&Gossip::Heartbeat {
             report: own.clone(),
             started: (1, 2),
             erasure: Some(ErasureNotice::default()),
@@ -459,7 +459,7 @@ mod tests {
         assert_eq!(report, own);
         let heard = serde_json::from_slice(&old.unwrap()).unwrap();
         assert!(
-            matches!(heard, Notice::Heartbeat { report, started: (0, 0), erasure: None } if report == own)
+            matches!(heard, Gossip::Heartbeat { report, started: (0, 0), erasure: None } if report == own)
         );
     }
 
@@ -482,11 +482,11 @@ mod tests {
     #[test]
     fn the_node_that_has_waited_longest_writes_next_unless_it_is_gone() {
         let (mut members, at) = standby();
-        members.hear(Notice::Waiting("A".into(), 7), at(0));
+        members.hear(Gossip::Waiting("A".into(), 7), at(0));
 
         assert!(members.is_own_turn(6, at(1)) && !members.is_own_turn(7, at(1)));
         assert!(members.is_own_turn(8, at(101)));
-        members.hear(Notice::Appended("A".into(), 9), at(2));
+        members.hear(Gossip::Appended("A".into(), 9), at(2));
         assert!(members.is_own_turn(8, at(3)));
     }
 }

@@ -20,11 +20,11 @@ use everview_core::Epoch;
 use everview_protocol::wire::MemberRole;
 use tokio::sync::watch;
 
-use super::entry::{Change, Entry, EntryHash, Wrapping, hash, read_or_skip};
-use super::members::{Members, Notice, timing};
-use super::store::{Placing, StoreAddress};
+use super::entry::{EntryChange, EntryCodec, EntryHash, SharedLogEntry, hash, read_or_skip};
+use super::members::{ClusterMembers, Gossip, timing};
+use super::store::{AppendOutcome, StoreAddress};
 use super::{Cluster, SharedLog, check_has_no_own_log};
-use crate::feed::{Hold, Publisher};
+use crate::feed::{CommitPublisher, TransactionHold};
 use crate::log::{
     COPY, Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SECRETS, SqliteLog,
     new_term,
@@ -32,11 +32,11 @@ use crate::log::{
 use crate::platform::tls::Certificate;
 use crate::platform::traces::Spans;
 use crate::platform::{clock, logging};
-use apply::Mark;
+use apply::ReplicationMark;
 use connection::StoreConnection;
-pub(crate) use start::Copied;
-use start::Patience;
-use write_failure::Trouble;
+pub(crate) use start::CopyProgress;
+use start::StartTimeout;
+use write_failure::WriteFailures;
 
 /// The pause before an unavailable store is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -51,13 +51,13 @@ pub struct Replica {
     pub cluster: Arc<Cluster>,
     pub copy: SqliteLog,
     /// Called with each change of the copy.
-    pub(crate) publisher: Publisher,
-    pub(crate) trouble: Trouble,
+    pub(crate) publisher: CommitPublisher,
+    pub(crate) trouble: WriteFailures,
     /// The latest definitions in the copy. The writer marks those that it decides with as seen.
     pub(crate) definitions: watch::Receiver<Option<String>>,
     folder: PathBuf,
     store: StoreConnection,
-    mark: Mark,
+    mark: ReplicationMark,
     /// The numbers of unreadable entries that have no effect.
     skipped: Vec<u64>,
     erased_streams: ErasedStreams,
@@ -83,7 +83,7 @@ pub struct Replica {
     /// The time at which this node found the lease expired, until it knows whether it has taken over.
     claimed_ms: Option<u64>,
     /// Tells how far the copy is, until it is up to date for the first time.
-    starting: Option<watch::Sender<Copied>>,
+    starting: Option<watch::Sender<CopyProgress>>,
 }
 
 /// The entry that a node has sent last.
@@ -109,11 +109,11 @@ impl Replica {
         folder: &Path,
         keys: Option<Arc<LogKeys>>,
         (own, is_unguarded): (Option<Arc<Certificate>>, bool),
-        progress: Option<watch::Sender<Copied>>,
+        progress: Option<watch::Sender<CopyProgress>>,
     ) -> Result<Self, LogError> {
         check_has_no_own_log(folder)?;
         let address = StoreAddress::new(&settings, own, is_unguarded);
-        let mut members = Members::new(settings.mode, Instant::now());
+        let mut members = ClusterMembers::new(settings.mode, Instant::now());
         members.own.node = settings.name.unwrap_or_default();
         members.own.address = settings.advertise.map(|url| url.trim_end_matches('/').into());
         members.facts.faults = settings.faults;
@@ -125,17 +125,20 @@ impl Replica {
             writer: OnceLock::new(),
             has_left: false.into(),
         });
-        let mut store = StoreConnection::new(address, Wrapping(keys.clone()), &cluster)?;
+        let mut store = StoreConnection::new(address, EntryCodec(keys.clone()), &cluster)?;
         let has_copy = SqliteLog::is_in(&folder.join(COPY))
             && (keys.is_none() || folder.join(COPY).join(SECRETS).exists());
-        let patience =
-            if has_copy && progress.is_some() { Patience::ToServeCopy } else { Patience::ToStart };
+        let patience = if has_copy && progress.is_some() {
+            StartTimeout::ToServeCopy
+        } else {
+            StartTimeout::ToStart
+        };
         let reached = patience.run(|| {
             set_up(&mut store, &cluster, &settings.skipped)?;
             store.load_secrets(0)
         });
         let is_set_up = match reached {
-            Err(LogError::Unavailable(_)) if patience == Patience::ToServeCopy => {
+            Err(LogError::Unavailable(_)) if patience == StartTimeout::ToServeCopy => {
                 keys.iter().try_for_each(|keys| secrets_file::load_secrets(folder, keys))?;
                 false
             }
@@ -150,11 +153,11 @@ impl Replica {
             definitions: cluster.definitions.subscribe(),
             cluster,
             copy,
-            publisher: Publisher::new(Hold::default(), drop),
-            trouble: Trouble::default(),
+            publisher: CommitPublisher::new(TransactionHold::default(), drop),
+            trouble: WriteFailures::default(),
             folder: folder.into(),
             store,
-            mark: Mark::default(),
+            mark: ReplicationMark::default(),
             skipped: settings.skipped,
             erased_streams: ErasedStreams::default(),
             kept_secrets: 0,
@@ -222,10 +225,10 @@ impl Replica {
             members.own.role = members.role();
             let (report, started) = (members.own.clone(), members.started);
             let erasure = Some(members.erasures.own);
-            self.store.announce(&Notice::Heartbeat { report, started, erasure });
+            self.store.announce(&Gossip::Heartbeat { report, started, erasure });
         }
         if let Some(bulletin) = members.unsent.take() {
-            self.store.announce(&Notice::Bulletin(bulletin.into()));
+            self.store.announce(&Gossip::Bulletin(bulletin.into()));
             self.store.ask_for_servers(&cluster);
         }
         let is_standby = members.role() == MemberRole::Standby;
@@ -256,7 +259,7 @@ impl Replica {
 
     fn ask_for_turn(&mut self) {
         let since = *self.waiting_since.get_or_insert(self.mark.number);
-        self.store.announce(&Notice::Waiting(self.name(), since));
+        self.store.announce(&Gossip::Waiting(self.name(), since));
     }
 
     fn name(&self) -> String {
@@ -266,23 +269,29 @@ impl Replica {
     /// Begins a term with this leader. Returns false if another entry came first.
     pub(crate) fn begin_term(&mut self, leader: Option<String>) -> Result<bool, LogError> {
         let term = new_term(self.highest, self.copy.head())?;
-        let change = Change::Term { lineage: term.lineage.get(), epoch: term.epoch.get(), leader };
+        let change =
+            EntryChange::Term { lineage: term.lineage.get(), epoch: term.epoch.get(), leader };
         let is_begun = self.send(&self.entry(change)?)?;
         self.needs_term &= !is_begun;
         Ok(is_begun)
     }
 
     /// Returns a group that follows the head of the copy as a change.
-    pub(crate) fn group(&mut self, content: (&[Draft], &[Remembered])) -> Result<Change, LogError> {
+    pub(crate) fn group(
+        &mut self,
+        content: (&[Draft], &[Remembered]),
+    ) -> Result<EntryChange, LogError> {
         let mut next = self.mark.slots;
-        self.copy.prepare(content, &mut |keys| self.store.allot(keys, &mut next)).map(Change::Group)
+        self.copy
+            .prepare(content, &mut |keys| self.store.allot(keys, &mut next))
+            .map(EntryChange::Group)
     }
 
     /// Appends a change right after the entries of the copy. Returns false if another entry came
     /// first. Without an answer of the store, this tries to find out until the deadline.
     pub(crate) fn append(
         &mut self,
-        change: Change,
+        change: EntryChange,
         spans: Spans,
         deadline: Instant,
     ) -> Result<bool, LogError> {
@@ -324,9 +333,9 @@ impl Replica {
         Ok(self.sent.is_copied)
     }
 
-    fn entry(&self, change: Change) -> Result<Bytes, LogError> {
+    fn entry(&self, change: EntryChange) -> Result<Bytes, LogError> {
         let nonce = getrandom::u64().map_err(|error| LogError::Other(error.into()))?;
-        let entry = Entry { previous: self.mark.last, nonce, change };
+        let entry = SharedLogEntry { previous: self.mark.last, nonce, change };
         let bytes = entry.write(self.mark.number + 1, &self.store.wrapping)?;
         let (most, found) = (self.store.current()?.most_bytes(), bytes.len());
         if most < found { Err(LogError::TooLarge { most, found }) } else { Ok(bytes.into()) }
@@ -335,7 +344,7 @@ impl Replica {
     fn send(&mut self, entry: &Bytes) -> Result<bool, LogError> {
         let after = self.mark.number;
         let placing = self.store.call(async |store| store.append(after, entry.clone()).await);
-        let is_placed = placing.and_then(Placing::is_placed);
+        let is_placed = placing.and_then(AppendOutcome::is_placed);
         self.trouble.record_append(entry.len(), &is_placed);
         if !is_placed? {
             self.ask_for_turn();
@@ -344,7 +353,7 @@ impl Replica {
         self.waiting_since = None;
         // The node may have been frozen right before it sent the entry.
         self.compare_after_gap()?;
-        self.store.announce(&Notice::Appended(self.name(), after + 1));
+        self.store.announce(&Gossip::Appended(self.name(), after + 1));
         self.apply(after + 1, entry).map(|()| true)
     }
 }

@@ -3,12 +3,12 @@
 use everview_protocol::wire::{FollowerStatus, SourceStatus};
 use serde::{Deserialize, Serialize};
 
-use crate::platform::metrics::{Counts, UptimeRecord};
+use crate::platform::metrics::{LatencyCounts, UptimeRecord};
 
 /// The news that a node sends the others once a second. The first release ignores it, and sends none.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Bulletin {
+pub(crate) struct StatusGossip {
     pub(crate) node: String,
     /// The position of its views.
     pub(crate) position: u64,
@@ -22,7 +22,7 @@ pub(crate) struct Bulletin {
     /// For each node that is down, the number of followers that have come since.
     pub(crate) arrived: Vec<(String, u64)>,
     /// The writes that it has answered since its last bulletin.
-    pub(crate) answers: Counts,
+    pub(crate) answers: LatencyCounts,
     /// The latest times of accepted writes that it knows, and its observations that the log lacks.
     pub(crate) uptime: UptimeRecord,
     /// The source, if it is the node that reads one.

@@ -23,10 +23,10 @@ use everview_protocol::wire::StoreStatus;
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::ClientConfig;
 
-use super::entry::{Wrapping, read_or_skip};
+use super::entry::{EntryCodec, read_or_skip};
 use super::{Mode, SharedLog};
 use crate::log::{LogError, LogKeys};
-use crate::platform::tls::{self, Certificate, CertificateError, Check, Trust};
+use crate::platform::tls::{self, Certificate, CertificateCheck, CertificateError, TrustStore};
 
 /// The most entries that are read at once. They end with the one that exceeds the bytes.
 const PAGE_ENTRIES: u32 = 256;
@@ -44,10 +44,10 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One connection to the store. It never reconnects by itself, since it might find another history.
 #[async_trait]
-pub(super) trait Store: Send + Sync {
+pub(super) trait SharedLogStore: Send + Sync {
     /// Checks the store's version and settings, and the rights of the node. Changes nothing unless
     /// it `may_create` what is missing.
-    async fn examine(&self, may_create: bool) -> Result<Examination, LogError>;
+    async fn examine(&self, may_create: bool) -> Result<StoreReport, LogError>;
 
     /// Creates what is missing in the store, and checks it. Returns its name and version, and the
     /// promises that do not hold with it.
@@ -63,7 +63,10 @@ pub(super) trait Store: Send + Sync {
 
     /// Returns the timeline of the server, if it has one. Returns the reason not to follow it if it
     /// was replaced by that of `known`, and the address has another host.
-    fn timeline(&self, _known: Option<Timeline>) -> Result<Option<Timeline>, String> {
+    fn timeline(
+        &self,
+        _known: Option<PostgresTimeline>,
+    ) -> Result<Option<PostgresTimeline>, String> {
         Ok(None)
     }
 
@@ -77,7 +80,7 @@ pub(super) trait Store: Send + Sync {
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError>;
 
     /// Appends an entry if the head is `after`.
-    async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError>;
+    async fn append(&self, after: u64, entry: Bytes) -> Result<AppendOutcome, LogError>;
 
     /// Returns the revision and the content of a block of secrets.
     async fn secrets(&self, block: u32) -> Result<Option<(u64, Bytes)>, LogError>;
@@ -91,7 +94,7 @@ pub(super) trait Store: Send + Sync {
 
 /// The result of examining a store.
 #[derive(Debug)]
-pub(crate) struct Examination {
+pub(crate) struct StoreReport {
     /// The name and the version of the store.
     pub(crate) name: String,
     /// The promises that do not hold with it, a sentence each.
@@ -106,8 +109,8 @@ pub(crate) fn check(
     settings: &SharedLog,
     keys: Option<Arc<LogKeys>>,
     (own, is_unguarded): (Option<Arc<Certificate>>, bool),
-) -> Result<Examination, LogError> {
-    let (address, wrapping) = (StoreAddress::new(settings, own, is_unguarded), Wrapping(keys));
+) -> Result<StoreReport, LogError> {
+    let (address, wrapping) = (StoreAddress::new(settings, own, is_unguarded), EntryCodec(keys));
     let examine = async |attempt| {
         let store = address.connect(attempt, Arc::new(|_: &[u8]| {})).await?;
         let found = store.examine(false).await?;
@@ -147,7 +150,7 @@ pub(crate) fn block_on<T, E: From<std::io::Error>>(
 
 /// The answer of the store to an entry.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Placing {
+pub(super) enum AppendOutcome {
     Placed,
     /// Another entry has its place.
     Overtaken,
@@ -155,7 +158,7 @@ pub(super) enum Placing {
     Blocked,
 }
 
-impl Placing {
+impl AppendOutcome {
     pub(super) fn is_placed(self) -> Result<bool, LogError> {
         match self {
             Self::Placed => Ok(true),
@@ -169,21 +172,21 @@ impl Placing {
 
 /// The place of a `PostgreSQL` server in a row of promotions.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(super) struct Timeline {
+pub(super) struct PostgresTimeline {
     /// The number that a primary shares with its replicas.
     system: i64,
     /// Each promotion raises it.
     number: i32,
 }
 
-impl Timeline {
+impl PostgresTimeline {
     const fn is_replaced_by(self, other: Self) -> bool {
         self.system == other.system && self.number < other.number
     }
 }
 
 /// Called with the bytes that a node announces.
-pub(super) type Hear = Arc<dyn Fn(&[u8]) + Send + Sync>;
+pub(super) type GossipHandler = Arc<dyn Fn(&[u8]) + Send + Sync>;
 
 /// The way to a store. Its files are read for each connection, so they may be replaced.
 pub(super) struct StoreAddress {
@@ -200,10 +203,10 @@ pub(super) struct StoreAddress {
 
 /// The TLS that an address asks for. The options of the node go before its files.
 #[derive(Default)]
-struct Encryption {
+struct TlsRequirements {
     /// Without a file, the roots of the system are trusted.
     trusted: Option<PathBuf>,
-    check: Check,
+    check: CertificateCheck,
     /// The files of a client certificate and its key.
     certificate: Option<[PathBuf; 2]>,
     needs_1_3: bool,
@@ -228,8 +231,8 @@ impl StoreAddress {
     pub(super) async fn connect(
         &self,
         attempt: usize,
-        hear: Hear,
-    ) -> Result<Arc<dyn Store>, LogError> {
+        hear: GossipHandler,
+    ) -> Result<Arc<dyn SharedLogStore>, LogError> {
         let address = &self.settings.log;
         let is_pair = |(name, _): (&str, _)| !name.contains([':', '/']);
         if is_of_nats(address) {
@@ -265,17 +268,17 @@ impl StoreAddress {
 
     /// Returns the settings of TLS in the order in which they are tried. The certificate of `--tls` is
     /// the last resort: a store that does not need one may refuse it.
-    fn tls(&self, wanted: &Encryption) -> Result<Vec<ClientConfig>, LogError> {
+    fn tls(&self, wanted: &TlsRequirements) -> Result<Vec<ClientConfig>, LogError> {
         let configs = || -> Result<_, CertificateError> {
             let trust = match self.settings.log_trust.as_ref().or(wanted.trusted.as_ref()) {
-                _ if wanted.check == Check::Nothing => Trust::anybody(),
-                Some(file) => Trust::read(file)?.checking(wanted.check),
-                None => Trust::system()?,
+                _ if wanted.check == CertificateCheck::Nothing => TrustStore::anybody(),
+                Some(file) => TrustStore::read(file)?.checking(wanted.check),
+                None => TrustStore::system()?,
             };
             let files = self.settings.log_certificate.as_deref();
             let mut shown =
                 vec![Certificate::of(files.or(wanted.certificate.as_ref().map(|it| &it[..])))?];
-            if shown[0].is_none() && wanted.check != Check::Nothing {
+            if shown[0].is_none() && wanted.check != CertificateCheck::Nothing {
                 shown.extend(self.own.clone().map(Some));
             }
             let (trust, needs_1_3) = (Arc::new(trust), wanted.needs_1_3 || self.has_trust());

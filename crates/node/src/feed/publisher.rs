@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::Commit;
 use crate::log::metadata::{PARTS, memo_key};
-use crate::log::{Draft, EventLog, Histories, LogError};
+use crate::log::{Draft, EventLog, FollowerHistories, LogError};
 use crate::platform::logging;
 use crate::platform::traces::Spans;
 
@@ -23,10 +23,10 @@ pub(crate) enum LogChange {
     /// are too large to keep in memory.
     Released(Position),
     /// A term has begun, and the log has these histories now.
-    Term(Histories),
+    Term(FollowerHistories),
     /// Events of the past have changed, and the log has these histories and this head now.
     Rewritten {
-        histories: Histories,
+        histories: FollowerHistories,
         head: Position,
         /// The new names of the streams, if their erasure is all that has changed.
         erased: BTreeSet<String>,
@@ -35,13 +35,13 @@ pub(crate) enum LogChange {
 
 /// The last of the memos [`PARTS`].
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Hold {
+pub(crate) struct TransactionHold {
     number: u64,
     /// The position after which events are held back, if any are.
     after: Option<Position>,
 }
 
-impl Hold {
+impl TransactionHold {
     pub(crate) fn of(log: &mut dyn EventLog) -> Self {
         Self::from_memo(PARTS.last(&mut |name| log.answer(&memo_key(name)))).unwrap_or_default()
     }
@@ -78,17 +78,17 @@ impl Hold {
 }
 
 /// Gets each change of the log, before the requests are answered.
-pub(crate) struct Publisher {
+pub(crate) struct CommitPublisher {
     send: Box<dyn FnMut(LogChange) + Send>,
-    hold: watch::Sender<Hold>,
+    hold: watch::Sender<TransactionHold>,
 }
 
-impl Publisher {
-    pub(crate) fn new(hold: Hold, send: impl FnMut(LogChange) + Send + 'static) -> Self {
+impl CommitPublisher {
+    pub(crate) fn new(hold: TransactionHold, send: impl FnMut(LogChange) + Send + 'static) -> Self {
         Self { send: Box::new(send), hold: watch::Sender::new(hold) }
     }
 
-    pub(crate) fn holds(&self) -> watch::Receiver<Hold> {
+    pub(crate) fn holds(&self) -> watch::Receiver<TransactionHold> {
         self.hold.subscribe()
     }
 
@@ -114,7 +114,7 @@ impl Publisher {
     }
 
     pub(crate) fn begin_term(&mut self, log: &dyn EventLog) {
-        (self.send)(LogChange::Term(Histories::of(log)));
+        (self.send)(LogChange::Term(FollowerHistories::of(log)));
     }
 
     /// Takes a log whose past has changed, with the new names of erased streams.
@@ -123,9 +123,9 @@ impl Publisher {
         log: &mut dyn EventLog,
         erased: impl IntoIterator<Item = String>,
     ) {
-        let hold = Hold::of(log);
+        let hold = TransactionHold::of(log);
         (self.send)(LogChange::Rewritten {
-            histories: Histories::of(log),
+            histories: FollowerHistories::of(log),
             head: hold.head(log),
             erased: erased.into_iter().collect(),
         });

@@ -8,7 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 use everview_protocol::wire::ACCEPT_PIECES;
 
 use super::Problem;
-use super::middleware::authorization::Limited;
+use super::middleware::authorization::IsLimited;
 
 /// The header with which an `EventSource` comes back.
 pub(super) const LAST_EVENT_ID: &str = "last-event-id";
@@ -51,7 +51,7 @@ pub(super) fn retry(seconds: u64) -> String {
 }
 
 /// Returns the event that tells why a response ends.
-pub(super) fn problem(problem: Problem, Limited(is_limited): Limited) -> String {
+pub(super) fn problem(problem: Problem, IsLimited(is_limited): IsLimited) -> String {
     let told = problem.discreet().filter(|_| is_limited).unwrap_or(problem);
     problem_event(&told.body().to_string())
 }

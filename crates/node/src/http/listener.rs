@@ -18,7 +18,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio_io_timeout::TimeoutStream;
 
 use crate::platform::logging;
-use crate::platform::tls::Acceptor;
+use crate::platform::tls::ReloadingAcceptor;
 
 /// The most bytes in the headers of a request.
 const MAX_HEADER_BYTES: u16 = 32 << 10;
@@ -60,11 +60,11 @@ impl Listener {
     pub(crate) async fn serve(
         self,
         routes: impl Fn() -> Router,
-        tls: Option<Arc<Acceptor>>,
+        tls: Option<Arc<ReloadingAcceptor>>,
         stop: impl Future<Output = ()>,
     ) {
         let requests = Arc::new(Semaphore::new(self.connections.available_permits()));
-        let limits = http2::Limits { requests, idle: HEADER_TIMEOUT, blocked: WRITE_TIMEOUT };
+        let limits = http2::Http2Limits { requests, idle: HEADER_TIMEOUT, blocked: WRITE_TIMEOUT };
         // Each connection has a receiver until it ends.
         let ending = watch::Sender::new(());
         let mut stop = pin!(stop);

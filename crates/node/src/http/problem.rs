@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 
 use crate::log::LogError;
 use crate::node::TimeAhead;
-use crate::views::Stopped;
+use crate::views::NodeStopped;
 use crate::writer::{BrokenView, WriteError};
 
 /// An error response.
@@ -132,7 +132,7 @@ impl Problem {
 
 /// The address of the node that a request is sent on to.
 #[derive(Clone)]
-pub(super) struct Leader(pub(super) String);
+pub(super) struct LeaderUrl(pub(super) String);
 
 /// The code of an error response, for the node's log.
 #[derive(Clone)]
@@ -145,7 +145,7 @@ impl IntoResponse for Problem {
             .more
             .get("leader")
             .and_then(Value::as_str)
-            .map(|node| Extension(Leader(node.into())));
+            .map(|node| Extension(LeaderUrl(node.into())));
         let discreet = self.discreet().map(|problem| format!("{}\n", problem.body()));
         let discreet = discreet.map(|body| Extension(DiscreetBody(body)));
         let is_passing = self.status == StatusCode::SERVICE_UNAVAILABLE;
@@ -166,7 +166,7 @@ impl IntoResponse for Problem {
 pub(super) async fn explain(request: Request, next: Next) -> Response {
     let path = request.uri().path_and_query().cloned();
     let mut response = next.run(request).await;
-    if let (Some(Leader(node)), Some(path)) = (response.extensions_mut().remove(), path) {
+    if let (Some(LeaderUrl(node)), Some(path)) = (response.extensions_mut().remove(), path) {
         return ([(header::LOCATION, format!("{node}{path}"))], response).into_response();
     }
     let status = response.status();
@@ -183,8 +183,8 @@ pub(super) async fn explain(request: Request, next: Next) -> Response {
     Problem::new(status, "request-invalid", String::from_utf8_lossy(&text)).into_response()
 }
 
-impl From<Stopped> for Problem {
-    fn from(stopped: Stopped) -> Self {
+impl From<NodeStopped> for Problem {
+    fn from(stopped: NodeStopped) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "stopping", stopped.to_string())
             .for_limited(None)
     }
@@ -285,7 +285,7 @@ impl From<WriteError> for Problem {
             }
             WriteError::Command(error) => Self::of_command(&error, detail),
             WriteError::Log(error) => Self::from(&*error),
-            WriteError::Stopped => Stopped.into(),
+            WriteError::Stopped => NodeStopped.into(),
         }
     }
 }

@@ -25,8 +25,8 @@ use tower_service::Service;
 
 use super::listener::{STOP_TIMEOUT, WRITE_TIMEOUT};
 use super::middleware::cors;
-use super::{Allowed, Problem, event_stream};
-use crate::views::Stopped;
+use super::{AllowedOrigins, Problem, event_stream};
+use crate::views::NodeStopped;
 
 /// The most requests at once, event streams included. Further ones wait.
 const MAX_REQUESTS: u16 = 15_000;
@@ -50,8 +50,8 @@ pub(crate) struct ServiceOwner {
 }
 
 impl ServiceOwner {
-    pub(crate) fn new(routes: Router, allowed: Allowed, runtime: Handle) -> Self {
-        let refuse = || async { Problem::from(Stopped) };
+    pub(crate) fn new(routes: Router, allowed: AllowedOrigins, runtime: Handle) -> Self {
+        let refuse = || async { Problem::from(NodeStopped) };
         let routes_after_stop = event_stream::FOLLOWED
             .into_iter()
             .fold(Router::new(), |routes, path| routes.route(path, any(refuse)))
@@ -129,7 +129,7 @@ impl NodeService {
         match task.await {
             // The program treats it like a panic of its own handlers.
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-            _ => Ok(Problem::from(Stopped).into_response()),
+            _ => Ok(Problem::from(NodeStopped).into_response()),
         }
     }
 }

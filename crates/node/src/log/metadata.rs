@@ -9,53 +9,53 @@ use everview_protocol::release::Release;
 use super::LogError;
 
 /// Returns the text of the memo with a name.
-pub(crate) type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
+pub(crate) type MetadataReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
 
 /// Memos that are numbered from 1, without gaps. The log takes each name once, so of two nodes that
 /// add the next number only one succeeds.
 #[derive(Debug, Clone, Copy)]
-pub struct NumberedMemos(&'static str);
+pub struct MetadataSeries(&'static str);
 
 /// The versions of the definitions. A proposal that the first one has replaced is number 0.
-pub(crate) const VERSIONS: NumberedMemos = NumberedMemos("definitions");
+pub(crate) const VERSIONS: MetadataSeries = MetadataSeries("definitions");
 
 /// The saves of the dashboard's boards.
-pub(crate) const BOARDS: NumberedMemos = NumberedMemos("boards");
+pub(crate) const BOARDS: MetadataSeries = MetadataSeries("boards");
 
 /// The records of the measured uptime.
-pub(crate) const UPTIME: NumberedMemos = NumberedMemos("uptime");
+pub(crate) const UPTIME: MetadataSeries = MetadataSeries("uptime");
 
 /// The lists of a cluster's members.
-pub(crate) const MEMBERS: NumberedMemos = NumberedMemos("members");
+pub(crate) const MEMBERS: MetadataSeries = MetadataSeries("members");
 
 /// The journal of reactions.
-pub const JOURNAL: NumberedMemos = NumberedMemos("reactions");
+pub const JOURNAL: MetadataSeries = MetadataSeries("reactions");
 
 /// The steps of imports into a log with reactions.
-pub const IMPORTS: NumberedMemos = NumberedMemos("imports");
+pub const IMPORTS: MetadataSeries = MetadataSeries("imports");
 
 /// The beginnings and the ends of transactions that are written in parts.
-pub(crate) const PARTS: NumberedMemos = NumberedMemos("parts");
+pub(crate) const PARTS: MetadataSeries = MetadataSeries("parts");
 
 /// The cursors of the source.
 #[cfg(feature = "postgres")]
-pub(crate) const SOURCE_CURSORS: NumberedMemos = NumberedMemos("sources");
+pub(crate) const SOURCE_CURSORS: MetadataSeries = MetadataSeries("sources");
 
 /// The states of the source's tables.
 #[cfg(feature = "postgres")]
-pub(crate) const SOURCE_STATES: NumberedMemos = NumberedMemos("sources/state");
+pub(crate) const SOURCE_STATES: MetadataSeries = MetadataSeries("sources/state");
 
 /// The memo with the random bytes from which the salt of reactions and the secret of webhooks are derived.
 pub const SEED: &str = "reactions/seed";
 
-impl NumberedMemos {
+impl MetadataSeries {
     pub fn name(self, number: u64) -> String {
         format!("{}/{number}", self.0)
     }
 
     /// Returns the number and the text of the last one. It doubles the number until one is missing,
     /// and then bisects.
-    pub fn last(self, memo: &mut MemoReader<'_>) -> Result<Option<(u64, String)>, LogError> {
+    pub fn last(self, memo: &mut MetadataReader<'_>) -> Result<Option<(u64, String)>, LogError> {
         let mut known = 0;
         let mut missing: Option<u64> = None;
         let mut last = None;
@@ -102,7 +102,7 @@ pub(crate) fn read_release(memo: &str) -> Result<Release, LogError> {
 }
 
 /// Returns the last version of the definitions that is recorded.
-pub(crate) fn last_release(memo: &mut MemoReader<'_>) -> Result<Option<Release>, LogError> {
+pub(crate) fn last_release(memo: &mut MetadataReader<'_>) -> Result<Option<Release>, LogError> {
     VERSIONS.last(memo)?.map(|(_, text)| read_release(&text)).transpose()
 }
 

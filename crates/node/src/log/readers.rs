@@ -24,7 +24,7 @@ const LOOKUP_READERS: usize = 2;
 /// A fixed number of readers. Each is lent to one request at a time, so many slow followers open few
 /// files and hold few events in memory.
 #[derive(Debug, Clone)]
-pub(crate) struct Readers {
+pub(crate) struct ReaderPool {
     free: Arc<Mutex<Vec<Box<dyn LogReader>>>>,
     /// One permit for each free reader.
     permits: Arc<Semaphore>,
@@ -32,7 +32,7 @@ pub(crate) struct Readers {
     damage: Arc<OnceLock<String>>,
 }
 
-impl Readers {
+impl ReaderPool {
     /// Creates a pool of these readers.
     pub(crate) fn new<const N: usize>(readers: [Box<dyn LogReader>; N]) -> Self {
         let free = Arc::new(Mutex::new(readers.into()));
@@ -204,7 +204,7 @@ impl Readers {
 
 /// A reader for a thread that may block. It borrows one of the shared readers for each call.
 #[derive(Debug)]
-pub(crate) struct BlockingReader(pub(crate) Readers, pub(crate) Handle);
+pub(crate) struct BlockingReader(pub(crate) ReaderPool, pub(crate) Handle);
 
 impl LogReader for BlockingReader {
     fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
@@ -274,7 +274,7 @@ mod tests {
     async fn a_cancelled_read_takes_no_events_from_the_next_one() {
         let (started, starts) = channel();
         let (allow, allowed) = channel();
-        let readers = Arc::new(Readers::new([Box::new(PausedReader { started, allowed }) as _]));
+        let readers = Arc::new(ReaderPool::new([Box::new(PausedReader { started, allowed }) as _]));
         let read = || {
             let readers = Arc::clone(&readers);
             tokio::spawn(async move { readers.read(Position::START, 1).await })
@@ -298,7 +298,7 @@ mod tests {
     async fn a_read_that_is_no_longer_polled_keeps_no_reader() {
         let (started, _starts) = channel();
         let (allow, allowed) = channel();
-        let readers = Readers::new([Box::new(PausedReader { started, allowed }) as _]);
+        let readers = ReaderPool::new([Box::new(PausedReader { started, allowed }) as _]);
         let mut first = pin!(readers.read(Position::START, 1));
         let mut stalled = pin!(readers.read(Position::START, 1));
         assert!(first.as_mut().now_or_never().is_none());

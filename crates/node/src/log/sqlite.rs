@@ -60,15 +60,15 @@ use rusqlite::{Connection, TransactionBehavior};
 
 use self::checkpointer::Checkpointer;
 use self::disk_full::FullDisk;
-use self::erasing::Erasing;
+use self::erasing::ErasureState;
 use self::fingerprint::Fingerprint;
-use self::index::Column;
+use self::index::IndexColumn;
 use self::indexer::Indexer;
 use self::key_usage::KeyWear;
-use self::lookups::Lookups;
-use self::point_in_time::Memos;
-use self::reader::{Shared, SqliteReader};
-use self::terms::End;
+use self::lookups::LookupCache;
+use self::point_in_time::MetadataSource;
+use self::reader::{SharedReadState, SqliteReader};
+use self::terms::LogTail;
 use self::watermark::Watermark;
 use super::{Draft, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
 use crate::platform::os::{FileLock, create_folder_for_owner};
@@ -76,11 +76,11 @@ pub use backup::{RestoreOptions, Restored, restore};
 pub use definitions_mismatch::DefinitionsMismatch;
 pub use encryption::LogKeys;
 pub(crate) use erased::ErasedStreams;
-pub use import::{Arrival, MovedAnswer, MovedEvent, MovedRows};
-pub use locations::Locations;
-pub use point_in_time::Moment;
-pub(crate) use rows::GroupRows;
-pub use source::{Salvage, SourceLog};
+pub use import::{ImportOutcome, MovedEvent, MovedReceipt, MovedRows};
+pub use locations::FileLocations;
+pub use point_in_time::RestorePoint;
+pub(crate) use rows::BatchRows;
+pub use source::{SalvageReport, SourceLog};
 pub(crate) use subject_secrets::{ERASED_SECRET, SLOT_BYTES};
 pub use tombstones::Tombstones;
 
@@ -97,12 +97,12 @@ pub struct SqliteLog {
     history: History,
     /// The term that this process began.
     term: Option<Term>,
-    end: End,
-    shared: Arc<Shared>,
+    end: LogTail,
+    shared: Arc<SharedReadState>,
     indexer: Indexer,
-    lookups: RefCell<Lookups>,
+    lookups: RefCell<LookupCache>,
     wear: KeyWear,
-    erasing: Erasing,
+    erasing: ErasureState,
     most_bytes: Option<u64>,
     cut: Option<u64>,
     /// None for the copy of a shared log, which gets a lost end from the store.
@@ -148,7 +148,7 @@ impl SqliteLog {
         if let Some(keys) = log.keys() {
             log.resume_erasures(&keys)?;
             log.with_connection(|_, log| {
-                point_in_time::complete_restore(Memos { log, keys: Some(&keys) }, folder)
+                point_in_time::complete_restore(MetadataSource { log, keys: Some(&keys) }, folder)
             })?;
         }
         Ok(log)
@@ -181,7 +181,7 @@ impl SqliteLog {
             file::open(&file, seal)?
         };
         let (history, end) = terms::read(&connection)?;
-        let shared = Shared::new(end.position, keys);
+        let shared = SharedReadState::new(end.position, keys);
         let indexer = recovery::read_latest((&file, &connection), &shared)?;
         recovery::check_answers(&connection)?;
         recovery::check_index(&connection, &shared, indexer.indexed)?;
@@ -197,7 +197,7 @@ impl SqliteLog {
             indexer,
             lookups: RefCell::default(),
             wear: KeyWear::default(),
-            erasing: Erasing::default(),
+            erasing: ErasureState::default(),
             most_bytes: None,
             cut,
             watermark,
@@ -255,7 +255,7 @@ impl SqliteLog {
         folder: &Path,
         options: &RestoreOptions,
     ) -> Result<Restored, LogError> {
-        restore(backup, folder, options.until.map(Moment::of_event), options.replace, None)
+        restore(backup, folder, options.until.map(RestorePoint::of_event), options.replace, None)
     }
 
     /// Restores a log like [`SqliteLog::restore`], and encrypts it if it is not encrypted yet.
@@ -269,7 +269,7 @@ impl SqliteLog {
         options: &RestoreOptions,
         keys: &LogKeys,
     ) -> Result<Restored, LogError> {
-        let moment = options.until.map(Moment::of_event);
+        let moment = options.until.map(RestorePoint::of_event);
         restore(backup, folder, moment, options.replace, Some(keys))
     }
 
@@ -362,7 +362,7 @@ impl SqliteLog {
     fn last(
         &self,
         connection: &Connection,
-        column: Column,
+        column: IndexColumn,
         name: Fingerprint,
     ) -> rusqlite::Result<Option<(Position, StreamEnd)>> {
         self.lookups.borrow_mut().last((connection, &self.shared.recent), column, name)
@@ -376,7 +376,7 @@ impl SqliteLog {
         if self.erasing.without_events.contains(&stream) {
             return Err(LogError::Erased);
         }
-        let last = self.last(connection, Column::Stream, stream)?;
+        let last = self.last(connection, IndexColumn::Stream, stream)?;
         let Some((position, end)) = last else { return Ok(StreamEnd::default()) };
         if let Some(keys) = &self.shared.keys {
             let damaged = || LogError::Damaged { position, detail: "it is not encrypted".into() };
@@ -494,8 +494,8 @@ impl EventLog for SqliteLog {
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {
         let name = self.shared.hide(event::identity_of(source, id));
-        let last =
-            self.look_up(|log, connection| Ok(log.last(connection, Column::Identity, name)?));
+        let last = self
+            .look_up(|log, connection| Ok(log.last(connection, IndexColumn::Identity, name)?));
         Ok(last?.map(|(position, _)| position))
     }
 

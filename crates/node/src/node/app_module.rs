@@ -8,7 +8,7 @@ use everview_protocol::release::check_keeps_rules;
 use super::{Node, ReplaceError};
 use crate::log::metadata::{head_memo, module_of};
 use crate::rules::{AppDescription, AppModule, RulesError};
-use crate::views::Stopped;
+use crate::views::NodeStopped;
 use crate::writer::WriteError;
 
 impl Node {
@@ -28,7 +28,7 @@ impl Node {
         let abandoned = self.writer.rules.borrow().abandoned.clone();
         let own = Arc::clone(module);
         let description = tokio::task::spawn_blocking(move || AppDescription::of(&own, abandoned));
-        let description = description.await.map_err(|_| Stopped)??;
+        let description = description.await.map_err(|_| NodeStopped)??;
         self.check_beside_rust(module, &description).await??;
         Ok(description)
     }

@@ -14,7 +14,7 @@ use serde_json::json;
 use crate::log::OWN_SOURCE;
 use crate::platform::clock;
 use crate::views::ErasureEffect;
-use crate::writer::{Append, Writer};
+use crate::writer::{AppendRequest, Writer};
 
 /// The least time between two events for the same refusal, so that strangers cannot fill the log.
 const REFUSAL_PAUSE: Duration = Duration::from_mins(1);
@@ -22,7 +22,7 @@ const REFUSAL_PAUSE: Duration = Duration::from_mins(1);
 /// An audited action. `by` is the name of a key or token, if the node asks for one.
 #[derive(Debug, Serialize)]
 #[serde(tag = "type", content = "data")]
-pub(crate) enum Action {
+pub(crate) enum AuditAction {
     LogTakenOver {
         epoch: u64,
         log_keys: usize,
@@ -103,43 +103,43 @@ pub(crate) struct RefusedRequest {
 }
 
 /// The refusals of a kind since they were last recorded, and when that was.
-type Unrecorded = (u64, Option<Instant>);
+type UnrecordedRefusals = (u64, Option<Instant>);
 
 /// The audit of a node.
 #[derive(Debug)]
-pub(crate) struct Audit {
+pub(crate) struct AuditLog {
     /// None if the node keeps no audit.
     writer: Option<Writer>,
     /// Events that are not in the log yet, as while the disk is full.
     waiting: tokio::sync::Mutex<Vec<NewEvent>>,
-    refusals: Mutex<BTreeMap<RefusedRequest, Unrecorded>>,
+    refusals: Mutex<BTreeMap<RefusedRequest, UnrecordedRefusals>>,
 }
 
-impl Audit {
+impl AuditLog {
     pub(super) fn new(writer: Option<Writer>) -> Self {
         Self { writer, waiting: Vec::new().into(), refusals: Mutex::default() }
     }
 
-    /// Appends an action to the log. If the log refuses it, [`Audit::flush`] tries again.
-    pub(crate) async fn record(&self, action: &Action) {
+    /// Appends an action to the log. If the log refuses it, [`AuditLog::flush`] tries again.
+    pub(crate) async fn record(&self, action: &AuditAction) {
         self.record_all(std::slice::from_ref(action)).await;
     }
 
     /// Appends an action that must not happen without its record. Returns false if the log refuses it for now.
-    pub(crate) async fn record_first(&self, action: &Action) -> bool {
+    pub(crate) async fn record_first(&self, action: &AuditAction) -> bool {
         let mut events = vec![event(action)];
         self.write(&mut events).await;
         events.is_empty()
     }
 
     /// Appends several actions in one write.
-    pub(super) async fn record_all(&self, actions: &[Action]) {
+    pub(super) async fn record_all(&self, actions: &[AuditAction]) {
         let mut waiting = self.waiting.lock().await;
         waiting.extend(actions.iter().map(event));
         self.write(&mut waiting).await;
     }
 
-    /// Counts a refused request, for [`Audit::flush`].
+    /// Counts a refused request, for [`AuditLog::flush`].
     pub(crate) fn count(&self, request: RefusedRequest) {
         self.refusals
             .lock()
@@ -161,7 +161,7 @@ impl Audit {
                 }
                 let (request, count) = (request.clone(), std::mem::take(count));
                 if 0 < count {
-                    waiting.push(event(&Action::RequestsRefused { request, count }));
+                    waiting.push(event(&AuditAction::RequestsRefused { request, count }));
                     *recorded = Some(Instant::now());
                 }
                 0 < count
@@ -173,7 +173,7 @@ impl Audit {
     async fn write(&self, waiting: &mut Vec<NewEvent>) {
         if let Some(writer) = self.writer.as_ref().filter(|_| !waiting.is_empty()) {
             let events = waiting.iter().map(|event| (event.clone(), event.to_json())).collect();
-            if writer.append_own(Append { events, expected: None }).await.is_err() {
+            if writer.append_own(AppendRequest { events, expected: None }).await.is_err() {
                 return;
             }
         }
@@ -181,7 +181,7 @@ impl Audit {
     }
 }
 
-fn event(action: &Action) -> NewEvent {
+fn event(action: &AuditAction) -> NewEvent {
     let (action, now) = (json!(action), clock::now());
     NewEvent {
         id: format!("{}-{:x}", now.micros(), getrandom::u64().unwrap_or_default()),

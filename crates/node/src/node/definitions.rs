@@ -14,13 +14,13 @@ use everview_protocol::definitions::{
 use everview_protocol::proposal::propose;
 use everview_protocol::release::{HiddenPart, Release, check_keeps_hidden, removed_parts};
 
-use super::{Action, Node, Publication};
+use super::{AuditAction, Node, Publication};
 use crate::cluster::Cluster;
 use crate::log::metadata::module_of;
 use crate::log::{CHOSEN, LogError, LogKeys, PROPOSED};
 use crate::platform::logging;
 use crate::rules::RulesError;
-use crate::views::Stopped;
+use crate::views::NodeStopped;
 use crate::writer::{ClusterJob, WriteError};
 
 /// The text of the definitions, with its comments.
@@ -47,7 +47,7 @@ pub(crate) enum ReplaceError {
     #[error("the definitions are built, but could not be stored: {0}")]
     Store(#[from] io::Error),
     #[error(transparent)]
-    Stopped(#[from] Stopped),
+    Stopped(#[from] NodeStopped),
     #[error(transparent)]
     Share(#[from] WriteError),
     #[error(transparent)]
@@ -303,7 +303,7 @@ impl Node {
                 Some(false) => return Ok(None),
                 None => drop(current),
             }
-            states.wait_for(|state| state.building.is_none()).await.map_err(|_| Stopped)?;
+            states.wait_for(|state| state.building.is_none()).await.map_err(|_| NodeStopped)?;
         };
         let hooks = self.hooks()?;
         let shared = async {
@@ -332,7 +332,7 @@ impl Node {
             removed = removed.as_deref(),
             "the definitions are replaced"
         );
-        self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
+        self.audit.record(&AuditAction::DefinitionsReplaced { by, definitions, app }).await;
         stored?;
         hooks.definitions_published(&text).await;
         *current = DefinitionsText::new(text, false);

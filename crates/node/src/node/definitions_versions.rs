@@ -13,7 +13,7 @@ use everview_protocol::release::{Release, Releases, check_keeps_hidden, removed_
 use super::{DefinitionsText, Node, ReplaceError};
 use crate::log::metadata::{VERSIONS, last_release, read_release, text_memo};
 use crate::platform::{clock, logging};
-use crate::writer::{ClusterJob, Versions, WriteError};
+use crate::writer::{ClusterJob, VersionSet, WriteError};
 
 /// The most bytes of a text that is kept. A longer one is listed, but cannot be rolled back to.
 pub(crate) const KEPT_BYTES: usize = 1 << 20;
@@ -34,7 +34,7 @@ pub(crate) struct Publication {
     /// One of the words of [`Release::via`].
     pub(crate) via: &'static str,
     pub(crate) reason: String,
-    pub(crate) expected: Option<Versions>,
+    pub(crate) expected: Option<VersionSet>,
     /// True if its author has read the expected version without the reactions and tables.
     pub(crate) has_read_part: bool,
 }
@@ -62,7 +62,7 @@ impl Publication {
 
     /// Returns true if it may replace only some versions.
     pub(super) const fn is_conditional(&self) -> bool {
-        matches!(self.expected, Some(Versions::Listed(_)))
+        matches!(self.expected, Some(VersionSet::Listed(_)))
     }
 }
 
@@ -141,7 +141,7 @@ impl Node {
         publication: &Publication,
     ) -> Result<(), ReplaceError> {
         match &publication.expected {
-            Some(Versions::Listed(versions)) if !versions.contains(&in_use.version) => {
+            Some(VersionSet::Listed(versions)) if !versions.contains(&in_use.version) => {
                 let found = self.release(in_use.version).await?;
                 let unrecorded = || anonymous(in_use.version, in_use.text.as_deref().unwrap_or(""));
                 Err(ReplaceError::Stale(Box::new(found.unwrap_or_else(unrecorded))))

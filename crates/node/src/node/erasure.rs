@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 
-use super::{Action, Node};
+use super::{AuditAction, Node};
 use crate::log::Erasure;
 use crate::slices::GainedRight;
-use crate::views::{ErasureEffect, ErasurePlan, Objection, Preparation};
+use crate::views::{ErasureEffect, ErasureObjection, ErasurePlan, ErasurePreparation};
 use crate::writer::{ClusterJob, WriteError, check_unreserved};
 use coordination::ErasureTurn;
 
@@ -77,7 +77,7 @@ struct ErasureRequest {
 #[derive(Default)]
 struct CommittedErasure {
     streams: BTreeMap<String, Erasure>,
-    preparation: Option<Preparation>,
+    preparation: Option<ErasurePreparation>,
     _turn: ErasureTurn,
 }
 
@@ -139,10 +139,14 @@ impl Node {
             while preparation.ready().await {
                 match preparation.preview().await {
                     Ok(effects) => return Ok(effects),
-                    Err(Objection::Late) => {}
-                    Err(Objection::Outdated) => break,
-                    Err(Objection::Widens(right)) => return Err(ErasureError::Widens(right)),
-                    Err(Objection::Unchecked(why)) => return Err(ErasureError::NoPreview(why)),
+                    Err(ErasureObjection::Late) => {}
+                    Err(ErasureObjection::Outdated) => break,
+                    Err(ErasureObjection::Widens(right)) => {
+                        return Err(ErasureError::Widens(right));
+                    }
+                    Err(ErasureObjection::Unchecked(why)) => {
+                        return Err(ErasureError::NoPreview(why));
+                    }
                 }
             }
             self.views.run_on_latest(|_| ()).await.map_err(|_| WriteError::Stopped)?;
@@ -226,10 +230,12 @@ impl Node {
                             _turn: turn,
                         });
                     }
-                    Err(Objection::Late) => timeout = MAX_TIMEOUT.min(2 * timeout),
-                    Err(Objection::Outdated) => continue 'plan,
-                    Err(Objection::Widens(right)) => return Err(ErasureError::Widens(right)),
-                    Err(Objection::Unchecked(reason)) => {
+                    Err(ErasureObjection::Late) => timeout = MAX_TIMEOUT.min(2 * timeout),
+                    Err(ErasureObjection::Outdated) => continue 'plan,
+                    Err(ErasureObjection::Widens(right)) => {
+                        return Err(ErasureError::Widens(right));
+                    }
+                    Err(ErasureObjection::Unchecked(reason)) => {
                         return Err(ErasureError::Unchecked(reason));
                     }
                 }
@@ -249,7 +255,7 @@ impl Node {
             let streams: Vec<_> = streams.iter().map(|it| committed.streams.remove(it)).collect();
             for Erasure { events, stream } in streams.iter().flatten().cloned() {
                 let views = views.clone();
-                actions.push(Action::SubjectErased { by: by.clone(), stream, events, views });
+                actions.push(AuditAction::SubjectErased { by: by.clone(), stream, events, views });
             }
             answers.push((answer, streams));
         }

@@ -6,12 +6,12 @@ use everview_core::Position;
 use everview_protocol::wire::Liveness;
 
 use super::{EndedPart, Node};
-use crate::cluster::Heard;
+use crate::cluster::PeerState;
 use crate::slices::ClosingCause;
 
 /// A reason why a node is not ready.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NodeTrouble {
+pub(crate) enum NodeFailure {
     #[error("{0}")]
     Ended(EndedPart),
     /// The log takes no events.
@@ -39,56 +39,56 @@ pub(crate) enum NodeTrouble {
 
 /// All troubles of a node at one time, the gravest first.
 #[derive(Debug, Clone)]
-pub(crate) struct Health(Vec<NodeTrouble>);
+pub(crate) struct NodeHealth(Vec<NodeFailure>);
 
-impl Health {
+impl NodeHealth {
     pub(crate) const fn is_ready(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Returns true if reactions may do their work, which needs no slices.
     pub(crate) fn allows_reactions(&self) -> bool {
-        self.0.iter().all(|trouble| *trouble == NodeTrouble::SlicesClosed)
+        self.0.iter().all(|trouble| *trouble == NodeFailure::SlicesClosed)
     }
 
     /// Returns why the node is not ready.
-    pub(crate) fn gravest(&self) -> Option<&NodeTrouble> {
+    pub(crate) fn gravest(&self) -> Option<&NodeFailure> {
         self.0.first()
     }
 
     /// Does the same, unless the node only has events to fold.
-    pub(crate) fn fault(&self) -> Option<&NodeTrouble> {
-        self.gravest().filter(|trouble| !matches!(trouble, NodeTrouble::Folding { .. }))
+    pub(crate) fn fault(&self) -> Option<&NodeFailure> {
+        self.gravest().filter(|trouble| !matches!(trouble, NodeFailure::Folding { .. }))
     }
 
     /// Returns why the views may lack events, and cannot get them now.
-    pub(crate) fn of_rows(&self) -> Option<&NodeTrouble> {
+    pub(crate) fn of_rows(&self) -> Option<&NodeFailure> {
         self.0.iter().find(|trouble| {
             matches!(
                 trouble,
-                NodeTrouble::Ended(_) | NodeTrouble::OutOfTouch | NodeTrouble::Views(_)
+                NodeFailure::Ended(_) | NodeFailure::OutOfTouch | NodeFailure::Views(_)
             )
         })
     }
 }
 
 impl Node {
-    pub(crate) fn health(&self) -> Health {
+    pub(crate) fn health(&self) -> NodeHealth {
         let views = self.views.state();
-        let folding = || NodeTrouble::Folding { position: views.position, head: self.feed.head() };
+        let folding = || NodeFailure::Folding { position: views.position, head: self.feed.head() };
         let closes_alone =
             views.closing_cause == Some(ClosingCause::Resources) && !self.others_close_slices();
         let troubles = [
-            self.ended_part().map(NodeTrouble::Ended),
-            self.writer.trouble().map(NodeTrouble::Writes),
-            (!self.is_in_touch()).then_some(NodeTrouble::OutOfTouch),
-            self.writer.rules.borrow().trouble.clone().map(NodeTrouble::Rules),
-            self.readers.damage().map(NodeTrouble::Damage),
-            views.failure.clone().map(NodeTrouble::Views),
-            closes_alone.then_some(NodeTrouble::SlicesClosed),
+            self.ended_part().map(NodeFailure::Ended),
+            self.writer.trouble().map(NodeFailure::Writes),
+            (!self.is_in_touch()).then_some(NodeFailure::OutOfTouch),
+            self.writer.rules.borrow().trouble.clone().map(NodeFailure::Rules),
+            self.readers.damage().map(NodeFailure::Damage),
+            views.failure.clone().map(NodeFailure::Views),
+            closes_alone.then_some(NodeFailure::SlicesClosed),
             (!views.is_current).then(folding),
         ];
-        Health(troubles.into_iter().flatten().collect())
+        NodeHealth(troubles.into_iter().flatten().collect())
     }
 
     /// Returns true if no other node of the cluster has open slices either. If all of them left the
@@ -97,7 +97,7 @@ impl Node {
         let Some(cluster) = &self.cluster else { return false };
         let others = cluster.members().heard_nodes(Instant::now());
         let closes =
-            |other: &Heard| other.bulletin.as_ref().is_some_and(|(it, _)| it.has_no_slices);
+            |other: &PeerState| other.bulletin.as_ref().is_some_and(|(it, _)| it.has_no_slices);
         others.iter().any(closes)
             && others.iter().all(|it| closes(it) || it.state == Liveness::Down)
     }

@@ -17,12 +17,12 @@ const LOOKS: u32 = 3;
 
 /// The other nodes of a cluster, each with the looks in a row at which something was wrong.
 #[derive(Default)]
-struct Suspicions {
+struct DivergenceDetector {
     down: BTreeMap<String, u32>,
     differing: BTreeMap<String, u32>,
 }
 
-impl Suspicions {
+impl DivergenceDetector {
     /// Takes the nodes as this one hears them. Returns the number of those whose views differ.
     fn look(&mut self, own: &MemberReport, others: &[MemberReport]) -> usize {
         let names: BTreeSet<_> = others.iter().map(|other| &other.node).collect();
@@ -59,7 +59,7 @@ fn turn(looks: &mut u32, is_wrong: bool) -> Option<bool> {
 impl Node {
     /// Runs until its runtime ends.
     pub(crate) async fn watch_vitals(self: Arc<Self>) {
-        let (mut suspicions, mut was_faulty, mut known) = (Suspicions::default(), false, 0);
+        let (mut suspicions, mut was_faulty, mut known) = (DivergenceDetector::default(), false, 0);
         loop {
             let fault = self.health().fault().cloned();
             match (std::mem::replace(&mut was_faulty, fault.is_some()), fault) {
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn views_differ_from_the_third_look_at_one_position_until_they_are_seen_equal() {
-        let mut suspicions = Suspicions::default();
+        let mut suspicions = DivergenceDetector::default();
         let mut look =
             |position, digest| suspicions.look(&member(5, "a"), &[member(position, digest)]);
 

@@ -7,7 +7,7 @@ use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::{Node, ReplaceError};
-use crate::views::Stopped;
+use crate::views::NodeStopped;
 use crate::writer::WriteError;
 
 /// The steps that reactions and the source add to a change of definitions and to an erasure.
@@ -44,8 +44,8 @@ impl Node {
     }
 
     /// Returns the hooks, unless the services have been dropped.
-    pub(super) fn hooks(&self) -> Result<Arc<dyn NodeHooks>, Stopped> {
-        self.hooks.get().and_then(Weak::upgrade).ok_or(Stopped)
+    pub(super) fn hooks(&self) -> Result<Arc<dyn NodeHooks>, NodeStopped> {
+        self.hooks.get().and_then(Weak::upgrade).ok_or(NodeStopped)
     }
 
     /// Returns [`NodeHooks::is_source_current`].

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use everview_protocol::wire::{ClusterReport, MemberReport};
 
-use super::{Action, Node};
+use super::{AuditAction, Node};
 use crate::cluster::Cluster;
 
 /// How often in a second the heartbeat is brought up to date.
@@ -51,7 +51,7 @@ impl Node {
             }
             for stream in std::mem::take(&mut cluster.members().erased_again) {
                 let node = Arc::clone(&self);
-                let action = Action::SubjectErasedAgain { stream };
+                let action = AuditAction::SubjectErasedAgain { stream };
                 tokio::spawn(async move { node.audit.record(&action).await });
             }
             tokio::time::sleep(Duration::from_secs(1) / MOMENTS).await;

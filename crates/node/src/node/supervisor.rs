@@ -73,7 +73,7 @@ impl Node {
 mod tests {
     use super::*;
     use crate::Everview;
-    use crate::node::NodeTrouble;
+    use crate::node::NodeFailure;
 
     #[tokio::test]
     async fn a_task_counts_as_ended_only_after_a_panic() {
@@ -88,6 +88,6 @@ mod tests {
             assert!(tokio::spawn(task).await.is_err());
         }
 
-        assert_eq!(node.health().gravest(), Some(&NodeTrouble::Ended(EndedPart::Task("first"))));
+        assert_eq!(node.health().gravest(), Some(&NodeFailure::Ended(EndedPart::Task("first"))));
     }
 }

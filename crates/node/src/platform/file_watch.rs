@@ -13,22 +13,22 @@ pub(crate) const CHECK_PAUSE: Duration = Duration::from_secs(2);
 
 /// A value that is read from some files.
 #[derive(Debug)]
-pub(crate) struct Watched<T> {
+pub(crate) struct WatchedValue<T> {
     current: RwLock<Arc<T>>,
     /// The files of the last attempt to read it.
-    files: Mutex<Files>,
+    files: Mutex<WatchedFiles>,
 }
 
 /// Reads the files of a value, and remembers what was in them. Their times would not do: copies and
 /// mounted secrets may keep them.
 #[derive(Debug, Default)]
-pub(crate) struct Files {
+pub(crate) struct WatchedFiles {
     /// Each file with the digest of its content, if it could be read.
     seen: Vec<(PathBuf, Option<blake3::Hash>)>,
     is_change: bool,
 }
 
-impl Files {
+impl WatchedFiles {
     /// Returns the content of a file, which is watched from now on. A file that was deleted since the
     /// start counts as empty, so that it grants nothing any more.
     pub(crate) fn read(&mut self, file: &Path) -> io::Result<Vec<u8>> {
@@ -54,10 +54,10 @@ impl Files {
     }
 }
 
-impl<T> Watched<T> {
+impl<T> WatchedValue<T> {
     /// Reads the value.
-    pub(crate) fn new<E>(read: impl FnOnce(&mut Files) -> Result<T, E>) -> Result<Self, E> {
-        let mut files = Files::default();
+    pub(crate) fn new<E>(read: impl FnOnce(&mut WatchedFiles) -> Result<T, E>) -> Result<Self, E> {
+        let mut files = WatchedFiles::default();
         let current = RwLock::new(Arc::new(read(&mut files)?));
         Ok(Self { current, files: Mutex::new(files) })
     }
@@ -69,10 +69,10 @@ impl<T> Watched<T> {
 
     /// Reads the value again if a file changed. If that fails, the old value stays until a file
     /// changes again.
-    pub(crate) fn refresh<E: Display>(&self, read: impl FnOnce(&mut Files) -> Result<T, E>) {
+    pub(crate) fn refresh<E: Display>(&self, read: impl FnOnce(&mut WatchedFiles) -> Result<T, E>) {
         let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(file) = files.changed() else { return };
-        *files = Files { seen: Vec::new(), is_change: true };
+        *files = WatchedFiles { seen: Vec::new(), is_change: true };
         match read(&mut files) {
             Ok(new) => {
                 *self.current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(new);

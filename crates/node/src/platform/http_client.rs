@@ -14,7 +14,7 @@ use url::Url;
 
 use super::logging;
 use super::tls::client::with_trust;
-use super::tls::{Certificate, CertificateError, Trust};
+use super::tls::{Certificate, CertificateError, TrustStore};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -24,19 +24,19 @@ pub fn tls(
     trusted: Option<&Path>,
     own: Option<&[PathBuf]>,
 ) -> Result<ClientConfig, CertificateError> {
-    let trust = trusted.map_or_else(|| Ok(Trust::system_and_public()), Trust::read)?;
+    let trust = trusted.map_or_else(|| Ok(TrustStore::system_and_public()), TrustStore::read)?;
     with_trust(Arc::new(trust), Certificate::of(own)?, false)
 }
 
 /// Whether a client obeys `HTTP_PROXY` and its like.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Route {
+pub enum ProxyPolicy {
     Direct,
     /// Through the proxy that the environment names, if it names one.
     Proxied,
 }
 
-impl Route {
+impl ProxyPolicy {
     /// Returns the route to a URL. This machine is never reached through a proxy, which would get the
     /// keys in the clear, and would take the address for its own.
     pub fn to(url: &str) -> Self {
@@ -51,9 +51,9 @@ impl Route {
 
 /// Returns the settings of a client. It follows no redirect, since that would take a key or rows to a
 /// host that nobody has named.
-pub fn builder(tls: ClientConfig, route: Route) -> ClientBuilder {
+pub fn builder(tls: ClientConfig, route: ProxyPolicy) -> ClientBuilder {
     let builder = ClientBuilder::new();
-    let builder = if route == Route::Direct { builder.no_proxy() } else { builder };
+    let builder = if route == ProxyPolicy::Direct { builder.no_proxy() } else { builder };
     builder
         .tls_backend_preconfigured(tls)
         .redirect(redirect::Policy::none())
@@ -95,15 +95,15 @@ pub fn reason(error: &(dyn Error + 'static)) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::Route;
+    use super::ProxyPolicy;
 
     #[test]
     fn only_other_machines_are_reached_through_a_proxy() {
-        let route = |host: &str| Route::to(&format!("http://{host}:4300/events"));
+        let route = |host: &str| ProxyPolicy::to(&format!("http://{host}:4300/events"));
         let local = "127.0.0.1 127.8.0.1 [::1] [::ffff:127.0.0.1] 0.0.0.0 LocalHost a.localhost.";
         let remote = "192.0.2.1 [2001:db8::1] localhost.example notlocalhost localhost@a.example";
 
-        for (hosts, expected) in [(local, Route::Direct), (remote, Route::Proxied)] {
+        for (hosts, expected) in [(local, ProxyPolicy::Direct), (remote, ProxyPolicy::Proxied)] {
             hosts.split(' ').for_each(|host| assert_eq!(route(host), expected, "{host}"));
         }
     }

@@ -23,14 +23,14 @@ const PAUSE: Duration = Duration::from_secs(15);
 
 /// Lets some lines pass at once, and then one after each pause.
 #[derive(Debug)]
-pub struct Pace {
+pub struct LogRateLimiter {
     burst: u32,
     /// The time at which the whole burst is allowed again.
     rested: Option<Instant>,
     left_out: u64,
 }
 
-impl Pace {
+impl LogRateLimiter {
     pub const fn new(burst: u32) -> Self {
         Self { burst, rested: None, left_out: 0 }
     }
@@ -83,9 +83,9 @@ macro_rules! paced {
     ($level:ident, $($line:tt)+) => {{
         use std::sync::{Mutex, PoisonError};
 
-        use $crate::platform::logging::{BURST, Pace};
+        use $crate::platform::logging::{BURST, LogRateLimiter};
 
-        static PACE: Mutex<Pace> = Mutex::new(Pace::new(BURST));
+        static PACE: Mutex<LogRateLimiter> = Mutex::new(LogRateLimiter::new(BURST));
         let now = std::time::Instant::now();
         let admitted = PACE.lock().unwrap_or_else(PoisonError::into_inner).admit(now);
         if let Some(left_out) = admitted {
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn a_flood_becomes_a_burst_and_then_a_line_with_its_count_after_each_pause() {
-        let (mut pace, start) = (Pace::new(3), Instant::now());
+        let (mut pace, start) = (LogRateLimiter::new(3), Instant::now());
         let admitted: Vec<_> = (0..1_000).filter_map(|_| pace.admit(start)).collect();
         assert_eq!(admitted, [0, 0, 0]);
         assert_eq!(pace.owed(start + PAUSE / 2), None);

@@ -13,10 +13,10 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 
 pub(crate) use observations::{
-    Fact, Interval, IntervalSet, Observation, Observations, RETENTION_MS, UptimeRecord,
+    Fact, IntervalSet, Observation, Observations, RETENTION_MS, TimeInterval, UptimeRecord,
 };
-pub(crate) use requests::{Answered, Requests};
-pub(crate) use write_latency::{AnswerTimes, Counts};
+pub(crate) use requests::{RequestMetrics, ServedRequest};
+pub(crate) use write_latency::{LatencyCounts, WriteLatency};
 
 /// The metrics that are updated when something happens. Others are read for each request.
 #[derive(Debug, Clone)]
@@ -33,12 +33,12 @@ pub(crate) struct Metrics {
     pub(crate) followers: Gauge,
     /// 1 if rates are counted in Redis.
     pub(crate) shared_rates: Gauge,
-    pub(crate) answers: Arc<AnswerTimes>,
+    pub(crate) answers: Arc<WriteLatency>,
     /// The other nodes whose views had another digest at the same position.
     pub(crate) differing: Gauge,
     /// The end of the node's certificate in seconds since 1970, or 0.
     pub(crate) certificate_end: Gauge<u64, AtomicU64>,
-    pub(crate) requests: Arc<Requests>,
+    pub(crate) requests: Arc<RequestMetrics>,
 }
 
 impl Default for Metrics {

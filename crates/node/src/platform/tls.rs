@@ -16,9 +16,9 @@ use tokio_rustls::rustls::server::{ClientHello, ParsedCertificate, ResolvesServe
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, InconsistentKeys, RootCertStore};
 
-use super::file_watch::{Files, Watched};
-pub(crate) use acceptor::Acceptor;
-pub(crate) use trust::{Check, Trust, with_hint};
+use super::file_watch::{WatchedFiles, WatchedValue};
+pub(crate) use acceptor::ReloadingAcceptor;
+pub(crate) use trust::{CertificateCheck, TrustStore, with_hint};
 
 /// Why a certificate cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -48,14 +48,14 @@ pub enum CertificateError {
 pub struct Certificate {
     /// The files of the certificate and of its private key.
     paths: [PathBuf; 2],
-    current: Watched<CertifiedKey>,
+    current: WatchedValue<CertifiedKey>,
 }
 
 impl Certificate {
     /// Reads a certificate and its private key, both in PEM.
     pub fn open(file: PathBuf, key: PathBuf) -> Result<Arc<Self>, CertificateError> {
         let paths = [file, key];
-        let current = Watched::new(|files| read(&paths, files))?;
+        let current = WatchedValue::new(|files| read(&paths, files))?;
         Ok(Arc::new(Self { paths, current }))
     }
 
@@ -97,7 +97,10 @@ impl ResolvesServerCert for Certificate {
     }
 }
 
-fn read([file, key]: &[PathBuf; 2], files: &mut Files) -> Result<CertifiedKey, CertificateError> {
+fn read(
+    [file, key]: &[PathBuf; 2],
+    files: &mut WatchedFiles,
+) -> Result<CertifiedKey, CertificateError> {
     let chain = certificates(file, &content(file, files)?)?;
     let key =
         PrivateKeyDer::from_pem_slice(&content(key, files)?).map_err(|error| failed(key, error))?;
@@ -111,7 +114,7 @@ fn read([file, key]: &[PathBuf; 2], files: &mut Files) -> Result<CertifiedKey, C
     Ok(CertifiedKey::new(chain, key))
 }
 
-fn content(file: &Path, files: &mut Files) -> Result<Vec<u8>, CertificateError> {
+fn content(file: &Path, files: &mut WatchedFiles) -> Result<Vec<u8>, CertificateError> {
     files.read(file).map_err(|error| failed(file, pem::Error::Io(error)))
 }
 

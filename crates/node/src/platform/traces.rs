@@ -14,7 +14,7 @@ use opentelemetry::trace::{FutureExt as _, SpanKind, Status, TraceContextExt as 
 use opentelemetry::{Context, KeyValue, global};
 
 #[cfg(feature = "otlp")]
-pub use export::Export;
+pub use export::TraceExport;
 
 const TRACER: &str = "everview";
 

@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 use super::{RowsError, narrow};
 use crate::slices::Slice;
-use crate::views::{Stopped, Views, ViewsState};
+use crate::views::{NodeStopped, ViewsHandle, ViewsState};
 
 /// The net changes of some rows.
 #[derive(Debug)]
@@ -21,14 +21,14 @@ pub(crate) struct KeyedChanges {
 
 /// A subscription of the engine. Dropping this ends it.
 pub(crate) struct KeyedFollower {
-    views: Views,
+    views: ViewsHandle,
     states: watch::Receiver<ViewsState>,
-    subscribed: Arc<Subscribed>,
+    subscribed: Arc<KeyedSubscription>,
     /// The number of stale rows that the client was last sent.
     stale: usize,
 }
 
-struct Subscribed {
+struct KeyedSubscription {
     number: u64,
     asked: Selection,
     slice: Option<Slice>,
@@ -40,7 +40,7 @@ struct Subscribed {
 impl KeyedFollower {
     /// Subscribes, and also returns all rows.
     pub(crate) async fn open(
-        views: &Views,
+        views: &ViewsHandle,
         asked: Selection,
         slice: Option<Slice>,
     ) -> Result<(Self, KeyedChanges), RowsError> {
@@ -50,7 +50,7 @@ impl KeyedFollower {
             let number = engine.subscribe_to(&opened)?;
             let columns = columns(engine, &asked);
             let stale = engine.count_stale(&opened);
-            let subscribed = Arc::new(Subscribed { number, asked, slice, opened, columns });
+            let subscribed = Arc::new(KeyedSubscription { number, asked, slice, opened, columns });
             // Created here, so that it also ends if the client has hung up meanwhile.
             let follower = Self { views: own, states, subscribed, stale };
             let rows = KeyedChanges { is_reset: true, ..follower.subscribed.poll(engine)? };
@@ -60,8 +60,8 @@ impl KeyedFollower {
     }
 
     /// Waits until the rows may have changed. Nothing is lost if this is cancelled.
-    pub(crate) async fn wait(&mut self) -> Result<(), Stopped> {
-        self.states.changed().await.map_err(|_| Stopped)
+    pub(crate) async fn wait(&mut self) -> Result<(), NodeStopped> {
+        self.states.changed().await.map_err(|_| NodeStopped)
     }
 
     /// Returns the changes since the last ones, if there are any. With other columns or groups, these are
@@ -81,14 +81,14 @@ impl KeyedFollower {
                 news.filter(|news| !news.batch.deltas.is_empty() || news.stale != sent_stale)
             );
         }
-        let Subscribed { asked, slice, .. } = &*self.subscribed;
+        let KeyedSubscription { asked, slice, .. } = &*self.subscribed;
         let (follower, rows) = Self::open(&self.views, asked.clone(), slice.clone()).await?;
         *self = follower;
         Ok(Some(rows))
     }
 }
 
-impl Subscribed {
+impl KeyedSubscription {
     fn poll(&self, engine: &mut Engine) -> Result<KeyedChanges, RowsError> {
         let mut batch = engine.poll(self.number, None)?;
         if self.slice.is_some() {

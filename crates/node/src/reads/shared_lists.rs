@@ -14,7 +14,7 @@ use tokio::task::AbortHandle;
 
 use super::{RowsError, narrow};
 use crate::slices::Slice;
-use crate::views::Views;
+use crate::views::ViewsHandle;
 
 /// The most changes that wait for a follower.
 const MAX_WAITING: usize = 32;
@@ -59,7 +59,7 @@ struct ListFeed {
 
 /// A connection that follows a list.
 pub(crate) struct ListFollower {
-    views: Views,
+    views: ViewsHandle,
     slice: Option<Slice>,
     list: Arc<SharedList>,
     changes: broadcast::Receiver<Option<Arc<ListChange>>>,
@@ -70,7 +70,7 @@ impl SharedLists {
     /// Begins to follow the rows of a selection that a slice opens, and returns all of them.
     pub(crate) async fn follow(
         &self,
-        views: &Views,
+        views: &ViewsHandle,
         selection: Selection,
         slice: Option<Slice>,
     ) -> Result<(ListFollower, Arc<ListChange>), RowsError> {
@@ -85,7 +85,7 @@ impl SharedLists {
         joined.await?
     }
 
-    fn list(&self, key: ListKey, views: &Views, runtime: &Handle) -> Arc<SharedList> {
+    fn list(&self, key: ListKey, views: &ViewsHandle, runtime: &Handle) -> Arc<SharedList> {
         let mut all = lock(&self.0);
         if let Some(list) = all.get(&key).and_then(Weak::upgrade) {
             return list;
@@ -104,7 +104,7 @@ impl SharedLists {
 }
 
 /// Returns a future that polls a list after each change of the views from now on.
-fn keep_polling(feed: Arc<ListFeed>, views: Views) -> impl Future<Output = ()> {
+fn keep_polling(feed: Arc<ListFeed>, views: ViewsHandle) -> impl Future<Output = ()> {
     let mut states = views.states();
     async move {
         while states.changed().await.is_ok() {

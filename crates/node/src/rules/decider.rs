@@ -15,7 +15,7 @@ use everview_core::{Event, Position};
 use super::description::AppDescription;
 use super::host_messages::HostCall;
 use super::sandbox::{CallTerms, RulesError, Sandbox};
-use super::state_cache::{Folded, KeptStates};
+use super::state_cache::{LastFoldedEvent, StateCache};
 
 /// The most events that are folded in the time of a command. More get calls of their own.
 pub(crate) const FEW_EVENTS: u64 = 32;
@@ -32,10 +32,10 @@ const MOST_EVENTS: usize = 10_000;
 const REASON_BYTES: usize = 64 << 10;
 
 /// A loaded module with its states.
-pub(super) struct Loaded {
+pub(super) struct LoadedModule {
     pub(super) sandbox: Sandbox,
     pub(super) description: AppDescription,
-    pub(super) kept: KeptStates,
+    pub(super) kept: StateCache,
     /// False with regions, where a late event may belong before those of a state.
     pub(super) keeps_states: bool,
     pub(super) patience: Duration,
@@ -53,7 +53,7 @@ pub(super) fn key_of(decider: usize, stream: &str) -> String {
     format!("{decider} {stream}")
 }
 
-impl Loaded {
+impl LoadedModule {
     /// Returns the decider of a type of command.
     pub(super) fn decider_of(&self, command_type: &str) -> Option<usize> {
         let mut deciders = self.description.deciders.iter();
@@ -74,7 +74,10 @@ impl Loaded {
         let count: usize = self.call(call, command_type, context)?.parse().unwrap_or_default();
         let last = count.checked_sub(1).and_then(|index| events.get(index));
         let last = last.ok_or_else(|| undecided(command_type, "no event was folded".into()))?;
-        self.keep(key, Folded { version: version + count as u64, position: last.position });
+        self.keep(
+            key,
+            LastFoldedEvent { version: version + count as u64, position: last.position },
+        );
         Ok(count)
     }
 
@@ -103,12 +106,12 @@ impl Loaded {
         call.command = Some((command_json(context, command_type, data), may_keep));
         let answer = self.call(call, command_type, context)?;
         if let (true, Some(last)) = (answer.starts_with('+'), context.events.last()) {
-            self.keep(key, Folded { version, position: last.position });
+            self.keep(key, LastFoldedEvent { version, position: last.position });
         }
         read_decision(command_type, answer.get(1..).unwrap_or_default())
     }
 
-    fn keep(&mut self, key: String, folded: Folded) {
+    fn keep(&mut self, key: String, folded: LastFoldedEvent) {
         self.sandbox.forget(self.kept.insert(key, folded, self.head));
     }
 
@@ -250,7 +253,7 @@ fn read_decision(command_type: &str, answer: &str) -> Result<DecisionAcross, Dis
 
 /// One of the deciders of a module.
 pub(super) struct AppDecider {
-    pub(super) loaded: Rc<RefCell<Loaded>>,
+    pub(super) loaded: Rc<RefCell<LoadedModule>>,
     pub(super) index: usize,
     pub(super) source: String,
     pub(super) critical: Vec<String>,

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::VersionAmbiguity;
 use super::module::{AppModule, ModulePlace};
-use super::sandbox::{Abandoned, RulesError, Sandbox};
+use super::sandbox::{AbandonedThreads, RulesError, Sandbox};
 use crate::log::is_reserved;
 
 #[derive(Debug, Deserialize)]
@@ -39,7 +39,10 @@ pub(super) struct CommandDescription {
 
 impl AppDescription {
     /// Runs a module to check and describe it. This blocks.
-    pub(crate) fn of(module: &Arc<AppModule>, abandoned: Abandoned) -> Result<Self, RulesError> {
+    pub(crate) fn of(
+        module: &Arc<AppModule>,
+        abandoned: AbandonedThreads,
+    ) -> Result<Self, RulesError> {
         let (_, mut description) = Self::load(module, abandoned)?;
         let failed = |problem| RulesError::Failed(format!("{}: {problem}", module.name));
         let mut parts: Map<String, Value> = serde_json::from_str(&description.definitions)
@@ -58,7 +61,7 @@ impl AppDescription {
 
     pub(super) fn load(
         module: &Arc<AppModule>,
-        abandoned: Abandoned,
+        abandoned: AbandonedThreads,
     ) -> Result<(Sandbox, Self), RulesError> {
         let (sandbox, json) = Sandbox::open(Arc::clone(module), abandoned)?;
         let failed = |place, problem: String| {

@@ -29,12 +29,12 @@ pub(super) enum HostReply {
     /// The rules have ended, and the thread collects garbage before it answers.
     Tidying,
     /// A call has ended, and has left so little memory that kept states should go.
-    Done { answer: Result<String, Thrown>, is_full: bool },
+    Done { answer: Result<String, ScriptException>, is_full: bool },
 }
 
 /// An exception.
 #[derive(Debug, Default)]
-pub(super) struct Thrown {
+pub(super) struct ScriptException {
     pub(super) message: String,
     pub(super) stack: String,
     /// True if the runtime is not fit for further calls.

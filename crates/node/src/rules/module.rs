@@ -42,7 +42,7 @@ pub(crate) struct AppModule {
 
 /// The memo that is stored last, when all parts are there.
 #[derive(Serialize, Deserialize)]
-struct HeadMemo {
+struct ModuleManifest {
     name: String,
     parts: usize,
 }
@@ -66,7 +66,7 @@ impl AppModule {
             memos.push((format!("{name}/{}", memos.len()), part.to_owned()));
             rest = later;
         }
-        let head = HeadMemo { name: self.name.clone(), parts: memos.len() };
+        let head = ModuleManifest { name: self.name.clone(), parts: memos.len() };
         memos.push((name, serde_json::json!(head).to_string()));
         memos
     }
@@ -78,7 +78,7 @@ impl AppModule {
     ) -> Result<Option<Self>, LogError> {
         let damaged = || LogError::Corrupt { detail: format!("the module {hash} is not whole") };
         let Some(head) = memo(&head_memo(hash))? else { return Ok(None) };
-        let HeadMemo { name, parts } = serde_json::from_str(&head).map_err(|_| damaged())?;
+        let ModuleManifest { name, parts } = serde_json::from_str(&head).map_err(|_| damaged())?;
         let part = |number| memo(&format!("{}/{number}", head_memo(hash)))?.ok_or_else(damaged);
         let module = Self::new(name, (0..parts).map(part).collect::<Result<_, _>>()?);
         if module.hash == hash { Ok(Some(module)) } else { Err(damaged()) }

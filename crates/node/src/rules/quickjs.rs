@@ -13,7 +13,7 @@ use serde_json::json;
 use url::{Url, quirks};
 
 use super::console;
-use super::host_messages::{HostCall, HostLine, HostReply, HostRequest, Thrown};
+use super::host_messages::{HostCall, HostLine, HostReply, HostRequest, ScriptException};
 use super::module::{AppModule, SCRIPT};
 use super::sandbox::STACK_BYTES;
 
@@ -31,7 +31,7 @@ const FOLD_TIME: Duration = Duration::from_millis(20);
 /// The time in the rules after which cycles are collected and the memory is counted.
 const TIDY_AFTER: Duration = Duration::from_millis(100);
 
-impl Thrown {
+impl ScriptException {
     fn new(message: impl Into<String>) -> Self {
         Self { message: message.into(), ..Self::default() }
     }
@@ -79,7 +79,7 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
             let app: Value<'_> = evaluate(&ctx, SCRIPT, &module.text)?.get("default")?;
             host.clone().restore(&ctx)?.get::<_, Function<'_>>("open")?.call((app,))
         };
-        open().map_err(|error| Thrown::caught(&ctx, &error))
+        open().map_err(|error| ScriptException::caught(&ctx, &error))
     });
     let (mut untidy, mut tidying) = (Duration::ZERO, Duration::ZERO);
     loop {
@@ -87,7 +87,8 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
             answer = settle(&context, answer);
         }
         if answer.as_ref().is_ok_and(|answer: &String| ANSWER_BYTES < answer.len()) {
-            answer = Err(Thrown::new(format!("expected at most {} MiB", ANSWER_BYTES >> 20)));
+            answer =
+                Err(ScriptException::new(format!("expected at most {} MiB", ANSWER_BYTES >> 20)));
         }
         // Collecting takes as long as all kept states are large, and no command is to blame for that.
         // So QuickJS does it during a call only when memory runs out.
@@ -109,7 +110,7 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
             let is_call = matches!(request, HostRequest::Call(_));
             let answer = context.with(|ctx| {
                 let answer = host.clone().restore(&ctx).and_then(|host| call(&host, request));
-                answer.map_err(|error| Thrown::caught(&ctx, &error))
+                answer.map_err(|error| ScriptException::caught(&ctx, &error))
             });
             if is_call {
                 break answer;
@@ -135,10 +136,14 @@ fn call(host: &Object<'_>, request: HostRequest) -> Result<String, Error> {
 }
 
 /// Runs the promises that a call has left behind, so that no later command meets them.
-fn settle(context: &Context, answer: Result<String, Thrown>) -> Result<String, Thrown> {
+fn settle(
+    context: &Context,
+    answer: Result<String, ScriptException>,
+) -> Result<String, ScriptException> {
     let is_fatal = context.with(|ctx| ctx.drain_jobs().is_err());
-    let thrown = answer.err().unwrap_or_else(|| Thrown::new("rules cannot wait for promises"));
-    Err(Thrown { is_fatal: is_fatal || thrown.is_fatal, ..thrown })
+    let thrown =
+        answer.err().unwrap_or_else(|| ScriptException::new("rules cannot wait for promises"));
+    Err(ScriptException { is_fatal: is_fatal || thrown.is_fatal, ..thrown })
 }
 
 /// Runs a module, and returns its exports. It can import nothing.

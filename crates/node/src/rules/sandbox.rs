@@ -11,7 +11,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use super::host_messages::{HostCall, HostLine, HostReply, HostRequest, Thrown};
+use super::host_messages::{HostCall, HostLine, HostReply, HostRequest, ScriptException};
 use super::module::{AppModule, ModulePlace};
 use crate::platform::missing_feature;
 
@@ -49,11 +49,11 @@ pub(crate) enum RulesError {
 
 /// The threads that were abandoned, each with the type of its command.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Abandoned(Arc<Mutex<Vec<AbandonedThread>>>);
+pub(crate) struct AbandonedThreads(Arc<Mutex<Vec<AbandonedThread>>>);
 
 type AbandonedThread = (String, JoinHandle<()>);
 
-impl Abandoned {
+impl AbandonedThreads {
     /// Returns an error if too many still run to risk another one.
     fn check(&self, task: &str) -> Result<(), RulesError> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -90,7 +90,7 @@ pub(super) struct Sandbox {
     times: Arc<OnceLock<PathBuf>>,
     /// None once the sandbox has to be replaced.
     thread: Option<JoinHandle<()>>,
-    abandoned: Abandoned,
+    abandoned: AbandonedThreads,
     /// True if the last call was slow.
     pub(super) was_slow: bool,
     /// True if the last call has left little memory.
@@ -101,7 +101,7 @@ impl Sandbox {
     /// Loads a module, and also returns the JSON that describes it.
     pub(super) fn open(
         module: Arc<AppModule>,
-        abandoned: Abandoned,
+        abandoned: AbandonedThreads,
     ) -> Result<(Self, String), RulesError> {
         if cfg!(not(feature = "quickjs")) {
             return Err(RulesError::Failed(missing_feature("quickjs")));
@@ -114,7 +114,7 @@ impl Sandbox {
         sandbox.wait(&terms, LOAD_TIME).map(|description| (sandbox, description))
     }
 
-    fn start(module: Arc<AppModule>, abandoned: Abandoned) -> io::Result<Self> {
+    fn start(module: Arc<AppModule>, abandoned: AbandonedThreads) -> io::Result<Self> {
         let ((requests, requested), (rows, found)) = (channel(), channel());
         let ((replying, replies), is_stopped) = (channel(), Arc::<AtomicBool>::default());
         let line = HostLine {
@@ -201,7 +201,7 @@ impl Sandbox {
             if stopped.is_some_and(|at| GRACE < at.elapsed()) {
                 let mut all = self.abandoned.0.lock().unwrap_or_else(PoisonError::into_inner);
                 all.extend(self.thread.take().map(|thread| (terms.task.into(), thread)));
-                break Thrown::default();
+                break ScriptException::default();
             } else if stopped.is_none() && LOOK_PAUSE <= waited {
                 if !is_tidying {
                     let used = self.processor_time().unwrap_or(waited);

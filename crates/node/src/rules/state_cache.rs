@@ -10,23 +10,23 @@ const GENERATION: usize = 5_000;
 
 /// The last event that a state has folded.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Folded {
+pub(crate) struct LastFoldedEvent {
     pub(crate) version: u64,
     pub(crate) position: Position,
 }
 
 /// The kept states by their keys. Methods return the keys of those that the sandbox must drop.
 #[derive(Debug, Default)]
-pub(super) struct KeptStates {
+pub(super) struct StateCache {
     /// A state is young until a generation of others has been used.
-    young: BTreeMap<String, Folded>,
-    old: BTreeMap<String, Folded>,
+    young: BTreeMap<String, LastFoldedEvent>,
+    old: BTreeMap<String, LastFoldedEvent>,
     /// The states with events of a group that is not written yet.
     pub(super) unwritten: Vec<String>,
 }
 
-impl KeptStates {
-    pub(super) fn get(&self, key: &str) -> Folded {
+impl StateCache {
+    pub(super) fn get(&self, key: &str) -> LastFoldedEvent {
         self.young.get(key).or_else(|| self.old.get(key)).copied().unwrap_or_default()
     }
 
@@ -36,7 +36,12 @@ impl KeptStates {
     }
 
     /// Records a state that is not recorded. `head` is the last event that is written.
-    pub(super) fn insert(&mut self, key: String, folded: Folded, head: Position) -> Vec<String> {
+    pub(super) fn insert(
+        &mut self,
+        key: String,
+        folded: LastFoldedEvent,
+        head: Position,
+    ) -> Vec<String> {
         let mut dropped = BTreeMap::new();
         if GENERATION <= self.young.len() {
             dropped = mem::replace(&mut self.old, mem::take(&mut self.young));
@@ -69,7 +74,7 @@ mod tests {
     #[test]
     fn states_that_were_not_used_for_long_are_dropped() {
         let (mut kept, folded) =
-            (KeptStates::default(), Folded { version: 9, ..Folded::default() });
+            (StateCache::default(), LastFoldedEvent { version: 9, ..LastFoldedEvent::default() });
         let mut dropped = Vec::new();
         for number in 0..3 * GENERATION {
             kept.remove("busy");

@@ -10,7 +10,7 @@ use crate::log::LogError;
 use crate::node::{Node, ReplaceError};
 use crate::platform::logging;
 use crate::platform::logging::printable;
-use crate::rules::{Abandoned, AppDescription, AppModule, RulesError};
+use crate::rules::{AbandonedThreads, AppDescription, AppModule, RulesError};
 use crate::writer::WriteError;
 
 /// The pause between two looks at the file.
@@ -43,7 +43,8 @@ impl AppFile {
             return Err(ServeError::App(hint));
         }
         let module = Arc::new(read(&path).map_err(|error| ServeError::File { file, error })?);
-        let description = AppDescription::of(&module, Abandoned::default()).map_err(refused)?;
+        let description =
+            AppDescription::of(&module, AbandonedThreads::default()).map_err(refused)?;
         Ok(Self { path, module, description })
     }
 

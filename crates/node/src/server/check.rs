@@ -9,14 +9,14 @@ use everview_core::Timestamp;
 use everview_protocol::definitions::sources;
 use tokio::runtime::Runtime;
 
-use super::running::Entrance;
+use super::running::ListenerSetup;
 use super::{ServeError, Server, checking_reactions, keys, new_engine};
 use crate::cluster::{SharedLog, check_has_no_own_log, check_not_in_cluster, store};
 use crate::log::{LogKeys, SqliteLog};
 use crate::node::{DefinitionsText, check_for_regions};
 use crate::platform::tls::Certificate;
 use crate::platform::{clock, os};
-use crate::services::region::Exchange;
+use crate::services::region::RegionExchange;
 #[cfg(feature = "postgres")]
 use crate::services::sources::{Source, postgres};
 
@@ -25,7 +25,7 @@ const SOON: u64 = 14 * 86_400;
 
 /// The result of one test.
 #[derive(Debug)]
-pub enum Checked {
+pub enum CheckResult {
     Passed(String),
     /// Something that the node cannot promise, or that was not tested.
     Note(String),
@@ -36,27 +36,27 @@ pub enum Checked {
 }
 
 #[derive(Default)]
-struct CheckReport(Vec<Checked>);
+struct CheckReport(Vec<CheckResult>);
 
 impl CheckReport {
     fn pass(&mut self, text: impl Into<String>) {
-        self.0.push(Checked::Passed(text.into()));
+        self.0.push(CheckResult::Passed(text.into()));
     }
 
     fn note(&mut self, text: impl Into<String>) {
-        self.0.push(Checked::Note(text.into()));
+        self.0.push(CheckResult::Note(text.into()));
     }
 
     /// Records an error, or returns the value.
     fn unless_failed<T>(&mut self, result: Result<T, impl std::fmt::Display>) -> Option<T> {
-        result.map_err(|error| self.0.push(Checked::Failed(error.to_string()))).ok()
+        result.map_err(|error| self.0.push(CheckResult::Failed(error.to_string()))).ok()
     }
 }
 
 impl Server {
     /// Returns what a start would find, and goes on after a failure as far as it can.
     #[doc(hidden)]
-    pub fn check(self) -> Vec<Checked> {
+    pub fn check(self) -> Vec<CheckResult> {
         let mut report = CheckReport::default();
         let entrance = report.unless_failed(self.entrance());
         if let Some(entrance) = &entrance {
@@ -67,7 +67,7 @@ impl Server {
         match (&keys, &self.log_keys) {
             (Some(Some((_, warning))), Some(file)) => {
                 report.pass(format!("{} has keys for the log", file.display()));
-                report.0.extend(warning.clone().map(Checked::Note));
+                report.0.extend(warning.clone().map(CheckResult::Note));
             }
             (_, None) => report
                 .note("without --log-keys, the log is not encrypted and nothing can be erased"),
@@ -82,7 +82,7 @@ impl Server {
         }
         if let Some(region) = self.region.clone() {
             let own = self.certificate.as_ref().map(|files| &files[..]);
-            report.unless_failed(Exchange::new(region, own));
+            report.unless_failed(RegionExchange::new(region, own));
             report.note("the nodes of the other region were not asked");
         }
         #[cfg_attr(
@@ -101,7 +101,7 @@ impl Server {
         report.0
     }
 
-    fn check_entrance(&self, entrance: &Entrance, report: &mut CheckReport) {
+    fn check_entrance(&self, entrance: &ListenerSetup, report: &mut CheckReport) {
         let Some(address) = self.listen else { return };
         match TcpListener::bind(address) {
             Ok(_) => report.pass(format!("{address} is free")),
@@ -210,13 +210,13 @@ impl Server {
 fn check_source(source: Option<&Source>, definitions: &str, report: &mut CheckReport) {
     let Some(tables) = report.unless_failed(sources::parse(definitions)) else { return };
     let found = postgres::check(source, &tables);
-    report.0.extend(found.passed.into_iter().map(Checked::Passed));
-    report.0.extend(found.notes.into_iter().map(Checked::Note));
-    report.0.extend(found.failures.iter().map(|error| Checked::Failed(error.to_string())));
+    report.0.extend(found.passed.into_iter().map(CheckResult::Passed));
+    report.0.extend(found.notes.into_iter().map(CheckResult::Note));
+    report.0.extend(found.failures.iter().map(|error| CheckResult::Failed(error.to_string())));
     if !found.proposal.is_empty() {
         report.note("no file names a table. Add what followers may see of these lines:");
     }
-    report.0.extend(found.proposal.into_iter().map(Checked::Proposed));
+    report.0.extend(found.proposal.into_iter().map(CheckResult::Proposed));
 }
 
 fn check_certificate(certificate: &Certificate, report: &mut CheckReport) {
@@ -228,7 +228,7 @@ fn check_certificate(certificate: &Certificate, report: &mut CheckReport) {
     let (from, until) = (time(first), time(last));
     if !(first..=last).contains(&now) {
         let problem = format!("the certificate is valid from {from} until {until}, so not now");
-        report.0.push(Checked::Failed(problem));
+        report.0.push(CheckResult::Failed(problem));
     } else if last - now < SOON {
         report.note(format!("the certificate ends soon, at {until}"));
     } else {

@@ -20,12 +20,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::log::{EventLog, LogError, MemoryLog};
-use crate::node::{DefinitionsText, Node, NodeSetup, Publication, Threads};
+use crate::node::{DefinitionsText, Node, NodeSetup, NodeThreads, Publication};
 use crate::reads;
 use crate::server::{Running, ServeError, Server, new_engine, open_log, outside_runtime};
 use crate::services::{ServiceSettings, Services};
 use crate::views::{PastEngine, PointInTime};
-use crate::writer::{Append, NodeLog, WriteError, add_deciders, as_line};
+use crate::writer::{AppendRequest, NodeLog, WriteError, add_deciders, as_line};
 pub use error::{Error, Result};
 pub use view::NamedView;
 
@@ -37,7 +37,7 @@ pub use view::NamedView;
 #[derive(Clone)]
 pub struct Everview {
     /// The node comes first: its threads end only after it is dropped.
-    shared: Arc<(Arc<Services>, Threads)>,
+    shared: Arc<(Arc<Services>, NodeThreads)>,
     /// The position at which views are read; none for the latest.
     playhead: Option<Position>,
 }
@@ -224,7 +224,7 @@ impl Everview {
     /// When an event is invalid, or the log refuses it.
     pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
         let events = events.into_iter().map(|event| as_line(&event));
-        let append = Append { events: events.collect::<Result<_, _>>()?, expected: None };
+        let append = AppendRequest { events: events.collect::<Result<_, _>>()?, expected: None };
         self.node().check_times(&append.events)?;
         match wait(self.node().writer.append(append)) {
             Ok(appended) => Ok(appended.positions),

@@ -9,10 +9,10 @@ use crate::platform::os;
 use crate::platform::os::for_owner;
 
 /// The keys of a log, and a warning about their place.
-type Opened = (Arc<LogKeys>, Option<String>);
+type OpenedKeys = (Arc<LogKeys>, Option<String>);
 
 /// Returns none if the log is not encrypted.
-pub(super) fn open(server: &Server) -> Result<Option<Opened>, LogError> {
+pub(super) fn open(server: &Server) -> Result<Option<OpenedKeys>, LogError> {
     let Some(file) = &server.log_keys else { return Ok(None) };
     let keys = LogKeys::read_apart(file, server.log_subjects.as_deref())?;
     let failed =

@@ -11,17 +11,19 @@ use tokio::sync::{oneshot, watch};
 use super::ServeError;
 use super::everview::Everview;
 use super::runtime::{NodeRuntime, in_blocking_pool, outside_runtime};
-use crate::auth::Access;
-use crate::cluster::Copied;
+use crate::auth::AccessControl;
+use crate::cluster::CopyProgress;
 use crate::http::routes::starting;
-use crate::http::{self, Allowed, Forwarder, Guard, Listener, NodeService, ServiceOwner};
-use crate::node::{Action, EndedPart, Node};
+use crate::http::{
+    self, AccessGuard, AllowedOrigins, Forwarder, Listener, NodeService, ServiceOwner,
+};
+use crate::node::{AuditAction, EndedPart, Node};
 use crate::platform::file_watch::CHECK_PAUSE;
 use crate::platform::logging;
 use crate::platform::os::stop_signal;
-use crate::platform::tls::{Acceptor, Certificate};
+use crate::platform::tls::{Certificate, ReloadingAcceptor};
 use crate::services::Services;
-use crate::services::reactions::{ReactionFunctions, Working};
+use crate::services::reactions::{ReactionFunctions, WorkerHandle};
 use crate::writer::ClusterJob;
 
 use everview_protocol::wire::Pulse;
@@ -44,21 +46,21 @@ pub(super) enum ServiceScope {
 }
 
 /// The address of a node, and the checks for all who come in there.
-pub(crate) struct Entrance {
+pub(crate) struct ListenerSetup {
     pub(super) address: Option<SocketAddr>,
-    pub(super) allowed: Allowed,
-    pub(super) access: Option<Arc<Access>>,
+    pub(super) allowed: AllowedOrigins,
+    pub(super) access: Option<Arc<AccessControl>>,
     pub(super) certificate: Option<Arc<Certificate>>,
-    pub(super) tls: Option<Arc<Acceptor>>,
+    pub(super) tls: Option<Arc<ReloadingAcceptor>>,
     pub(super) forwarder: Forwarder,
     pub(super) service_scope: ServiceScope,
     pub(super) functions: Arc<ReactionFunctions>,
     /// None until it listens.
-    pub(super) socket: Option<Socket>,
+    pub(super) socket: Option<BoundSocket>,
 }
 
 /// A socket that a node listens on before it can answer. Without a port, only its runtime works.
-pub(super) struct Socket {
+pub(super) struct BoundSocket {
     address: SocketAddr,
     /// Takes the routes of the node.
     ready: Box<dyn FnOnce(Router)>,
@@ -67,16 +69,21 @@ pub(super) struct Socket {
     runtime: NodeRuntime,
 }
 
-impl Entrance {
+impl ListenerSetup {
     /// Listens before the node has its log. Returns where to tell the progress of the copy.
-    pub(super) fn listen_while_copying(&mut self) -> Result<watch::Sender<Copied>, ServeError> {
-        let (progress, copied) = watch::channel(Copied::default());
+    pub(super) fn listen_while_copying(
+        &mut self,
+    ) -> Result<watch::Sender<CopyProgress>, ServeError> {
+        let (progress, copied) = watch::channel(CopyProgress::default());
         self.socket = Some(self.listen(Some(copied))?);
         Ok(progress)
     }
 
     /// Listens. Until the node is there, requests are told the progress of its copy, or else wait.
-    fn listen(&self, copied: Option<watch::Receiver<Copied>>) -> Result<Socket, ServeError> {
+    fn listen(
+        &self,
+        copied: Option<watch::Receiver<CopyProgress>>,
+    ) -> Result<BoundSocket, ServeError> {
         let tls = self.tls.clone();
         let runtime = NodeRuntime::new().map_err(ServeError::System)?;
         let bind = |address| {
@@ -104,14 +111,14 @@ impl Entrance {
             let stopped = async { _ = stopped.await };
             listener.serve(move || routes.get().unwrap_or(&first).clone(), tls, stopped).await;
         });
-        Ok(Socket { address, ready, stop, serving, runtime })
+        Ok(BoundSocket { address, ready, stop, serving, runtime })
     }
 
     /// Listens, and answers requests from this node.
     pub(crate) fn open(mut self, everview: Everview) -> Result<Running, ServeError> {
         let socket = self.socket.take().map_or_else(|| self.listen(None), Ok)?;
         let Self { allowed, access, tls, forwarder, service_scope, functions, .. } = self;
-        let Socket { address, ready, stop, serving, runtime } = socket;
+        let BoundSocket { address, ready, stop, serving, runtime } = socket;
         let services = everview.services();
         let node = &services.node;
         let supervisor = &node.supervisor;
@@ -136,18 +143,18 @@ impl Entrance {
             let erasures = Arc::clone(node).prepare_erasures_of_others(Arc::clone(cluster));
             runtime.spawn(supervisor.watch("erasures", erasures));
         }
-        let (starting, digest) = (Arc::clone(node), access.as_deref().map(Access::digest));
+        let (starting, digest) = (Arc::clone(node), access.as_deref().map(AccessControl::digest));
         let recording = runtime.spawn(async move { starting.record_start(digest).await });
         // Reads must not wait for a store that is away.
         if node.is_in_touch() {
             drop(runtime.block_on(recording));
         }
         spawn_regular_tasks(&runtime, services);
-        let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
+        let guard = AccessGuard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());
         let reloading = read_again((access, tls), Arc::clone(node), reloaded);
         runtime.spawn(supervisor.watch("access file", reloading));
-        let working = Working::start(&runtime, Arc::clone(services));
+        let working = WorkerHandle::start(&runtime, Arc::clone(services));
         let routes = http::router(Arc::clone(services), allowed.clone(), guard, forwarder);
         let mounted = ServiceOwner::new(routes.clone(), allowed, runtime.clone());
         ready(routes);
@@ -198,7 +205,7 @@ fn spawn_regular_tasks(runtime: &NodeRuntime, services: &Arc<Services>) {
 }
 
 /// Says now and then how far the shared log is copied, until it is.
-async fn print_progress(copied: watch::Receiver<Copied>) {
+async fn print_progress(copied: watch::Receiver<CopyProgress>) {
     tokio::time::sleep(PROGRESS_PAUSES[0]).await;
     while copied.has_changed().is_ok() {
         let now = *copied.borrow();
@@ -211,7 +218,7 @@ async fn print_progress(copied: watch::Receiver<Copied>) {
 
 /// Reads the access file and the certificates again when they change, and records refusals.
 async fn read_again(
-    (access, tls): (Option<Arc<Access>>, Option<Arc<Acceptor>>),
+    (access, tls): (Option<Arc<AccessControl>>, Option<Arc<ReloadingAcceptor>>),
     node: Arc<Node>,
     mut reloads: watch::Receiver<()>,
 ) {
@@ -221,7 +228,9 @@ async fn read_again(
                 node.supervisor.report(EndedPart::Thread("issuer"));
             }
             for change in access.refresh() {
-                node.audit.record(&Action::AccessChanged { change, access: access.digest() }).await;
+                node.audit
+                    .record(&AuditAction::AccessChanged { change, access: access.digest() })
+                    .await;
             }
             #[cfg(feature = "redis")]
             node.metrics.shared_rates.set((access.probe_redis().await == Some(Ok(()))).into());
@@ -253,7 +262,7 @@ pub struct Running {
     serving: tokio::task::JoinHandle<()>,
     mounted: ServiceOwner,
     service_scope: ServiceScope,
-    working: Working,
+    working: WorkerHandle,
     pub(super) reloads: watch::Sender<()>,
     pub(super) runtime: NodeRuntime,
     _functions: Arc<ReactionFunctions>,

@@ -16,7 +16,7 @@ use super::ServeError;
 use super::app_file::AppFile;
 use crate::log::metadata::{memo_key, module_of, text_memo};
 use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys};
-use crate::node::{Action, DefinitionsText, Node, Publication};
+use crate::node::{AuditAction, DefinitionsText, Node, Publication};
 use crate::platform::logging;
 use crate::platform::logging::printable;
 use crate::platform::os::replace_for_owner;
@@ -121,7 +121,7 @@ impl ViewsFile {
             log_replacement(&self.path, replaced, &self.text);
             let by = self.publication(node).by;
             let (definitions, app) = (digest(&self.text), module_of(&self.text));
-            node.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
+            node.audit.record(&AuditAction::DefinitionsReplaced { by, definitions, app }).await;
         }
     }
 

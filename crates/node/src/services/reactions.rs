@@ -37,26 +37,26 @@ use everview_protocol::definitions::{self, DefinitionsError, to_toml};
 use tokio::sync::{Notify, watch};
 
 use crate::services::Services;
-use crate::views::Stopped;
+use crate::views::NodeStopped;
 use crate::writer::WriteError;
-use columns::Columns;
+use columns::ReactionColumns;
 pub(crate) use control::WorkSelection;
 pub(crate) use function::ReactionFunctions;
 pub use function::{ReactionCall, ReactionError};
 pub use imports::{ImportReceipt, ImportRecord, ImportStage, ImportStep};
-use journal::Journal;
+use journal::ReactionJournal;
 use ledger::LedgerChange;
 pub(crate) use listing::ReactionList;
-use settings::Unfit;
+use settings::InvalidReaction;
 pub(crate) use settings::{InvalidSetting, ReactionSettings};
-pub(crate) use skipped_rows::Decision;
+pub(crate) use skipped_rows::OperatorDecision;
 use summary::ReactionProblem;
-pub(crate) use summary::Summary;
-pub(crate) use worker::Working;
+pub(crate) use summary::ReactionsSummary;
+pub(crate) use worker::WorkerHandle;
 
 /// The reactions of a definitions file, and the views that they are meant for.
 #[derive(Debug, Default)]
-struct Declared {
+struct DeclaredReactions {
     text: String,
     reactions: Vec<Arc<Reaction>>,
     definitions: Definitions,
@@ -70,7 +70,7 @@ struct Declared {
     commands: watch::Sender<Option<Vec<String>>>,
 }
 
-impl Declared {
+impl DeclaredReactions {
     fn new(text: &str, since: Position) -> Self {
         let reactions = reactions::parse(text).ok().flatten().unwrap_or_default();
         let definitions = definitions::parse(text).unwrap_or_default();
@@ -93,7 +93,7 @@ impl Declared {
     }
 
     /// Gives a cursor to each reaction that has none.
-    fn begin(&self, journal: &mut Journal, position: Position) {
+    fn begin(&self, journal: &mut ReactionJournal, position: Position) {
         for reaction in &self.reactions {
             if journal.ledger(&reaction.name).cursor.is_none() {
                 let (cursor, old) = (position.get(), reaction.old);
@@ -105,13 +105,13 @@ impl Declared {
     }
 
     /// Takes the cursor from all other reactions. Their open work stays, in case they come back.
-    fn end_others(&self, journal: &mut Journal) {
+    fn end_others(&self, journal: &mut ReactionJournal) {
         for name in self.others(journal) {
             journal.change(&name, LedgerChange::End);
         }
     }
 
-    fn others(&self, journal: &Journal) -> Vec<String> {
+    fn others(&self, journal: &ReactionJournal) -> Vec<String> {
         let begun = journal.ledgers.iter().filter(|(_, ledger)| ledger.cursor.is_some());
         begun.filter(|(name, _)| self.get(name).is_none()).map(|(name, _)| name.clone()).collect()
     }
@@ -120,15 +120,15 @@ impl Declared {
 /// The state of the reactions that a node's requests share with its worker.
 pub(crate) struct Reactions {
     pub(crate) settings: ReactionSettings,
-    declared: watch::Sender<Arc<Declared>>,
-    journal: tokio::sync::Mutex<Journal>,
+    declared: watch::Sender<Arc<DeclaredReactions>>,
+    journal: tokio::sync::Mutex<ReactionJournal>,
     /// Notified when a request needs the worker to take a turn.
     changed: Notify,
     /// The position up to which the worker has followed the views, or has tried all it can.
     looked: watch::Sender<u64>,
     /// The time at which the last complete sync with the source began.
     synced_until: AtomicI64,
-    summary: Mutex<Summary>,
+    summary: Mutex<ReactionsSummary>,
     /// Locked by the worker. A program may listen at several addresses, and each starts one.
     seat: tokio::sync::Mutex<()>,
 }
@@ -137,7 +137,7 @@ impl Reactions {
     pub(crate) fn new(settings: ReactionSettings, definitions: &str, head: Position) -> Self {
         Self {
             settings,
-            declared: watch::Sender::new(Arc::new(Declared::new(definitions, head))),
+            declared: watch::Sender::new(Arc::new(DeclaredReactions::new(definitions, head))),
             journal: tokio::sync::Mutex::default(),
             changed: Notify::new(),
             looked: watch::Sender::new(u64::MAX),
@@ -147,12 +147,12 @@ impl Reactions {
         }
     }
 
-    fn declared(&self) -> Arc<Declared> {
+    fn declared(&self) -> Arc<DeclaredReactions> {
         Arc::clone(&self.declared.borrow())
     }
 
     /// Returns why this node cannot do the work of a reaction, whatever its view is.
-    fn problem(&self, reaction: &Reaction, journal: &Journal) -> Option<ReactionProblem> {
+    fn problem(&self, reaction: &Reaction, journal: &ReactionJournal) -> Option<ReactionProblem> {
         if let Err(unfit) = self.settings.function(reaction) {
             return Some(ReactionProblem::Function(unfit));
         }
@@ -172,7 +172,7 @@ impl Reactions {
     }
 
     /// Returns the numbers and problems of the reactions, as the worker has last seen them.
-    pub(crate) fn summary(&self) -> MutexGuard<'_, Summary> {
+    pub(crate) fn summary(&self) -> MutexGuard<'_, ReactionsSummary> {
         self.summary.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -189,11 +189,14 @@ pub(crate) fn check(
     // Errors in the views are told when they are built.
     let blank = engine.blank().and_then(|mut blank| blank.define(&definitions).map(|()| blank));
     for reaction in &reactions {
-        let fits = blank.as_ref().map_or(Ok(()), |blank| Columns::of(reaction, blank).map(drop));
-        fits.and_then(|()| settings.check(reaction)).map_err(|Unfit { field, problem }| {
-            let place = format!("reactions.{}.{field}", reaction.name);
-            DefinitionsError::Meaning { place, problem }
-        })?;
+        let fits =
+            blank.as_ref().map_or(Ok(()), |blank| ReactionColumns::of(reaction, blank).map(drop));
+        fits.and_then(|()| settings.check(reaction)).map_err(
+            |InvalidReaction { field, problem }| {
+                let place = format!("reactions.{}.{field}", reaction.name);
+                DefinitionsError::Meaning { place, problem }
+            },
+        )?;
     }
     Ok(())
 }
@@ -203,7 +206,7 @@ impl Services {
     pub(crate) async fn check_reactions(
         &self,
         text: &str,
-    ) -> Result<Result<(), DefinitionsError>, Stopped> {
+    ) -> Result<Result<(), DefinitionsError>, NodeStopped> {
         let (text, settings) = (text.to_owned(), self.reactions.settings.clone());
         self.node.views.run_on_latest(move |engine| check(&text, &settings, engine)).await
     }
@@ -224,7 +227,7 @@ impl Services {
     /// Notes where the new reactions of definitions begin. This comes before the definitions are
     /// stored, so that no later event is missed, whichever node works and whenever it does.
     pub(crate) async fn begin_reactions(&self, text: &str) -> Result<(), WriteError> {
-        let declared = Declared::new(text, self.node.feed.head());
+        let declared = DeclaredReactions::new(text, self.node.feed.head());
         if declared.reactions.is_empty() {
             return Ok(());
         }
@@ -233,10 +236,10 @@ impl Services {
 
     /// Works with the reactions of definitions that are stored or shared.
     pub(crate) async fn declare_reactions(&self, text: &str) {
-        let declared = Arc::new(Declared::new(text, self.node.feed.head()));
+        let declared = Arc::new(DeclaredReactions::new(text, self.node.feed.head()));
         let last = self.reactions.declared.send_replace(Arc::clone(&declared));
         if last.reactions.iter().any(|reaction| declared.get(&reaction.name).is_none()) {
-            let end = |journal: &mut Journal| {
+            let end = |journal: &mut ReactionJournal| {
                 if self.are_latest(&declared) {
                     declared.end_others(journal);
                 }
@@ -247,13 +250,16 @@ impl Services {
     }
 
     /// Returns false if the cluster has other definitions.
-    fn are_latest(&self, declared: &Declared) -> bool {
+    fn are_latest(&self, declared: &DeclaredReactions) -> bool {
         let cluster = self.node.cluster.as_ref();
         cluster.is_none_or(|it| it.definitions.borrow().as_ref() == Some(&declared.text))
     }
 
     /// Changes the latest journal. Any node may do so.
-    async fn change_journal<T>(&self, change: impl Fn(&mut Journal) -> T) -> Result<T, WriteError> {
+    async fn change_journal<T>(
+        &self,
+        change: impl Fn(&mut ReactionJournal) -> T,
+    ) -> Result<T, WriteError> {
         let mut journal = self.reactions.journal.lock().await;
         loop {
             journal.read(self).await?;

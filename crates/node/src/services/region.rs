@@ -14,7 +14,7 @@ use crate::log::EventLog;
 use crate::platform::logging;
 use crate::writer::NodeLog;
 pub(crate) use conflicts::conflicts;
-pub(crate) use exchange::Exchange;
+pub(crate) use exchange::RegionExchange;
 
 /// The settings of a node in one of two regions, for [`Server::region`](crate::Server::region).
 #[derive(Debug, Clone)]

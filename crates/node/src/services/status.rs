@@ -12,7 +12,7 @@
 //! ```
 //!
 //! The [`observer`] samples the node and its peers ten times a second. A write only reads the clock
-//! and adds to counters ([`AnswerTimes`](crate::platform::metrics::AnswerTimes)).
+//! and adds to counters ([`WriteLatency`](crate::platform::metrics::WriteLatency)).
 //!
 //! Invariant: an incident is never stored. It is derived from the observations, like the uptime and
 //! the time at which a node was last heard. So these cannot disagree, and a node that comes back
@@ -37,10 +37,10 @@ use std::time::{Duration, Instant};
 use everview_core::Position;
 use everview_protocol::wire::Lag;
 
-use crate::feed::Feed;
+use crate::feed::CommitFeed;
 use crate::platform::{clock, logging};
 use crate::writer::WriteError;
-pub(crate) use followers::{Connected, Visitor};
+pub(crate) use followers::{ClientIdentity, FollowerRegistration};
 pub(crate) use gauges::metrics_text;
 
 /// The longest time between two heartbeats or samples that counts as no interruption. Heartbeats
@@ -53,9 +53,9 @@ const SINGLE_NODE: &str = "The server";
 
 /// The measurements that a node's requests share with its observer.
 #[derive(Debug, Default)]
-pub(crate) struct Status {
-    followers: followers::Followers,
-    hour: Mutex<hour::Hour>,
+pub(crate) struct StatusState {
+    followers: followers::FollowerRegistry,
+    hour: Mutex<hour::LastHour>,
     observations: Mutex<saved::KnownObservations>,
     /// True once the observations in the log were read.
     has_observations: tokio::sync::watch::Sender<bool>,
@@ -67,7 +67,7 @@ pub(crate) struct Status {
     awake: Mutex<observer::AwakeTime>,
     /// The reason why writes have not been answered for long.
     stall: Mutex<Option<String>>,
-    refused: Mutex<report::Refused>,
+    refused: Mutex<report::RefusedEventsCache>,
     /// True once the members were read from the log.
     has_roster: tokio::sync::watch::Sender<bool>,
     /// Locked by the observer. A program may listen at several addresses, and each starts one.
@@ -87,7 +87,7 @@ fn millis(duration: Duration) -> u64 {
 }
 
 /// Returns the events that a reader at a position lacked at a time.
-fn lag(feed: &Feed, position: u64, at: Instant) -> Lag {
+fn lag(feed: &CommitFeed, position: u64, at: Instant) -> Lag {
     let events = feed.head().get().saturating_sub(position);
     if events == 0 {
         return Lag { events, ms: Some(0) };

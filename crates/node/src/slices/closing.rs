@@ -18,7 +18,7 @@ const MAX_NOTICES: usize = 20;
 
 /// The rights that do not count for now.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Closed {
+pub(crate) struct ClosedPermissions {
     pub(crate) is_all: bool,
     /// True if all are closed because of the node's budgets or its disk, which other nodes do not share.
     pub(super) is_own_fault: bool,
@@ -75,7 +75,7 @@ impl StaleRight {
     }
 }
 
-impl Closed {
+impl ClosedPermissions {
     /// Returns the rights that are closed at an engine's playhead.
     pub(crate) fn of(engine: &Engine) -> Self {
         let outgrown = engine.basis(&RELATIONS).failed().map(|view| {

@@ -23,13 +23,13 @@ use std::sync::atomic::Ordering;
 use everview_core::Position;
 use everview_protocol::wire::SliceSum;
 
-use super::closing::Closed;
-use super::lists::Lists;
-use super::{Reach, Signal, matches};
+use super::closing::ClosedPermissions;
+use super::lists::NamedSets;
+use super::{AccessScope, FollowerSignal, matches};
 use crate::log::is_reserved;
-use catalogue::Catalogue;
-pub(crate) use erasure::{GainedRight, RightsAfter};
-use patterns::Patterns;
+use catalogue::PublicStreams;
+pub(crate) use erasure::{GainedRight, PermissionsAfter};
+use patterns::StreamPatterns;
 pub(crate) use patterns::{PatternError, PatternLease};
 use table::StreamTable;
 
@@ -44,7 +44,7 @@ const READER_BYTES: u64 = 150;
 
 /// The events that a follower says it has.
 #[derive(Debug)]
-pub(crate) enum Held {
+pub(crate) enum ClaimedEvents {
     /// Those of its slice up to a position.
     UpTo(Position),
     /// A number of the first events of each of these streams.
@@ -57,14 +57,14 @@ pub(crate) struct SliceChange {
     pub(crate) position: Position,
     /// The streams that it has to drop.
     pub(crate) left: Vec<Arc<str>>,
-    pub(crate) missing: Vec<Missing>,
+    pub(crate) missing: Vec<MissingEvents>,
     /// The sum over all events of the slice.
     pub(crate) sum: SliceSum,
 }
 
 /// A stream of which a follower lacks the last events.
 #[derive(Debug)]
-pub(crate) struct Missing {
+pub(crate) struct MissingEvents {
     pub(crate) stream: Arc<str>,
     /// The number of events that the follower has; 0 also if it has only named a position.
     pub(crate) had: u64,
@@ -73,7 +73,7 @@ pub(crate) struct Missing {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Index {
+pub(crate) struct SliceIndex {
     pub(crate) position: Position,
     /// True if the definitions say which group a stream has.
     pub(crate) has_groups: bool,
@@ -85,37 +85,37 @@ pub(crate) struct Index {
     streams_with_rows: usize,
     /// The number of streams that have left so far.
     removed: usize,
-    patterns: Patterns,
+    patterns: StreamPatterns,
     /// The memory of the streams without rows, which only patterns need.
     pub(crate) pattern_bytes: u64,
     /// The streams whose rows have changed since they were last given their group.
     unsettled: Vec<usize>,
     /// The streams that have several groups.
     ambiguous: BTreeSet<usize>,
-    in_group: Lists,
+    in_group: NamedSets,
     /// The rows of readers by stream, and the number of their pairs of stream and group.
-    reader_rows: BTreeMap<usize, Rows>,
+    reader_rows: BTreeMap<usize, RelationRows>,
     reader_pairs: usize,
     unsettled_readers: BTreeSet<usize>,
     /// The streams that each group is a reader of.
-    read_by: Lists,
-    catalogue: Catalogue,
+    read_by: NamedSets,
+    catalogue: PublicStreams,
     /// For each user, the number of rows with each group.
-    members: HashMap<String, Rows>,
+    members: HashMap<String, RelationRows>,
     /// The users whose rows have changed since their followers were last given their groups.
     moved_users: BTreeSet<String>,
-    closed: Closed,
+    closed: ClosedPermissions,
     /// The groups that have closed streams.
     closed_groups: BTreeSet<String>,
-    followers: BTreeMap<usize, Follower>,
+    followers: BTreeMap<usize, SliceFollower>,
     /// The followers by group, by user, and by the part of a pattern before its `*`.
-    by_group: Lists,
-    by_user: Lists,
-    by_start: Lists,
+    by_group: NamedSets,
+    by_user: NamedSets,
+    by_start: NamedSets,
 }
 
 #[derive(Debug, Default)]
-struct Stream {
+struct IndexedStream {
     name: Arc<str>,
     version: u64,
     /// True until `version` counts all of its events. No follower has the stream meanwhile.
@@ -124,7 +124,7 @@ struct Stream {
     has_rows: bool,
     /// The position of its last event, or a later one.
     last: Position,
-    rows: Rows,
+    rows: RelationRows,
     /// None if it has no group or several, or is closed.
     group: Option<Arc<str>>,
     /// The groups that read it, sorted, without closed ones.
@@ -134,22 +134,22 @@ struct Stream {
 }
 
 /// The groups in the rows of a relation for one stream or user, each with the number of its rows.
-type Rows = Vec<(Arc<str>, usize)>;
+type RelationRows = Vec<(Arc<str>, usize)>;
 
 #[derive(Debug)]
-struct Follower {
-    reach: Arc<Reach>,
+struct SliceFollower {
+    reach: Arc<AccessScope>,
     groups: BTreeSet<String>,
     /// The streams that may have changed.
-    noted: BTreeMap<Arc<str>, Noted>,
+    noted: BTreeMap<Arc<str>, PendingChanges>,
     /// The number of the catalogue's changes that it has noted.
     journaled: u64,
     sum: SliceSum,
-    signal: Arc<Signal>,
+    signal: Arc<FollowerSignal>,
 }
 
 #[derive(Debug)]
-struct Noted {
+struct PendingChanges {
     /// The number of the stream's events that the follower has.
     had: u64,
     /// The stream's changes in the catalogue below this number are older than the note.
@@ -158,7 +158,7 @@ struct Noted {
     positions: Vec<Position>,
 }
 
-impl Noted {
+impl PendingChanges {
     fn add(&mut self, position: Position) {
         if self.positions.len() < MAX_NOTED && self.positions.last() != Some(&position) {
             self.positions.push(position);
@@ -166,26 +166,26 @@ impl Noted {
     }
 }
 
-impl Follower {
+impl SliceFollower {
     fn is_user(&self) -> bool {
         self.reach.user.is_some()
     }
 
-    fn has_by_catalogue(&self, stream: &Stream) -> bool {
+    fn has_by_catalogue(&self, stream: &IndexedStream) -> bool {
         self.is_user() && stream.is_for_everyone()
     }
 
-    fn has(&self, stream: &Stream) -> bool {
+    fn has(&self, stream: &IndexedStream) -> bool {
         stream.group.as_ref().is_some_and(|group| self.groups.contains(&**group))
             || self.is_user() && stream.is_read_by(&self.groups)
             || matches(&self.reach.streams, &stream.name)
     }
 
     /// Notes a stream that is about to change, or whose right is.
-    fn note(&mut self, stream: &Stream) -> &mut Noted {
+    fn note(&mut self, stream: &IndexedStream) -> &mut PendingChanges {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
-        let new = Noted { had, journaled: stream.journaled, positions: Vec::new() };
+        let new = PendingChanges { had, journaled: stream.journaled, positions: Vec::new() };
         self.noted.entry(Arc::clone(&stream.name)).or_insert(new)
     }
 
@@ -199,7 +199,7 @@ impl Follower {
     }
 }
 
-fn count(rows: &mut Rows, group: &str, is_added: bool) {
+fn count(rows: &mut RelationRows, group: &str, is_added: bool) {
     match (rows.binary_search_by(|(known, _)| (**known).cmp(group)), is_added) {
         (Ok(at), true) => rows[at].1 += 1,
         (Ok(at), false) if rows[at].1 > 1 => rows[at].1 -= 1,
@@ -218,20 +218,20 @@ fn start_of(pattern: &str) -> &str {
 }
 
 /// Returns the followers with a pattern that a name may match.
-fn pattern_followers(by_start: &Lists, name: &str) -> impl Iterator<Item = usize> {
+fn pattern_followers(by_start: &NamedSets, name: &str) -> impl Iterator<Item = usize> {
     let ends = if by_start.is_empty() { 0..0 } else { 0..name.len() + 1 };
     ends.filter_map(|end| name.get(..end)).flat_map(|start| by_start.get(start))
 }
 
 /// Changes by the thread of the views.
-impl Index {
+impl SliceIndex {
     /// Returns the memory that the rows of the relations take here, roughly in bytes.
     pub(crate) fn bytes(&self) -> u64 {
         (self.streams_with_rows + self.members.len()) as u64 * ENTRY_BYTES
             + self.reader_pairs as u64 * READER_BYTES
     }
 
-    /// Adds an event to its stream, if the index has that. [`Index::announce`] must follow.
+    /// Adds an event to its stream, if the index has that. [`SliceIndex::announce`] must follow.
     pub(crate) fn add_event(&mut self, name: &str, position: Position) {
         let Some(&number) = self.numbers.get(name) else { return };
         let stream = &mut self.streams[number];
@@ -256,7 +256,7 @@ impl Index {
         self.catalogue.announce(self.followers.values());
     }
 
-    /// Adds or removes a row that gives a stream a group. [`Index::settle`] must follow.
+    /// Adds or removes a row that gives a stream a group. [`SliceIndex::settle`] must follow.
     pub(crate) fn count_stream(&mut self, name: &str, group: &str, is_added: bool) {
         if let Some(number) = self.enter_with_row(name) {
             count(&mut self.streams[number].rows, group, is_added);
@@ -264,7 +264,7 @@ impl Index {
         }
     }
 
-    /// Adds or removes a row that gives a user a group. [`Index::settle`] must follow.
+    /// Adds or removes a row that gives a user a group. [`SliceIndex::settle`] must follow.
     pub(crate) fn count_member(&mut self, user: &str, group: &str, is_added: bool) {
         let rows = self.members.entry(user.into()).or_default();
         count(rows, group, is_added);
@@ -274,21 +274,21 @@ impl Index {
         self.moved_users.insert(user.into());
     }
 
-    /// Removes the rows of the relation of streams. [`Index::settle`] must follow.
+    /// Removes the rows of the relation of streams. [`SliceIndex::settle`] must follow.
     pub(crate) fn clear_streams(&mut self) {
         for &number in self.numbers.values() {
-            self.streams[number].rows = Rows::new();
+            self.streams[number].rows = RelationRows::new();
             self.unsettled.push(number);
         }
     }
 
-    /// Removes the rows of the relation of members. [`Index::settle`] must follow.
+    /// Removes the rows of the relation of members. [`SliceIndex::settle`] must follow.
     pub(crate) fn clear_members(&mut self) {
         self.moved_users.extend(take(&mut self.members).into_keys());
     }
 
     /// Gives streams and followers the groups that the rows say, apart from what is closed.
-    pub(crate) fn settle(&mut self, closed: Closed) {
+    pub(crate) fn settle(&mut self, closed: ClosedPermissions) {
         let users = take(&mut self.moved_users);
         let mut followers: Vec<_> = users.iter().flat_map(|user| self.by_user.get(user)).collect();
         if closed != self.closed {
@@ -365,9 +365,9 @@ impl Index {
 }
 
 /// Questions about rights.
-impl Index {
+impl SliceIndex {
     /// Returns the groups of a user that are not closed.
-    pub(crate) fn groups_of(&self, reach: &Reach) -> BTreeSet<String> {
+    pub(crate) fn groups_of(&self, reach: &AccessScope) -> BTreeSet<String> {
         let Some(user) = reach.user.as_ref().filter(|_| !self.closed.is_all) else {
             return BTreeSet::new();
         };
@@ -376,7 +376,7 @@ impl Index {
         open.chain(reach.groups.iter().cloned()).collect()
     }
 
-    fn stream(&self, name: &str) -> Option<&Stream> {
+    fn stream(&self, name: &str) -> Option<&IndexedStream> {
         self.numbers.get(name).map(|number| &self.streams[*number])
     }
 
@@ -388,7 +388,7 @@ impl Index {
     /// unless they have events after a position. The patterns of the slice must be loaded.
     fn streams_of(
         &self,
-        reach: &Reach,
+        reach: &AccessScope,
         groups: &BTreeSet<String>,
         after: Position,
     ) -> impl Iterator<Item = usize> {
@@ -401,7 +401,7 @@ impl Index {
     }
 
     /// Returns true if a slice may have more than a number of events.
-    pub(crate) fn exceeds(&self, reach: &Reach, events: u64) -> bool {
+    pub(crate) fn exceeds(&self, reach: &AccessScope, events: u64) -> bool {
         let take = |left: u64, number: usize| left.checked_sub(self.streams[number].version);
         self.streams_of(reach, &self.groups_of(reach), Position::START)
             .try_fold(events, take)
@@ -410,7 +410,7 @@ impl Index {
 
     /// Returns true if a stream is in a slice by its own group or by a pattern, or will be with its
     /// first event.
-    pub(super) fn may_write(&self, reach: &Reach, name: &str) -> bool {
+    pub(super) fn may_write(&self, reach: &AccessScope, name: &str) -> bool {
         let group = self.stream(name).and_then(|stream| stream.group.as_ref());
         matches(&reach.streams, name) && !is_reserved(name)
             || group.is_some_and(|group| self.groups_of(reach).contains(&**group))
@@ -418,7 +418,7 @@ impl Index {
 
     /// Returns true if a user may begin a stream that is not in their slice. Patterns also say which
     /// names they may take.
-    pub(super) fn may_begin(&self, reach: &Reach, name: &str) -> bool {
+    pub(super) fn may_begin(&self, reach: &AccessScope, name: &str) -> bool {
         let is_free = self.numbers.get(name).is_none_or(|number| {
             self.streams[*number].rows.is_empty() && !self.reader_rows.contains_key(number)
         });
@@ -427,7 +427,8 @@ impl Index {
 
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
         let ambiguous = self.ambiguous.first().map(|first| {
-            let (Stream { name, rows, .. }, count) = (&self.streams[*first], self.ambiguous.len());
+            let (IndexedStream { name, rows, .. }, count) =
+                (&self.streams[*first], self.ambiguous.len());
             let text = format!(
                 "streams with several groups are in no user's slice: {count}, such as `{name}` in \
                  `{}` and `{}`. For groups that only read, use `slices.readers`",
@@ -445,15 +446,15 @@ impl Index {
 }
 
 /// Followers.
-impl Index {
+impl SliceIndex {
     /// Adds a follower whose patterns are loaded, and returns its first change.
     pub(super) fn follow(
         &mut self,
-        (number, reach, signal): (usize, Arc<Reach>, Arc<Signal>),
-        held: &Held,
+        (number, reach, signal): (usize, Arc<AccessScope>, Arc<FollowerSignal>),
+        held: &ClaimedEvents,
     ) -> SliceChange {
         let groups = self.groups_of(&reach);
-        let cursor = if let Held::UpTo(cursor) = held { *cursor } else { Position::START };
+        let cursor = if let ClaimedEvents::UpTo(cursor) = held { *cursor } else { Position::START };
         let mut slice: Vec<usize> = self.streams_of(&reach, &groups, cursor).collect();
         reach.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
         slice.sort_unstable();
@@ -465,23 +466,27 @@ impl Index {
         let sum = if reach.user.is_some() { self.catalogue.sum } else { SliceSum::default() };
         let journaled = self.catalogue.changes;
         let mut follower =
-            Follower { reach, groups, noted: BTreeMap::new(), journaled, sum, signal };
+            SliceFollower { reach, groups, noted: BTreeMap::new(), journaled, sum, signal };
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
         for stream in slice.into_iter().map(|it| &self.streams[it]) {
-            let Stream { name, version, last, .. } = stream;
+            let IndexedStream { name, version, last, .. } = stream;
             if !follower.has_by_catalogue(stream) {
                 follower.sum.add(name, *version);
             }
             let had = match held {
-                Held::UpTo(cursor) => Some(version).filter(|_| last <= cursor),
-                Held::Listed(counts) => counts.get(&**name).filter(|had| *had <= version),
+                ClaimedEvents::UpTo(cursor) => Some(version).filter(|_| last <= cursor),
+                ClaimedEvents::Listed(counts) => counts.get(&**name).filter(|had| *had <= version),
             };
             let had = had.copied().unwrap_or_default();
             if had < *version {
-                change.missing.push(Missing { stream: Arc::clone(name), had, positions: None });
+                change.missing.push(MissingEvents {
+                    stream: Arc::clone(name),
+                    had,
+                    positions: None,
+                });
             }
         }
-        if let Held::Listed(counts) = held {
+        if let ClaimedEvents::Listed(counts) = held {
             let stays = |name, had| {
                 self.stream(name)
                     .is_some_and(|stream| follower.has(stream) && had <= stream.version)
@@ -502,7 +507,7 @@ impl Index {
         }
         follower.signal.has_lost.store(false, Ordering::Release);
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
-        for (name, Noted { had, positions, .. }) in take(&mut follower.noted) {
+        for (name, PendingChanges { had, positions, .. }) in take(&mut follower.noted) {
             let stream = self.numbers.get(&name).map(|number| &self.streams[*number]);
             // Only an erased stream loses events.
             let Some(stream) = stream.filter(|it| follower.has(it) && had <= it.version) else {
@@ -514,7 +519,7 @@ impl Index {
                 follower.sum.add(&name, stream.version - had);
                 let are_all = had + positions.len() as u64 == stream.version;
                 let positions = are_all.then_some(positions);
-                change.missing.push(Missing { stream: name, had, positions });
+                change.missing.push(MissingEvents { stream: name, had, positions });
             }
         }
         change.sum = follower.sum;
@@ -530,7 +535,9 @@ impl Index {
     }
 
     pub(super) fn unfollow(&mut self, number: usize) {
-        let Some(Follower { reach, groups, .. }) = self.followers.remove(&number) else { return };
+        let Some(SliceFollower { reach, groups, .. }) = self.followers.remove(&number) else {
+            return;
+        };
         for group in &groups {
             self.by_group.remove(group, number);
         }
@@ -539,9 +546,9 @@ impl Index {
     }
 }
 
-impl Drop for Index {
+impl Drop for SliceIndex {
     fn drop(&mut self) {
-        self.followers.values().for_each(Follower::end);
+        self.followers.values().for_each(SliceFollower::end);
     }
 }
 

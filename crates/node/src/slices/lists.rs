@@ -4,9 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 
 /// A set of numbers for each name. Empty ones take no memory.
 #[derive(Debug, Default)]
-pub(super) struct Lists(HashMap<String, BTreeSet<usize>>);
+pub(super) struct NamedSets(HashMap<String, BTreeSet<usize>>);
 
-impl Lists {
+impl NamedSets {
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

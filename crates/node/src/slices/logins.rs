@@ -3,16 +3,16 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use super::{Reach, Slice, Slices};
+use super::{AccessScope, Slice, Slices};
 
 /// The number of users whose last login is known at least. It may be twice as many.
 const LOGINS: usize = 2_000;
 
 /// The last login of the latest users. Only that tells the groups and patterns in a token.
 #[derive(Debug, Default)]
-pub(super) struct Logins {
-    newer: HashMap<String, Arc<Reach>>,
-    older: HashMap<String, Arc<Reach>>,
+pub(super) struct RecentLogins {
+    newer: HashMap<String, Arc<AccessScope>>,
+    older: HashMap<String, Arc<AccessScope>>,
 }
 
 impl Slice {
@@ -28,13 +28,13 @@ impl Slice {
 }
 
 impl Slices {
-    pub(crate) fn last_login(&self, user: &str) -> Option<Reach> {
-        let Logins { newer, older } = &self.state().logins;
+    pub(crate) fn last_login(&self, user: &str) -> Option<AccessScope> {
+        let RecentLogins { newer, older } = &self.state().logins;
         newer.get(user).or(older.get(user)).map(|reach| (**reach).clone())
     }
 
     /// Forgets the names of users, since one of them may have been erased.
     pub(crate) fn forget_logins(&self) {
-        self.state().logins = Logins::default();
+        self.state().logins = RecentLogins::default();
     }
 }

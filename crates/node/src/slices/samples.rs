@@ -3,21 +3,21 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use super::Reach;
+use super::AccessScope;
 
 /// The number of users whose slices are compared.
 const MAX_USERS: usize = 16;
 
 /// The users to compare, and what was found.
 #[derive(Debug, Default)]
-pub(crate) struct Samples {
-    users: VecDeque<Arc<Reach>>,
+pub(crate) struct SampledUsers {
+    users: VecDeque<Arc<AccessScope>>,
     /// By view, a notice and the user whose slice has shown it. It ends when that slice is equal.
-    found: BTreeMap<String, (String, Arc<Reach>)>,
+    found: BTreeMap<String, (String, Arc<AccessScope>)>,
 }
 
-impl Samples {
-    pub(crate) fn add(&mut self, reach: &Arc<Reach>) {
+impl SampledUsers {
+    pub(crate) fn add(&mut self, reach: &Arc<AccessScope>) {
         self.users.retain(|known| known.user != reach.user);
         self.users.truncate(MAX_USERS - 1);
         self.users.push_front(Arc::clone(reach));
@@ -27,11 +27,11 @@ impl Samples {
         self.found.values().map(|(notice, _)| notice.clone()).collect()
     }
 
-    pub(crate) fn has_notice(&self, reach: &Reach) -> bool {
+    pub(crate) fn has_notice(&self, reach: &AccessScope) -> bool {
         self.found.values().any(|(_, known)| known.user == reach.user)
     }
 
-    pub(crate) fn round(&self) -> VecDeque<Arc<Reach>> {
+    pub(crate) fn round(&self) -> VecDeque<Arc<AccessScope>> {
         let mut users = self.users.clone();
         for (_, reach) in self.found.values() {
             if users.iter().all(|known| known.user != reach.user) {
@@ -41,7 +41,7 @@ impl Samples {
         users
     }
 
-    pub(crate) fn record(&mut self, reach: &Arc<Reach>, notices: BTreeMap<String, String>) {
+    pub(crate) fn record(&mut self, reach: &Arc<AccessScope>, notices: BTreeMap<String, String>) {
         self.found.retain(|_, (_, known)| known.user != reach.user);
         for (view, notice) in notices {
             self.found.entry(view).or_insert((notice, Arc::clone(reach)));

@@ -20,9 +20,9 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 
-use super::bounded_engine::Windowed;
+use super::bounded_engine::BoundedEngine;
 use super::views_thread::give_back_memory;
-use super::{Archive, Message, Views};
+use super::{ViewArchive, ViewsHandle, ViewsMessage};
 use crate::log::Record;
 pub(super) use fork::TrialFork;
 use policy::AdmissionPolicy;
@@ -102,8 +102,8 @@ impl WriteAdmission {
     pub(super) fn judge(
         &mut self,
         request: AdmissionRequest,
-        serving: &mut Windowed,
-        archive: &mut Archive,
+        serving: &mut BoundedEngine,
+        archive: &mut ViewArchive,
         reacted: Option<Position>,
     ) -> Result<(), String> {
         let AdmissionRequest { after, records, writes, reaction_views } = request;
@@ -150,11 +150,11 @@ impl WriteAdmission {
     }
 }
 
-impl Views {
+impl ViewsHandle {
     /// Runs a closure that has limited writes judged, without waiting for it.
     pub(crate) fn run_admission(&self, task: AdmissionTask) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::Admission(task));
+        let _ = self.messages.send(ViewsMessage::Admission(task));
     }
 
     /// Waits for a garbage collection that is under way. Returns true if the views have had more than

@@ -10,8 +10,8 @@ use everview_core::{AtTime, Engine, Log, Position, Rng};
 use everview_protocol::wire::Merger;
 
 use super::cache::CacheFolder;
-use super::event_index::{self, Outline, StreamBlock};
-use super::{MemoryBudget, PastError, PointInTime, ReactionMemory, Spilling};
+use super::event_index::{self, EventIndex, StreamBlock};
+use super::{MemoryBudget, PastError, PointInTime, ReactionMemory, SpillSettings};
 use crate::log::{LogError, LogKeys, LogReader};
 
 /// The folders in the data folder, and the one snapshot of earlier releases.
@@ -30,22 +30,22 @@ const LOOKUP_COST: u64 = 200;
 
 /// The past of the views, as far as their engine has forgotten it.
 #[derive(Debug)]
-pub(crate) struct Archive {
+pub(crate) struct ViewArchive {
     pub(crate) log: Box<dyn LogReader>,
     /// A second reader, with which another thread reads ahead when much is to be folded.
     pub(crate) ahead: Option<Box<dyn LogReader>>,
     /// The end of the log when the node started.
     pub(super) head: Position,
     pub(super) snapshots: CacheFolder,
-    outline: Outline,
+    outline: EventIndex,
     pub(super) budget: MemoryBudget,
     pub(super) reaction_memory: ReactionMemory,
-    pub(super) spilling: Spilling,
+    pub(super) spilling: SpillSettings,
     /// True if the engine never forgets, and there are no snapshots.
     pub(super) keeps_all: bool,
 }
 
-impl Archive {
+impl ViewArchive {
     /// Creates the archive of a log that has this history and ends at `head`. Without a data
     /// folder, the views keep all events in memory.
     pub(crate) fn new(
@@ -66,9 +66,9 @@ impl Archive {
         if let Some(folder) = folder {
             remove_folder(&folder.join(ERASURES));
         }
-        let (snapshots, outline) = (cache(SNAPSHOTS), Outline::new(cache(OUTLINE)));
+        let (snapshots, outline) = (cache(SNAPSHOTS), EventIndex::new(cache(OUTLINE)));
         outline.folder.retain(&[event_index::LABEL], head);
-        let spilling = Spilling { folder: snapshots.path.clone(), bytes: budget.whole() };
+        let spilling = SpillSettings { folder: snapshots.path.clone(), bytes: budget.whole() };
         let keeps_all = folder.is_none();
         let reaction_memory = ReactionMemory::new();
         Self {

@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use everview_core::{Changeover, Engine, Position};
 
 use super::admission::TrialFork;
-use super::replay_engine::SecondEngine;
+use super::replay_engine::ReplayEngine;
 use super::snapshot::SnapshotWriter;
-use super::{Archive, LogEngine};
+use super::{LogEngine, ViewArchive};
 use pressure::LastCollection;
 pub(crate) use pressure::MemoryPressure;
 
@@ -29,7 +29,7 @@ const MOST_EVENTS: u64 = 1 << 31;
 const PARKING_TIME: Duration = Duration::from_secs(10);
 
 /// An engine, and the work that bounds its memory.
-pub(super) struct Windowed {
+pub(super) struct BoundedEngine {
     pub(super) folded: LogEngine,
     /// The position after which it forgets no events, but spills them.
     pub(super) kept_after: Option<Position>,
@@ -45,7 +45,7 @@ pub(super) struct Windowed {
     pub(super) trial_fork: Option<TrialFork>,
     pressure: MemoryPressure,
     last_collection: Option<LastCollection>,
-    chore: Option<Chore>,
+    chore: Option<MaintenanceJob>,
     /// Since when a complete renewal has waited, because events before it are still needed.
     parked: Option<Instant>,
     /// True if the views took too much memory at the last look.
@@ -64,12 +64,12 @@ pub(super) struct Windowed {
 }
 
 /// Work that is done in steps.
-enum Chore {
+enum MaintenanceJob {
     Snapshot(Box<SnapshotWriter>),
-    Renewal(Box<SecondEngine>),
+    Renewal(Box<ReplayEngine>),
 }
 
-impl Windowed {
+impl BoundedEngine {
     pub(super) fn new(engine: Engine, spacing: Option<u64>) -> Self {
         Self {
             first: engine.head(),
@@ -100,7 +100,7 @@ impl Windowed {
     /// Returns the bytes of its engines.
     pub(super) fn bytes(&self) -> u64 {
         let renewed = match &self.chore {
-            Some(Chore::Renewal(second)) => second.bytes(),
+            Some(MaintenanceJob::Renewal(second)) => second.bytes(),
             _ => 0,
         };
         self.engine().views_bytes() + self.engine().window_bytes() + self.beside + renewed
@@ -133,12 +133,12 @@ impl Windowed {
 
     /// Gives up a renewal, because the engine may have other views written in Rust now.
     pub(super) fn cancel_renewal(&mut self) {
-        self.chore.take_if(|chore| matches!(chore, Chore::Renewal(_)));
+        self.chore.take_if(|chore| matches!(chore, MaintenanceJob::Renewal(_)));
     }
 
     /// Bounds the memory and begins the chore that is due, if enough events came since the last time,
     /// or those that had to stay then are no longer needed.
-    pub(super) fn tend(&mut self, archive: &Archive) {
+    pub(super) fn tend(&mut self, archive: &ViewArchive) {
         let is_held = |head: &Position| self.kept_after.is_some_and(|kept| kept < *head);
         if archive.budget.window / 32 < self.folded.unchecked
             || self.chore.is_none() && self.has_many_constants(archive)
@@ -162,20 +162,20 @@ impl Windowed {
     }
 
     /// Uses a pause of the events for a snapshot, unless folding the new ones takes only a moment.
-    pub(super) fn save_in_pause(&mut self, archive: &Archive) {
+    pub(super) fn save_in_pause(&mut self, archive: &ViewArchive) {
         let views = self.engine().views_bytes();
         let events = FEW_EVENTS.max(archive.budget.interval(views) / 8);
         self.save_after(events, FEW_BYTES.max(views), archive);
     }
 
     /// Begins a snapshot if there are so many new events, or if they have so many bytes.
-    fn save_after(&mut self, events: u64, bytes: u64, archive: &Archive) {
+    fn save_after(&mut self, events: u64, bytes: u64, archive: &ViewArchive) {
         let is_due = events <= self.unsaved() || bytes <= self.folded.unsaved_bytes;
         if self.chore.is_none() && !archive.keeps_all && is_due {
             archive.save_outline(self.engine().head());
             self.folded.unsaved_bytes = 0;
             let begun = SnapshotWriter::begin(self.engine(), &archive.snapshots);
-            self.chore = begun.map(|writer| Chore::Snapshot(writer.into()));
+            self.chore = begun.map(|writer| MaintenanceJob::Snapshot(writer.into()));
             self.snapshot = self.engine().head();
         }
     }
@@ -197,7 +197,7 @@ impl Windowed {
         (self.chore, self.snapshot, self.folded.unchecked) = (None, Position::START, u64::MAX);
     }
 
-    fn forget(&mut self, archive: &Archive) {
+    fn forget(&mut self, archive: &ViewArchive) {
         let (engine, window) = (&mut self.folded.engine, archive.budget.window);
         let kept = if archive.keeps_all { Some(Position::START) } else { self.kept_after };
         let forget = |engine: &mut Engine, quarters| {
@@ -214,7 +214,7 @@ impl Windowed {
     }
 
     /// Returns true if live queries have left so many constants that a renewal should remove them.
-    fn has_many_constants(&self, archive: &Archive) -> bool {
+    fn has_many_constants(&self, archive: &ViewArchive) -> bool {
         let added = self.engine().constants_bytes().saturating_sub(2 * self.fresh_constants);
         !archive.keeps_all
             && archive.budget.garbage() < added
@@ -222,7 +222,7 @@ impl Windowed {
     }
 
     /// Begins a renewal if the views have much garbage, and makes one fail if they are too large without it.
-    fn check_views(&mut self, archive: &Archive) {
+    fn check_views(&mut self, archive: &ViewArchive) {
         let (engine, floor) = (&self.folded.engine, archive.budget.garbage());
         let (bytes, most) = (engine.views_bytes(), engine.memory_budget().unwrap_or(u64::MAX));
         let unspilled = engine.storage().map_or(0, |_| engine.window_bytes());
@@ -271,49 +271,53 @@ impl Windowed {
     }
 
     fn begin_renewal(&mut self) {
-        if let Some(second) = SecondEngine::renewing(self.engine()) {
-            self.chore = Some(Chore::Renewal(second.into()));
+        if let Some(second) = ReplayEngine::renewing(self.engine()) {
+            self.chore = Some(MaintenanceJob::Renewal(second.into()));
             self.parked = None;
         }
     }
 
     /// Returns the bytes that a renewed engine may take. A small copy is always worth it, since it frees
     /// all the rest.
-    fn room_for_copy(&self, archive: &Archive) -> u64 {
+    fn room_for_copy(&self, archive: &ViewArchive) -> u64 {
         archive.budget.beside(self.bytes()).max(archive.budget.bytes / 8)
     }
 
     /// Returns true if a renewed engine would lack events that are needed.
-    fn must_wait(&self, renewed: &SecondEngine) -> bool {
+    fn must_wait(&self, renewed: &ReplayEngine) -> bool {
         !self.is_over && self.kept_after.is_some_and(|kept| kept < renewed.range().0)
     }
 
     pub(super) fn has_chore(&self) -> bool {
         match &self.chore {
-            Some(Chore::Renewal(second)) => self.parked.is_none() || !self.must_wait(second),
+            Some(MaintenanceJob::Renewal(second)) => {
+                self.parked.is_none() || !self.must_wait(second)
+            }
             chore => chore.is_some(),
         }
     }
 
     /// Does a step of the chore.
-    pub(super) fn work(&mut self, archive: &mut Archive) {
+    pub(super) fn work(&mut self, archive: &mut ViewArchive) {
         let engine = &self.folded.engine;
         match self.chore.take() {
             None => {}
-            Some(Chore::Snapshot(mut writer)) => {
+            Some(MaintenanceJob::Snapshot(mut writer)) => {
                 let has_more = writer.step(engine, &archive.snapshots);
-                self.chore = has_more.then_some(Chore::Snapshot(writer));
+                self.chore = has_more.then_some(MaintenanceJob::Snapshot(writer));
             }
-            Some(Chore::Renewal(second)) if second.definitions != *engine.definitions() => {
+            Some(MaintenanceJob::Renewal(second))
+                if second.definitions != *engine.definitions() =>
+            {
                 self.measured = 0;
             }
-            Some(Chore::Renewal(mut second)) => {
+            Some(MaintenanceJob::Renewal(mut second)) => {
                 second.limit(self.room_for_copy(archive));
                 match second.step(engine, engine.head(), archive) {
-                    Ok(false) => self.chore = Some(Chore::Renewal(second)),
+                    Ok(false) => self.chore = Some(MaintenanceJob::Renewal(second)),
                     Ok(true) if self.must_wait(&second) => {
                         self.parked.get_or_insert_with(Instant::now);
-                        self.chore = Some(Chore::Renewal(second));
+                        self.chore = Some(MaintenanceJob::Renewal(second));
                     }
                     outcome => {
                         self.end_renewal(
@@ -326,7 +330,7 @@ impl Windowed {
         }
     }
 
-    fn end_renewal(&mut self, renewed: Option<Windowed>, archive: &Archive) {
+    fn end_renewal(&mut self, renewed: Option<BoundedEngine>, archive: &ViewArchive) {
         if let Some(renewed) = renewed {
             let snapshot = self.snapshot;
             let mut retired = self.hand_over(renewed);
@@ -346,8 +350,8 @@ impl Windowed {
     }
 
     /// Writes a snapshot for the next start, unless folding the new events takes only a moment.
-    pub(super) fn write_for_next_start(&mut self, archive: &Archive) {
-        let is_unfinished = matches!(self.chore.take(), Some(Chore::Snapshot(_)));
+    pub(super) fn write_for_next_start(&mut self, archive: &ViewArchive) {
+        let is_unfinished = matches!(self.chore.take(), Some(MaintenanceJob::Snapshot(_)));
         let is_due = FEW_EVENTS <= self.unsaved()
             || FEW_BYTES.max(self.engine().views_bytes()) <= self.folded.unsaved_bytes;
         if !archive.keeps_all

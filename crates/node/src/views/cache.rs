@@ -35,10 +35,10 @@ impl CacheFolder {
         format!("{}-{}", position.get(), &hash.to_hex()[..32])
     }
 
-    fn file(&self, label: &str, position: Position) -> io::Result<(PathBuf, Frames)> {
+    fn file(&self, label: &str, position: Position) -> io::Result<(PathBuf, CacheFrames)> {
         let (path, name) = (self.path.as_ref(), self.name(label, position));
         let sum = Digest::of(format!("{position} {label}").as_bytes());
-        let frames = Frames { keys: self.keys.clone(), sum };
+        let frames = CacheFrames { keys: self.keys.clone(), sum };
         Ok((path.ok_or(io::ErrorKind::NotFound)?.join(name), frames))
     }
 
@@ -112,12 +112,12 @@ impl CacheFolder {
 }
 
 #[derive(Debug)]
-struct Frames {
+struct CacheFrames {
     keys: Option<Arc<LogKeys>>,
     sum: Digest,
 }
 
-impl Frames {
+impl CacheFrames {
     fn checksum(&mut self, content: &[u8]) -> [u8; 16] {
         let parts = [self.sum, Digest::of(content)].map(|it| it.to_u128().to_le_bytes());
         self.sum = Digest::of(parts.as_flattened());
@@ -130,7 +130,7 @@ impl Frames {
 pub(super) struct FrameWriter {
     file: File,
     path: PathBuf,
-    frames: Frames,
+    frames: CacheFrames,
 }
 
 impl FrameWriter {
@@ -161,7 +161,7 @@ impl Drop for FrameWriter {
 pub(super) struct FrameReader {
     file: File,
     left: u64,
-    frames: Frames,
+    frames: CacheFrames,
 }
 
 impl FrameReader {

@@ -9,8 +9,8 @@ use everview_core::{Definitions, Engine, Position};
 use everview_protocol::release::{Comparison, DryRun, Mistake, ReactionChange, check};
 use tokio::sync::oneshot;
 
-use super::Archive;
-use super::replay_engine::{Purpose, STEP_EVENTS, SecondEngine, has_more_failures, no_room};
+use super::ViewArchive;
+use super::replay_engine::{ReplayEngine, ReplayPurpose, STEP_EVENTS, has_more_failures, no_room};
 
 /// The most rows that are compared in a step.
 const STEP_ROWS: usize = 10_000;
@@ -46,14 +46,14 @@ pub(super) struct DryRunRequest {
 
 /// The dry run that is under way, if there is one.
 #[derive(Default)]
-pub(super) struct DryRuns(Option<Box<Replaying>>);
+pub(super) struct DryRuns(Option<Box<DryRunReplay>>);
 
-struct Replaying {
+struct DryRunReplay {
     request: DryRunRequest,
     begun: Instant,
     position: Position,
     /// The definitions in use and the draft, each with its engine and true once that has arrived.
-    sides: [(Definitions, Option<SecondEngine>, bool); 2],
+    sides: [(Definitions, Option<ReplayEngine>, bool); 2],
     comparison: Option<Comparison>,
 }
 
@@ -76,7 +76,7 @@ impl DryRuns {
             Ok(draft) => {
                 let sides = [engine.definitions().clone(), draft].map(|it| (it, None, false));
                 let (begun, position) = (Instant::now(), engine.head());
-                let run = Replaying { request, begun, position, sides, comparison: None };
+                let run = DryRunReplay { request, begun, position, sides, comparison: None };
                 self.0 = Some(run.into());
                 return;
             }
@@ -95,7 +95,7 @@ impl DryRuns {
     }
 
     /// Takes a step with so many bytes. Returns true if that ended a dry run.
-    pub(super) fn work(&mut self, engine: &Engine, bytes: u64, archive: &mut Archive) -> bool {
+    pub(super) fn work(&mut self, engine: &Engine, bytes: u64, archive: &mut ViewArchive) -> bool {
         let Some(mut run) = self.0.take() else { return false };
         if run.request.answer.is_closed() {
             return true;
@@ -108,24 +108,24 @@ impl DryRuns {
     }
 }
 
-impl Replaying {
+impl DryRunReplay {
     fn step(
         &mut self,
         original: &Engine,
         bytes: u64,
-        archive: &mut Archive,
+        archive: &mut ViewArchive,
     ) -> Result<Option<DryRun>, DryRunError> {
         if TIME_LIMIT < self.begun.elapsed() {
             let minutes = TIME_LIMIT.as_secs() / 60;
             return Err(DryRunError::GivenUp(format!("it takes more than {minutes} minutes")));
         }
-        let mut sides = self.sides.iter_mut().zip([Purpose::Past, Purpose::DryRun]);
+        let mut sides = self.sides.iter_mut().zip([ReplayPurpose::Past, ReplayPurpose::DryRun]);
         if let Some(((definitions, slot, has_arrived), purpose)) =
             sides.find(|((.., has_arrived), _)| !*has_arrived)
         {
             let (views, start) = ((original, &*definitions), (self.position, bytes));
             let begin = || {
-                let mut second = SecondEngine::new(views, purpose, start, archive)?;
+                let mut second = ReplayEngine::new(views, purpose, start, archive)?;
                 second.pace = 1;
                 Ok(second)
             };
@@ -138,10 +138,10 @@ impl Replaying {
             second.pace = pace.clamp(1, STEP_EVENTS);
             *has_arrived = step.map_err(DryRunError::GivenUp)?;
             let Some(engine) = second.engine() else { return Ok(None) };
-            if purpose == Purpose::Past && has_more_failures(engine, original) {
+            if purpose == ReplayPurpose::Past && has_more_failures(engine, original) {
                 return Err(DryRunError::GivenUp(no_room(archive)));
             }
-            return match engine.failed_definition().filter(|_| purpose == Purpose::DryRun) {
+            return match engine.failed_definition().filter(|_| purpose == ReplayPurpose::DryRun) {
                 Some(error) => Err(Mistake::of_defining(&self.request.text, &error, None).into()),
                 None => Ok(None),
             };

@@ -13,7 +13,7 @@ use std::time::Duration;
 use everview_core::Position;
 use tokio::sync::{oneshot, watch};
 
-use super::{Message, Views};
+use super::{ViewsHandle, ViewsMessage};
 use crate::log::LogReader;
 use crate::slices::GainedRight;
 use effects::ErasureEffect;
@@ -27,7 +27,7 @@ pub(crate) struct ErasurePlan {
 
 /// Why an erasure cannot be committed now.
 #[derive(Debug, Clone)]
-pub(crate) enum Objection {
+pub(crate) enum ErasureObjection {
     /// The views are still at work.
     Late,
     /// Another erasure or new definitions came first, so it has to be prepared again.
@@ -44,33 +44,33 @@ pub(super) enum ErasureStep {
         is_ready: watch::Sender<bool>,
         effects: oneshot::Sender<Vec<ErasureEffect>>,
     },
-    Preview(oneshot::Sender<Result<Vec<ErasureEffect>, Objection>>),
+    Preview(oneshot::Sender<Result<Vec<ErasureEffect>, ErasureObjection>>),
     Check {
         head: Position,
-        answer: mpsc::Sender<Result<(), Objection>>,
+        answer: mpsc::Sender<Result<(), ErasureObjection>>,
     },
     Abandon,
 }
 
 /// The work of the views for an erasure. Dropping this abandons it.
-pub(crate) struct Preparation {
-    views: Views,
+pub(crate) struct ErasurePreparation {
+    views: ViewsHandle,
     plan: Arc<ErasurePlan>,
     is_ready: watch::Receiver<bool>,
     effects: oneshot::Receiver<Vec<ErasureEffect>>,
 }
 
-impl Preparation {
+impl ErasurePreparation {
     /// Waits until the erasure can be committed. Returns false if it has to be prepared again.
     pub(crate) async fn ready(&mut self) -> bool {
         self.is_ready.wait_for(|is_ready| *is_ready).await.is_ok()
     }
 
     /// Returns the effects that the erasure would have now, unless it would be refused.
-    pub(crate) async fn preview(&self) -> Result<Vec<ErasureEffect>, Objection> {
+    pub(crate) async fn preview(&self) -> Result<Vec<ErasureEffect>, ErasureObjection> {
         let (sender, preview) = oneshot::channel();
         self.views.send_step(&self.plan, ErasureStep::Preview(sender));
-        preview.await.unwrap_or(Err(Objection::Outdated))
+        preview.await.unwrap_or(Err(ErasureObjection::Outdated))
     }
 
     /// Returns the effects of the committed erasure, or none if the views could not be compared.
@@ -84,23 +84,23 @@ impl Preparation {
     }
 }
 
-impl Drop for Preparation {
+impl Drop for ErasurePreparation {
     fn drop(&mut self) {
         self.views.send_step(&self.plan, ErasureStep::Abandon);
     }
 }
 
-impl Views {
+impl ViewsHandle {
     /// Begins to prepare an erasure, in place of any other.
     pub(crate) fn prepare_erasure(
         &self,
         plan: &Arc<ErasurePlan>,
         log: Box<dyn LogReader>,
-    ) -> Preparation {
+    ) -> ErasurePreparation {
         let (sender, is_ready) = watch::channel(false);
         let (reporter, effects) = oneshot::channel();
         self.send_step(plan, ErasureStep::Prepare { log, is_ready: sender, effects: reporter });
-        Preparation { views: self.clone(), plan: Arc::clone(plan), is_ready, effects }
+        ErasurePreparation { views: self.clone(), plan: Arc::clone(plan), is_ready, effects }
     }
 
     /// Checks that an erasure is prepared, and widens no right in a log that ends at `head`. This
@@ -110,14 +110,14 @@ impl Views {
         plan: &Arc<ErasurePlan>,
         head: Position,
         timeout: Duration,
-    ) -> Result<(), Objection> {
+    ) -> Result<(), ErasureObjection> {
         let (answer, answered) = mpsc::channel();
         self.send_step(plan, ErasureStep::Check { head, answer });
-        answered.recv_timeout(timeout).unwrap_or(Err(Objection::Late))
+        answered.recv_timeout(timeout).unwrap_or(Err(ErasureObjection::Late))
     }
 
     fn send_step(&self, plan: &Arc<ErasurePlan>, step: ErasureStep) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::Erasure(Arc::clone(plan), step));
+        let _ = self.messages.send(ViewsMessage::Erasure(Arc::clone(plan), step));
     }
 }

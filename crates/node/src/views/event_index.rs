@@ -22,11 +22,11 @@ pub(super) const LABEL: &str = "outline";
 
 /// The blocks on disk, and the one that is being filled.
 #[derive(Debug)]
-pub(super) struct Outline {
+pub(super) struct EventIndex {
     pub(super) folder: CacheFolder,
     /// The span of each full block, once it is known.
     spans: Vec<Option<TimeSpan>>,
-    open: OutlineBlock,
+    open: EventIndexBlock,
 }
 
 /// The earliest and the latest time in a block in microseconds, and the number of events with a time.
@@ -38,7 +38,7 @@ struct TimeSpan {
 }
 
 #[derive(Debug, Default)]
-struct OutlineBlock {
+struct EventIndexBlock {
     times: Vec<Option<i64>>,
     /// The streams with their numbers of events, in the order of their first appearance.
     streams: Vec<(String, u64)>,
@@ -62,7 +62,7 @@ enum BlockPart {
     Streams,
 }
 
-impl OutlineBlock {
+impl EventIndexBlock {
     /// Adds the events of a range that a log has.
     fn add(&mut self, log: &Log, after: u64, last: u64) {
         for position in (after + 1..=last).map(Position::new) {
@@ -107,9 +107,9 @@ impl OutlineBlock {
     }
 }
 
-impl Outline {
+impl EventIndex {
     pub(super) fn new(folder: CacheFolder) -> Self {
-        Self { folder, spans: Vec::new(), open: OutlineBlock::default() }
+        Self { folder, spans: Vec::new(), open: EventIndexBlock::default() }
     }
 
     /// Goes on with the block that has the event after a position.
@@ -142,13 +142,13 @@ impl Outline {
     }
 
     /// Returns the block that ends at a position, unless its file is missing or damaged.
-    fn read_block(&self, end: Position) -> Option<OutlineBlock> {
+    fn read_block(&self, end: Position) -> Option<EventIndexBlock> {
         let mut file = self.folder.open(LABEL, end).ok()?;
         let [_span, steps, streams] = [(); 3].map(|()| file.read().ok().flatten());
         let times = times_of(postcard::from_bytes(&steps?).ok()?);
         let streams: Vec<(String, u64)> = postcard::from_bytes(&streams?).ok()?;
         let places = streams.iter().map(|(name, _)| name.clone()).zip(0..).collect();
-        Some(OutlineBlock { times, streams, places })
+        Some(EventIndexBlock { times, streams, places })
     }
 
     /// Takes in the events up to the head of an engine's log.
@@ -194,7 +194,7 @@ impl Outline {
         let frame = if let Some(frame) = stored() {
             frame
         } else {
-            let (mut made, end) = (OutlineBlock::default(), end_of(block).get());
+            let (mut made, end) = (EventIndexBlock::default(), end_of(block).get());
             made.read(log, end - BLOCK, end)?;
             let mut frames = made.frames();
             self.write(end_of(block), frames.clone());

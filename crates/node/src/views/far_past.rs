@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use everview_core::{AtTime, Engine, Position, View};
 
-use super::replay_engine::{Purpose, SecondEngine, has_more_failures};
-use super::{Archive, NotInLog, PointInTime, Stopped, snapshot};
+use super::replay_engine::{ReplayEngine, ReplayPurpose, has_more_failures};
+use super::{NodeStopped, NotInLog, PointInTime, ViewArchive, snapshot};
 
 /// How long an engine with more of the past stays after it was last needed.
 pub(super) const KEEP_TIME: Duration = Duration::from_mins(1);
@@ -16,7 +16,7 @@ pub(super) const KEEP_TIME: Duration = Duration::from_mins(1);
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum PastError {
     #[error(transparent)]
-    Stopped(#[from] Stopped),
+    Stopped(#[from] NodeStopped),
     #[error(transparent)]
     NotInLog(#[from] NotInLog),
     #[error("the past cannot be shown: {0}")]
@@ -84,7 +84,7 @@ impl PastQuestion {
 #[derive(Default)]
 pub(super) struct FarPast {
     waiting: VecDeque<(PastQuestion, (Position, Option<AtTime>))>,
-    second: Option<(SecondEngine, Instant)>,
+    second: Option<(ReplayEngine, Instant)>,
     /// The position for which that engine was chosen.
     chosen: Option<Position>,
 }
@@ -95,7 +95,7 @@ impl FarPast {
         &mut self,
         question: PastQuestion,
         latest: &mut Engine,
-        archive: &mut Archive,
+        archive: &mut ViewArchive,
     ) {
         match archive.find(question.point, latest.log()) {
             Err(error) => (question.task)(Err(error)),
@@ -125,7 +125,7 @@ impl FarPast {
     pub(super) fn keep(&mut self, engine: Engine) {
         if !self.has_work() {
             (self.second, self.chosen) =
-                (Some((SecondEngine::retired(engine), Instant::now())), None);
+                (Some((ReplayEngine::retired(engine), Instant::now())), None);
         }
     }
 
@@ -135,7 +135,7 @@ impl FarPast {
     }
 
     /// Takes a step towards the first answer, with an engine of at most so many bytes.
-    pub(super) fn work(&mut self, latest: &mut Engine, bytes: u64, archive: &mut Archive) {
+    pub(super) fn work(&mut self, latest: &mut Engine, bytes: u64, archive: &mut ViewArchive) {
         let Some((question, found)) = self.waiting.pop_front() else { return };
         if question.asker.strong_count() == 0 {
             return;
@@ -169,11 +169,11 @@ impl FarPast {
         &mut self,
         latest: &Engine,
         (position, bytes): (Position, u64),
-        archive: &Archive,
-    ) -> Result<SecondEngine, String> {
+        archive: &ViewArchive,
+    ) -> Result<ReplayEngine, String> {
         let (definitions, is_chosen) =
             (latest.definitions(), self.chosen.replace(position) == Some(position));
-        let serves = |second: &SecondEngine| {
+        let serves = |second: &ReplayEngine| {
             let (base, head) = second.range();
             let is_near = || {
                 let nearest = snapshot::nearest(
@@ -189,9 +189,12 @@ impl FarPast {
         };
         match self.second.take().map(|(second, _)| second).filter(serves) {
             Some(second) => Ok(second),
-            None => {
-                SecondEngine::new((latest, definitions), Purpose::Past, (position, bytes), archive)
-            }
+            None => ReplayEngine::new(
+                (latest, definitions),
+                ReplayPurpose::Past,
+                (position, bytes),
+                archive,
+            ),
         }
     }
 }

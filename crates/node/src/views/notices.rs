@@ -8,7 +8,7 @@ use everview_core::{Concern, Engine, View, Warning};
 use everview_protocol::definitions::{slices, sources};
 use tokio::sync::watch;
 
-use super::Views;
+use super::ViewsHandle;
 use crate::platform::logging;
 use crate::platform::logging::printable;
 use crate::rules::{RulesStatus, VersionAmbiguity};
@@ -114,7 +114,7 @@ fn found(engine: &Engine, slices: &Slices, ambiguities: &[VersionAmbiguity]) -> 
     first.chain(warnings).chain(unmatched).chain(left_out).chain(stale).take(MAX_NOTICES).collect()
 }
 
-impl Views {
+impl ViewsHandle {
     /// Prints each notice once, until the node stops.
     pub(crate) async fn print_notices(&self, mut rules: watch::Receiver<RulesStatus>) {
         let (mut states, mut printed) = (self.states(), BTreeSet::new());

@@ -7,7 +7,7 @@ use super::LogEngine;
 use crate::log::LogReader;
 
 /// The views while a task moves them. They return to the head before anybody else sees them.
-pub(crate) struct Past<'a> {
+pub(crate) struct RewoundViews<'a> {
     pub(super) views: &'a mut LogEngine,
     pub(super) log: &'a mut dyn LogReader,
     /// The head of the engine before the task.
@@ -16,7 +16,7 @@ pub(crate) struct Past<'a> {
     pub(super) is_merged: bool,
 }
 
-impl Past<'_> {
+impl RewoundViews<'_> {
     pub(crate) const fn engine(&mut self) -> &mut Engine {
         &mut self.views.engine
     }

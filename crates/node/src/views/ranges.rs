@@ -1,7 +1,7 @@
 //! Long ranges that deciders read, which are scanned in steps.
 //!
 //! The writer waits only briefly for rows. If a range is long, its command leaves the writer, has the
-//! range scanned between other tasks with [`Views::scan_range`], and is then decided again. The scan
+//! range scanned between other tasks with [`ViewsHandle::scan_range`], and is then decided again. The scan
 //! follows the changes of the view for as long as the command holds it, so the second decision gets
 //! the latest rows at once.
 
@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use everview_core::command::{FoundRow, LookupError, RowRange};
 use everview_core::{Engine, RangeScan};
 
-use super::{Message, Stopped, Views};
+use super::{NodeStopped, ViewsHandle, ViewsMessage};
 
 /// The most rows that are looked at in one go.
 const STEP_ROWS: usize = 8_192;
@@ -56,9 +56,9 @@ impl RangeScans {
     }
 }
 
-impl Views {
+impl ViewsHandle {
     /// Scans a range to its end, while other tasks go on. The scan is kept until the result is dropped.
-    pub(crate) async fn scan_range(&self, range: RowRange) -> Result<Arc<RowRange>, Stopped> {
+    pub(crate) async fn scan_range(&self, range: RowRange) -> Result<Arc<RowRange>, NodeStopped> {
         let held = self.run_with_ranges(|_, scans| scans.hold(range)).await?;
         loop {
             let range = Arc::clone(&held);
@@ -72,21 +72,21 @@ impl Views {
         }
     }
 
-    /// Runs a closure like [`Views::run_on_latest`] that may read ranges, without waiting for it.
+    /// Runs a closure like [`ViewsHandle::run_on_latest`] that may read ranges, without waiting for it.
     pub(crate) fn run_detached_with_ranges(
         &self,
         task: impl FnOnce(&mut Engine, &mut RangeScans) + Send + 'static,
     ) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::Ranges(Box::new(task)));
+        let _ = self.messages.send(ViewsMessage::Ranges(Box::new(task)));
     }
 
     async fn run_with_ranges<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine, &mut RangeScans) -> T + Send + 'static,
-    ) -> Result<T, Stopped> {
+    ) -> Result<T, NodeStopped> {
         self.ask(|answer| {
-            Message::Ranges(Box::new(|engine, scans| drop(answer.send(task(engine, scans)))))
+            ViewsMessage::Ranges(Box::new(|engine, scans| drop(answer.send(task(engine, scans)))))
         })
         .await
     }

@@ -5,8 +5,8 @@
 
 use everview_core::{Definitions, Engine, ImageReader, ImageWriter, Position};
 
-use super::Archive;
-use super::bounded_engine::Windowed;
+use super::ViewArchive;
+use super::bounded_engine::BoundedEngine;
 use super::snapshot::SnapshotReader;
 
 /// The most events that are folded in a step between tasks.
@@ -20,7 +20,7 @@ const MENDING: u64 = 8;
 
 /// The reason for a second engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum ReplayPurpose {
     /// The same views without garbage.
     Renewal,
     /// The same views with all events after a position.
@@ -34,9 +34,9 @@ pub(super) enum Purpose {
 }
 
 /// A second engine, and how far it is.
-pub(super) struct SecondEngine {
+pub(super) struct ReplayEngine {
     pub(super) definitions: Definitions,
-    pub(super) purpose: Purpose,
+    pub(super) purpose: ReplayPurpose,
     stage: SecondStage,
     has_derived: bool,
     /// The most events of its next step.
@@ -46,10 +46,10 @@ pub(super) struct SecondEngine {
 enum SecondStage {
     Copying(Box<(ImageWriter, ImageReader)>),
     Loading(Box<SnapshotReader>),
-    Folding(Box<Windowed>),
+    Folding(Box<BoundedEngine>),
 }
 
-impl SecondEngine {
+impl ReplayEngine {
     /// Begins a copy of the rows of an engine. Returns none if it is not at its head.
     pub(super) fn renewing(engine: &Engine) -> Option<Self> {
         let definitions = engine.definitions().clone();
@@ -57,7 +57,7 @@ impl SecondEngine {
         let stage = SecondStage::Copying((engine.image()?, reader).into());
         Some(Self {
             definitions,
-            purpose: Purpose::Renewal,
+            purpose: ReplayPurpose::Renewal,
             stage,
             has_derived: false,
             pace: STEP_EVENTS,
@@ -67,9 +67,9 @@ impl SecondEngine {
     /// Begins with the last snapshot up to a position, and may take so many bytes.
     pub(super) fn new(
         (original, definitions): (&Engine, &Definitions),
-        purpose: Purpose,
+        purpose: ReplayPurpose,
         (position, bytes): (Position, u64),
-        archive: &Archive,
+        archive: &ViewArchive,
     ) -> Result<Self, String> {
         let mut blank = original.blank_tables(definitions).map_err(|error| error.to_string())?;
         blank.set_memory_budget(bytes);
@@ -87,8 +87,14 @@ impl SecondEngine {
     /// Keeps an engine that has answered for questions about its events.
     pub(super) fn retired(engine: Engine) -> Self {
         let definitions = engine.definitions().clone();
-        let stage = SecondStage::Folding(Windowed::new(engine, None).into());
-        Self { definitions, purpose: Purpose::Past, stage, has_derived: true, pace: STEP_EVENTS }
+        let stage = SecondStage::Folding(BoundedEngine::new(engine, None).into());
+        Self {
+            definitions,
+            purpose: ReplayPurpose::Past,
+            stage,
+            has_derived: true,
+            pace: STEP_EVENTS,
+        }
     }
 
     /// Returns the engine, once it has rows.
@@ -97,7 +103,7 @@ impl SecondEngine {
         Some(&mut windowed.folded.engine)
     }
 
-    pub(super) fn into_windowed(self) -> Option<Windowed> {
+    pub(super) fn into_windowed(self) -> Option<BoundedEngine> {
         let SecondStage::Folding(windowed) = self.stage else { return None };
         Some(*windowed)
     }
@@ -134,7 +140,7 @@ impl SecondEngine {
         &mut self,
         original: &Engine,
         target: Position,
-        archive: &mut Archive,
+        archive: &mut ViewArchive,
     ) -> Result<bool, String> {
         let mut engine = match &mut self.stage {
             SecondStage::Folding(_) => return self.fold(original, target, archive),
@@ -152,15 +158,15 @@ impl SecondEngine {
             }
         };
         let spacing = match self.purpose {
-            Purpose::Renewal | Purpose::Whole(_) | Purpose::DryRun => None,
-            Purpose::Past => Some(MENDING),
-            Purpose::Build => Some(CATCHING_UP),
+            ReplayPurpose::Renewal | ReplayPurpose::Whole(_) | ReplayPurpose::DryRun => None,
+            ReplayPurpose::Past => Some(MENDING),
+            ReplayPurpose::Build => Some(CATCHING_UP),
         };
-        if !matches!(self.purpose, Purpose::Build | Purpose::DryRun) {
+        if !matches!(self.purpose, ReplayPurpose::Build | ReplayPurpose::DryRun) {
             engine.fail_like(original);
         }
-        let mut windowed = Windowed::new(engine, spacing);
-        if let Purpose::Whole(position) = self.purpose {
+        let mut windowed = BoundedEngine::new(engine, spacing);
+        if let ReplayPurpose::Whole(position) = self.purpose {
             windowed.kept_after = Some(position);
         }
         self.stage = SecondStage::Folding(windowed.into());
@@ -171,7 +177,7 @@ impl SecondEngine {
         &mut self,
         original: &Engine,
         target: Position,
-        archive: &mut Archive,
+        archive: &mut ViewArchive,
     ) -> Result<bool, String> {
         let SecondStage::Folding(windowed) = &mut self.stage else { return Ok(false) };
         if windowed.has_chore() {
@@ -182,7 +188,7 @@ impl SecondEngine {
         if windowed.engine().head() < target {
             windowed.folded.read_up_to(&mut *archive.log, target, self.pace)?;
             // The events up to a position of the past are about to be asked for.
-            if windowed.engine().head() < target || self.purpose != Purpose::Past {
+            if windowed.engine().head() < target || self.purpose != ReplayPurpose::Past {
                 windowed.tend(archive);
             }
         }
@@ -190,7 +196,7 @@ impl SecondEngine {
         let engine = &mut windowed.folded.engine;
         if !self.has_derived && !has_chore && target <= engine.head() {
             engine.begin_derive(&self.definitions).map_err(|error| error.to_string())?;
-            if !matches!(self.purpose, Purpose::Build | Purpose::DryRun) {
+            if !matches!(self.purpose, ReplayPurpose::Build | ReplayPurpose::DryRun) {
                 engine.fail_like(original);
             }
             self.has_derived = true;
@@ -201,7 +207,7 @@ impl SecondEngine {
         if let Some(failure) = engine.failure() {
             return Err(failure.to_string());
         }
-        if matches!(self.purpose, Purpose::Renewal | Purpose::Whole(_))
+        if matches!(self.purpose, ReplayPurpose::Renewal | ReplayPurpose::Whole(_))
             && has_more_failures(engine, original)
         {
             return Err(no_room(archive));
@@ -216,7 +222,7 @@ pub(super) fn has_more_failures(engine: &Engine, original: &Engine) -> bool {
     engine.views().any(|view| view.failure().is_some() && is_sound(view.name()))
 }
 
-pub(super) fn no_room(archive: &Archive) -> String {
+pub(super) fn no_room(archive: &ViewArchive) -> String {
     let mebibytes = archive.budget.bytes >> 20;
     format!("a second copy of the views does not fit into {mebibytes} MiB: raise --memory")
 }

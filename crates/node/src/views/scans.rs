@@ -17,11 +17,11 @@ const TURN: Duration = Duration::from_millis(2);
 const MOST_SCANS: usize = 8;
 
 /// Returns the rows that may be read with the present definitions and rights, if any.
-pub(crate) type Select = Box<dyn Fn(&Engine) -> Option<Selection> + Send>;
+pub(crate) type SelectFn = Box<dyn Fn(&Engine) -> Option<Selection> + Send>;
 
 /// A query of the latest rows.
 pub(super) struct LatestQuery {
-    pub(super) select: Select,
+    pub(super) select: SelectFn,
     pub(super) answer: oneshot::Sender<Option<Result<Found, ReadError>>>,
 }
 
@@ -34,12 +34,12 @@ impl LatestQuery {
 
 /// The long queries that are not answered yet.
 #[derive(Default)]
-pub(super) struct Scans {
+pub(super) struct PendingScans {
     running: VecDeque<(LatestQuery, Scan)>,
     waiting: VecDeque<LatestQuery>,
 }
 
-impl Scans {
+impl PendingScans {
     pub(super) fn is_empty(&self) -> bool {
         self.running.is_empty() && self.waiting.is_empty()
     }

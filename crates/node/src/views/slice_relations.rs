@@ -8,17 +8,17 @@ use everview_core::{Changeover, Definitions, Delta, Engine, Log, Position, Read,
 use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
 use crate::platform::logging;
-use crate::slices::closing::{Closed, ClosingCause, RELATIONS, has_rights, pair_of};
-use crate::slices::index::{GainedRight, Index, PatternError, RightsAfter};
-use crate::slices::{ALL_USERS, Slices, State, TypeEffect};
-use crate::views::{Archive, ErasurePlan};
+use crate::slices::closing::{ClosedPermissions, ClosingCause, RELATIONS, has_rights, pair_of};
+use crate::slices::index::{GainedRight, PatternError, PermissionsAfter, SliceIndex};
+use crate::slices::{ALL_USERS, Slices, SlicesState, TypeEffect};
+use crate::views::{ErasurePlan, ViewArchive};
 
 /// The time between two searches for patterns that nobody uses.
 const UNUSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The part of the slices that lives on the thread of the views.
 #[derive(Default)]
-pub(crate) struct Relations {
+pub(crate) struct SliceRelations {
     slices: Arc<Slices>,
     /// The position and the definitions of the engine as the index has them.
     seen: Option<(Position, Definitions)>,
@@ -33,7 +33,7 @@ pub(crate) struct Relations {
     unused_checked: Option<Instant>,
 }
 
-impl Relations {
+impl SliceRelations {
     pub(crate) fn new(slices: Arc<Slices>) -> Self {
         Self { slices, ..Self::default() }
     }
@@ -72,11 +72,12 @@ impl Relations {
         &self,
         plan: &ErasurePlan,
         changeover: &Changeover,
-        closed: &Closed,
+        closed: &ClosedPermissions,
     ) -> Option<GainedRight> {
         let [streams, members, readers, everyone]: [Vec<_>; 4] =
             RELATIONS.map(|view| changeover.deltas(view).into_iter().flatten().collect());
-        let after = RightsAfter { streams, members, readers: [readers, everyone].concat(), closed };
+        let after =
+            PermissionsAfter { streams, members, readers: [readers, everyone].concat(), closed };
         self.slices
             .state()
             .index
@@ -100,7 +101,7 @@ impl Relations {
     pub(crate) fn update(
         &mut self,
         engine: &mut Engine,
-        archive: &mut Archive,
+        archive: &mut ViewArchive,
     ) -> Result<(), String> {
         if self.seen.as_ref().is_some_and(|(position, _)| *position < engine.log().base()) {
             self.forget(engine);
@@ -129,26 +130,26 @@ impl Relations {
         let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
         let readers = poll(engine, READERS, readers);
         let everyone = poll(engine, EVERYONE, everyone);
-        let closed = Closed::of(engine);
+        let closed = ClosedPermissions::of(engine);
         self.closing_cause = closed.cause();
 
         let mut state = self.slices.state();
-        let State { index, effects, .. } = &mut *state;
+        let SlicesState { index, effects, .. } = &mut *state;
         let index = index.get_or_insert_default();
         match streams {
-            Some(deltas) => count(index, &deltas, Index::count_stream),
+            Some(deltas) => count(index, &deltas, SliceIndex::count_stream),
             None => index.clear_streams(),
         }
         match members {
-            Some(deltas) => count(index, &deltas, Index::count_member),
+            Some(deltas) => count(index, &deltas, SliceIndex::count_member),
             None => index.clear_members(),
         }
         match readers {
-            Some(deltas) => count(index, &deltas, Index::count_reader),
+            Some(deltas) => count(index, &deltas, SliceIndex::count_reader),
             None => index.clear_readers(|group| group != ALL_USERS),
         }
         match everyone {
-            Some(deltas) => count(index, &deltas, Index::count_reader),
+            Some(deltas) => count(index, &deltas, SliceIndex::count_reader),
             None => index.clear_readers(|group| group == ALL_USERS),
         }
         give_versions(index, engine.log(), after.unwrap_or(head), archive)?;
@@ -173,8 +174,8 @@ impl Relations {
 }
 
 /// The patterns of keys and tokens.
-impl Relations {
-    fn with_index<T: Default>(&self, task: impl FnOnce(&mut Index) -> T) -> T {
+impl SliceRelations {
+    fn with_index<T: Default>(&self, task: impl FnOnce(&mut SliceIndex) -> T) -> T {
         self.slices.state().index.as_mut().map(task).unwrap_or_default()
     }
 
@@ -192,7 +193,7 @@ impl Relations {
     }
 
     /// Takes a step towards the streams of the waiting patterns. A failure concerns only their users.
-    pub(crate) fn load_patterns(&self, window: &Log, archive: &mut Archive) {
+    pub(crate) fn load_patterns(&self, window: &Log, archive: &mut ViewArchive) {
         let is_current = self.with_index(|index| index.position == window.head());
         let loaded = if is_current {
             self.load_step(window, archive).map_err(PatternError::Unreadable)
@@ -205,7 +206,7 @@ impl Relations {
     }
 
     /// Reads the disk without the lock of the index, which requests and the writer need.
-    fn load_step(&self, window: &Log, archive: &mut Archive) -> Result<(), String> {
+    fn load_step(&self, window: &Log, archive: &mut ViewArchive) -> Result<(), String> {
         let names = self.with_index(|index| index.waiting_names());
         let versions = archive.versions(window, &names)?;
         let next_block = self.with_index(|index| {
@@ -244,10 +245,10 @@ impl Relations {
 
 /// Gives the streams that enter the index the versions that they had at its position, `after`.
 fn give_versions(
-    index: &mut Index,
+    index: &mut SliceIndex,
     window: &Log,
     after: Position,
-    archive: &mut Archive,
+    archive: &mut ViewArchive,
 ) -> Result<(), String> {
     if index.wants_versions() {
         for event in window.after(after) {
@@ -280,7 +281,7 @@ fn poll(engine: &mut Engine, view: &str, subscription: &mut Option<u64>) -> Opti
     polled.map(|batch| batch.deltas.into_iter().map(fitting).collect())
 }
 
-fn count(index: &mut Index, deltas: &[Delta], count: fn(&mut Index, &str, &str, bool)) {
+fn count(index: &mut SliceIndex, deltas: &[Delta], count: fn(&mut SliceIndex, &str, &str, bool)) {
     for Delta { before, after, .. } in deltas {
         for (row, is_added) in [(before, false), (after, true)] {
             if let Some((one, group)) = row.as_deref().and_then(pair_of) {

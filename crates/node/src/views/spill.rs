@@ -14,12 +14,12 @@ use crate::platform::os::{create_folder_for_owner, for_owner};
 
 /// Where engines spill, and how much of their past they keep in memory.
 #[derive(Debug, Clone)]
-pub(super) struct Spilling {
+pub(super) struct SpillSettings {
     pub(super) folder: Option<PathBuf>,
     pub(super) bytes: u64,
 }
 
-impl Spilling {
+impl SpillSettings {
     /// Spills the past of an engine, as far as it takes too much memory.
     pub(super) fn bound(&self, engine: &mut Engine) {
         let is_over = |it: &Engine| self.bytes < it.window_bytes() + it.checkpointed().rows as u64;

@@ -271,7 +271,7 @@ async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
     }
     rig.restart();
     let cursor = Position::new(9_000);
-    let base = |past: &mut Past<'_>| past.engine().log().base();
+    let base = |past: &mut RewoundViews<'_>| past.engine().log().base();
     let mut states = rig.views.states();
     assert!(cursor < rig.views.run_in_past(Some(cursor), base).await.unwrap());
     while cursor < rig.views.run_in_past(Some(cursor), base).await.unwrap() {
@@ -280,7 +280,9 @@ async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
     assert!(rig.events_read() < 9_000, "{}", rig.events_read());
 
     rig.append(&mut rng, 6_000).await;
-    let then = |past: &mut Past<'_>| past.go_to(Position::new(9_000)).map(|()| rows(past.engine()));
+    let then = |past: &mut RewoundViews<'_>| {
+        past.go_to(Position::new(9_000)).map(|()| rows(past.engine()))
+    };
     let then = rig.views.run_in_past(None, then).await.unwrap().unwrap();
     compare_head(&rig).await;
     rig.whole.engine.seek(cursor);
@@ -292,7 +294,7 @@ async fn the_events_that_a_cursor_has_passed_are_forgotten_without_further_ones(
     for cursor in [Some(Position::new(9_000)), None] {
         let mut rig = Rig::new(SMALL, 64 << 10, false).without_code();
         let mut rng = Rng::new(5);
-        let base = |past: &mut Past<'_>| past.engine().log().base();
+        let base = |past: &mut RewoundViews<'_>| past.engine().log().base();
         rig.views.run_in_past(Some(Position::START), base).await.unwrap();
         rig.append(&mut rng, 9_000).await;
         assert_eq!(rig.views.run_in_past(cursor, base).await.unwrap(), Position::START);

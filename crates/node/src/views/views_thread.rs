@@ -17,13 +17,13 @@ use everview_protocol::wire::transaction;
 use tokio::sync::watch;
 
 use super::admission::{AdmissionRequest, WriteAdmission};
-use super::bounded_engine::Windowed;
+use super::bounded_engine::BoundedEngine;
 use super::dry_run::DryRuns;
 use super::far_past::FarPast;
-use super::replay_engine::{CATCHING_UP, SecondEngine};
-use super::scans::Scans;
-use super::slice_relations::Relations;
-use super::{Archive, Message, Past, RangeScans, ViewsState, WholeTask, snapshot};
+use super::replay_engine::{CATCHING_UP, ReplayEngine};
+use super::scans::PendingScans;
+use super::slice_relations::SliceRelations;
+use super::{RangeScans, RewoundViews, ViewArchive, ViewsMessage, ViewsState, WholeTask, snapshot};
 use crate::log::ERASED_STREAM;
 use crate::platform::logging;
 use erasing::PreparedErasure;
@@ -46,13 +46,13 @@ const IDLE_TIME: Duration = Duration::from_secs(1);
 const STOP_TIME: Duration = Duration::from_secs(5);
 
 /// The state of the thread.
-pub(super) struct Folding {
+pub(super) struct ViewsThread {
     /// The engine that answers.
-    current: Windowed,
+    current: BoundedEngine,
     /// The engine of new definitions that need forgotten events.
-    build: Option<SecondEngine>,
+    build: Option<ReplayEngine>,
     /// An engine with more of the past while it catches up, and the tasks that wait for all events.
-    whole: Option<SecondEngine>,
+    whole: Option<ReplayEngine>,
     waiting: Vec<WholeTask>,
     /// The last time that all events were needed, and that they could not be had.
     whole_needed: Option<Instant>,
@@ -63,7 +63,7 @@ pub(super) struct Folding {
     erasing: Option<PreparedErasure>,
     /// The number of erasures that were begun. Each has a folder of that name.
     erasures: u64,
-    archive: Archive,
+    archive: ViewArchive,
     /// The label of the snapshots of `current`.
     label: String,
     /// The seconds that the chore of `current` has to work to keep up with the commits.
@@ -73,8 +73,8 @@ pub(super) struct Folding {
     /// True while new definitions wait until the log is folded again.
     is_defining: bool,
     state: watch::Sender<ViewsState>,
-    relations: Relations,
-    scans: Scans,
+    relations: SliceRelations,
+    scans: PendingScans,
     ranges: RangeScans,
     admission: WriteAdmission,
     dry_runs: DryRuns,
@@ -88,12 +88,12 @@ fn must_stop(state: &watch::Sender<ViewsState>, stopped: &OnceCell<Instant>) -> 
         && (!state.borrow().is_current || STOP_TIME < stopped.get_or_init(Instant::now).elapsed())
 }
 
-impl Folding {
-    /// Folds the log to its end, then returns the state for [`Folding::run`].
+impl ViewsThread {
+    /// Folds the log to its end, then returns the state for [`ViewsThread::run`].
     pub(super) fn start(
         mut engine: Engine,
-        mut archive: Archive,
-        (state, relations): (watch::Sender<ViewsState>, Relations),
+        mut archive: ViewArchive,
+        (state, relations): (watch::Sender<ViewsState>, SliceRelations),
     ) -> Self {
         let label = snapshot::label(&engine, engine.definitions());
         let head = archive.head;
@@ -104,7 +104,7 @@ impl Folding {
         let tail = restore(&mut engine, &mut archive);
         archive.begin_at(engine.head());
         let mut folding = Self {
-            current: Windowed::new(engine, None),
+            current: BoundedEngine::new(engine, None),
             build: None,
             whole: None,
             waiting: Vec::new(),
@@ -121,7 +121,7 @@ impl Folding {
             is_defining: false,
             state,
             relations,
-            scans: Scans::default(),
+            scans: PendingScans::default(),
             ranges: RangeScans::default(),
             admission: WriteAdmission::default(),
             dry_runs: DryRuns::default(),
@@ -201,7 +201,7 @@ impl Folding {
 
     /// Handles messages until the last `Views` is dropped, then stores the views for the next
     /// start.
-    pub(super) fn run(mut self, messages: &Receiver<Message>) {
+    pub(super) fn run(mut self, messages: &Receiver<ViewsMessage>) {
         let mut turn = Instant::now();
         let mut linger = Duration::ZERO;
         loop {
@@ -237,37 +237,37 @@ impl Folding {
         self.current.write_for_next_start(&self.archive);
     }
 
-    fn handle(&mut self, message: Message) {
+    fn handle(&mut self, message: ViewsMessage) {
         match message {
-            Message::Run(task) => {
+            ViewsMessage::Run(task) => {
                 self.waiting.push(task);
                 self.run_waiting();
             }
-            Message::RunOnLatest(task) => {
+            ViewsMessage::RunOnLatest(task) => {
                 self.update_slices();
                 task(&mut self.current.folded.engine, &mut self.archive);
             }
-            Message::RunAt(question) => {
+            ViewsMessage::RunAt(question) => {
                 self.update_slices();
                 self.past.ask(question, &mut self.current.folded.engine, &mut self.archive);
             }
-            Message::RunInPast(cursor, task) => {
+            ViewsMessage::RunInPast(cursor, task) => {
                 self.cursor = cursor.map(|position| (position, Instant::now()));
                 self.run_in_past(task);
             }
-            Message::Query(query) => {
+            ViewsMessage::Query(query) => {
                 self.update_slices();
                 self.scans.begin(&mut self.current.folded.engine, query);
             }
-            Message::Ranges(task) => {
+            ViewsMessage::Ranges(task) => {
                 self.update_slices();
                 task(&mut self.current.folded.engine, &mut self.ranges);
             }
-            Message::Admission(task) => task(&mut |request| self.admit(request)),
-            Message::DryRun(request) => {
+            ViewsMessage::Admission(task) => task(&mut |request| self.admit(request)),
+            ViewsMessage::DryRun(request) => {
                 self.dry_runs.begin(request, &mut self.current.folded.engine);
             }
-            Message::Commit(commit, _permit) if self.goes_on() => {
+            ViewsMessage::Commit(commit, _permit) if self.goes_on() => {
                 let (start, spans) = (Instant::now(), commit.spans.begin_below("fold"));
                 let goes_on = || !must_stop(&self.state, &self.stopped);
                 let taken = self.current.folded.take(&commit, &goes_on);
@@ -277,16 +277,16 @@ impl Folding {
                     Err(problem) => self.fail(problem),
                 }
             }
-            Message::Commit(..) => {}
-            Message::MoreInLog(last) => self.read_log(last),
-            Message::Term(history) => self.archive.set_history(history),
-            Message::Defined => self.state.send_modify(|_| {}),
-            Message::ReactionMemory(memory) => {
+            ViewsMessage::Commit(..) => {}
+            ViewsMessage::MoreInLog(last) => self.read_log(last),
+            ViewsMessage::Term(history) => self.archive.set_history(history),
+            ViewsMessage::Defined => self.state.send_modify(|_| {}),
+            ViewsMessage::ReactionMemory(memory) => {
                 self.archive.reaction_memory = memory;
                 self.current.folded.unchecked = u64::MAX;
             }
-            Message::Erasure(plan, step) => self.handle_erasure(plan, step),
-            Message::Rewritten { history, head, erased } => {
+            ViewsMessage::Erasure(plan, step) => self.handle_erasure(plan, step),
+            ViewsMessage::Rewritten { history, head, erased } => {
                 self.archive.set_history(history);
                 self.dry_runs.give_up();
                 if !self.finish_erasure(&erased, head) {
@@ -309,11 +309,11 @@ impl Folding {
         }
     }
 
-    fn run_in_past(&mut self, task: impl FnOnce(&mut Past<'_>)) {
+    fn run_in_past(&mut self, task: impl FnOnce(&mut RewoundViews<'_>)) {
         if self.goes_on() {
             let views = &mut self.current.folded;
             let (head, is_merged) = (views.engine.head(), views.is_merged());
-            let mut past = Past { views, log: &mut *self.archive.log, head, is_merged };
+            let mut past = RewoundViews { views, log: &mut *self.archive.log, head, is_merged };
             task(&mut past);
             past.go_to(head).unwrap_or_else(|problem| self.fail(problem));
         }
@@ -328,7 +328,8 @@ impl Folding {
         let coming = self.current.engine().coming().cloned();
         self.current.folded.engine.cancel_define();
         let blank = self.current.engine().blank();
-        let blank = blank.map(|blank| drop(self.current.hand_over(Windowed::new(blank, None))));
+        let blank =
+            blank.map(|blank| drop(self.current.hand_over(BoundedEngine::new(blank, None))));
         self.current.folded.restart();
         self.archive.clear();
         self.state.send_modify(|state| state.failure = blank.err().map(|error| error.to_string()));
@@ -341,7 +342,7 @@ impl Folding {
             engine.note_awaited(begun.map(|()| 0));
         }
         for question in questions {
-            self.handle(Message::RunAt(question));
+            self.handle(ViewsMessage::RunAt(question));
         }
         give_back_memory();
     }

@@ -6,9 +6,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::commit_batch::Group;
+use super::commit_batch::CommitBatch;
 use super::trial::UntriedWrite;
-use super::{Append, Appended, Job, VIEWS_PATIENCE, WriteError, Writer, WriterThread};
+use super::{
+    AppendReceipt, AppendRequest, VIEWS_PATIENCE, WriteError, Writer, WriterJob, WriterThread,
+};
 use crate::log::{Draft, EventLog, Record};
 use crate::platform::logging::{self, printable};
 use crate::views::{AdmissionRequest, AdmissionTicket, LimitedWrite};
@@ -17,9 +19,9 @@ impl Writer {
     /// Appends the events of a limited sender like [`Writer::append`], if the views have room for them.
     pub(crate) async fn append_limited(
         &self,
-        append: Append,
+        append: AppendRequest,
         sender: Option<&str>,
-    ) -> Result<Appended, WriteError> {
+    ) -> Result<AppendReceipt, WriteError> {
         append.check_unreserved()?;
         let append = Arc::new(append);
         let ticket = AdmissionTicket::new(sender);
@@ -28,14 +30,15 @@ impl Writer {
 
     async fn append_when_ready(
         &self,
-        append: &Arc<Append>,
+        append: &Arc<AppendRequest>,
         ticket: &Arc<AdmissionTicket>,
-    ) -> Result<Appended, WriteError> {
+    ) -> Result<AppendReceipt, WriteError> {
         let start = Instant::now();
         loop {
             self.wait_for_release().await?;
             let job = LimitedAppend { append: Arc::clone(append), ticket: Arc::clone(ticket) };
-            let appended = self.timed(self.send(|answer| Job::LimitedAppend(job, answer))).await;
+            let appended =
+                self.timed(self.send(|answer| WriterJob::LimitedAppend(job, answer))).await;
             let is_late = matches!(appended, Err(WriteError::ViewsLate));
             if !is_late || VIEWS_PATIENCE < start.elapsed() || !self.views.catch_up().await {
                 return appended;
@@ -72,7 +75,7 @@ impl Writer {
 
 /// An attempt to append the events of a limited sender.
 pub(super) struct LimitedAppend {
-    append: Arc<Append>,
+    append: Arc<AppendRequest>,
     ticket: Arc<AdmissionTicket>,
 }
 
@@ -80,10 +83,10 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Adds events to a group, and notes them for its trial. `request` is their number there.
     pub(super) fn take_limited(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         job: &LimitedAppend,
         request: usize,
-    ) -> Result<Appended, WriteError> {
+    ) -> Result<AppendReceipt, WriteError> {
         let ticket = Some(Arc::clone(&job.ticket));
         group.untried.push(UntriedWrite {
             request,
@@ -91,13 +94,13 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             dispatch: None,
             ticket,
         });
-        self.append(group, Append::clone(&job.append))
+        self.append(group, AppendRequest::clone(&job.append))
     }
 
     /// Returns the index and the error of the first write that is not admitted.
     pub(super) fn first_unadmitted(
         &mut self,
-        group: &Group,
+        group: &CommitBatch,
         writes: &[UntriedWrite],
         time: Duration,
     ) -> Option<(usize, WriteError)> {
@@ -136,7 +139,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         refusal.map_or(WriteError::ViewsLate, WriteError::from)
     }
 
-    fn admission_request(&mut self, group: &Group, writes: Vec<LimitedWrite>) -> AdmissionRequest {
+    fn admission_request(
+        &mut self,
+        group: &CommitBatch,
+        writes: Vec<LimitedWrite>,
+    ) -> AdmissionRequest {
         let epoch = self.log.as_mut().history().epoch();
         let record = |(index, draft): (usize, &Draft)| Record {
             position: group.position(index),

@@ -5,16 +5,16 @@ use std::borrow::Cow;
 use everview_core::json::Json;
 use everview_core::{NewEvent, Position};
 
-use super::{Append, Appended, Group, WriteError, WriterThread};
+use super::{AppendReceipt, AppendRequest, CommitBatch, WriteError, WriterThread};
 use crate::log::{EventLog, LogError};
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Adds events to a group as one transaction, except those that the log already has.
     pub(super) fn append(
         &mut self,
-        group: &mut Group,
-        append: Append,
-    ) -> Result<Appended, WriteError> {
+        group: &mut CommitBatch,
+        append: AppendRequest,
+    ) -> Result<AppendReceipt, WriteError> {
         let start = group.savepoint();
         let result = self.add(group, append);
         if result.is_err() {
@@ -25,19 +25,23 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     }
 
     /// Stamps the events of a group that are this region's own, if there are regions.
-    pub(super) fn stamp(&mut self, group: &mut Group) -> Result<(), LogError> {
+    pub(super) fn stamp(&mut self, group: &mut CommitBatch) -> Result<(), LogError> {
         let Some(clock) = &mut self.clock else { return Ok(()) };
         clock.stamp(&mut *self.reader, group.after, &mut group.drafts)
     }
 
-    fn add(&mut self, group: &mut Group, append: Append) -> Result<Appended, WriteError> {
+    fn add(
+        &mut self,
+        group: &mut CommitBatch,
+        append: AppendRequest,
+    ) -> Result<AppendReceipt, WriteError> {
         let (mut conflict, mut version) = (Ok(()), 0);
         if let Some((stream, precondition)) = &append.expected {
             let found = group.version(stream, self.log.as_mut())?;
             conflict = precondition.check(stream, found);
             if append.events.is_empty() {
                 let positions = Vec::new();
-                return conflict.map(|()| Appended {
+                return conflict.map(|()| AppendReceipt {
                     positions,
                     version: found,
                     is_repeated: true,
@@ -65,7 +69,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let is_repeated = group.len() == start;
         match conflict {
             Err(conflict) if !is_repeated => Err(conflict),
-            _ => Ok(Appended { positions, version, is_repeated }),
+            _ => Ok(AppendReceipt { positions, version, is_repeated }),
         }
     }
 
@@ -73,7 +77,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// event has its source and id, this is an error.
     fn find(
         &mut self,
-        group: &Group,
+        group: &CommitBatch,
         event: &NewEvent,
         json: &str,
     ) -> Result<Option<(Position, u64)>, WriteError> {

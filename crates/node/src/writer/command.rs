@@ -19,22 +19,22 @@ use everview_core::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Up
 use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
-use super::commit_batch::Group;
+use super::commit_batch::CommitBatch;
 use super::permissions::{WriteRight, remember_refusal};
 use super::rows::{NotYet, WriterViews};
-use super::{Dispatch, WriteError, WriterThread, as_line, with_user};
+use super::{DispatchRequest, WriteError, WriterThread, as_line, with_user};
 use crate::log::{EventLog, LogError, LogReader, Record};
 use crate::platform::clock;
 
 /// Why a command has no outcome.
-pub(super) enum Halt {
+pub(super) enum CommandHalt {
     Error(WriteError),
     /// An error that its key gets for good.
     Forbidden(WriteError),
     NotYet(NotYet),
 }
 
-impl<E: Into<WriteError>> From<E> for Halt {
+impl<E: Into<WriteError>> From<E> for CommandHalt {
     fn from(error: E) -> Self {
         Self::Error(error.into())
     }
@@ -45,46 +45,48 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// must be written first, which an empty one never must.
     pub(super) fn decide(
         &mut self,
-        group: &mut Group,
-        dispatch: &Dispatch,
+        group: &mut CommitBatch,
+        dispatch: &DispatchRequest,
     ) -> Option<Result<Outcome, WriteError>> {
         let now = dispatch.time.get().copied().unwrap_or_else(clock::now);
         match self.try_decide(group, dispatch, now) {
             Ok(outcome) => Some(Ok(outcome)),
-            Err(Halt::Error(error)) => Some(Err(error)),
-            Err(Halt::Forbidden(error)) => {
+            Err(CommandHalt::Error(error)) => Some(Err(error)),
+            Err(CommandHalt::Forbidden(error)) => {
                 remember_refusal(group, &dispatch.envelope.command);
                 Some(Err(error))
             }
-            Err(Halt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
-            Err(Halt::NotYet(NotYet::Stale(stale))) => Some(Err(WriteError::RowStale(stale))),
-            Err(Halt::NotYet(NotYet::LongRange(range))) => {
+            Err(CommandHalt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
+            Err(CommandHalt::NotYet(NotYet::Stale(stale))) => {
+                Some(Err(WriteError::RowStale(stale)))
+            }
+            Err(CommandHalt::NotYet(NotYet::LongRange(range))) => {
                 dispatch.time.get_or_init(|| now);
                 Some(Err(WriteError::LongRange(range)))
             }
-            Err(Halt::NotYet(NotYet::OpenGroup)) => None,
+            Err(CommandHalt::NotYet(NotYet::OpenGroup)) => None,
         }
     }
 
     fn try_decide(
         &mut self,
-        group: &mut Group,
-        dispatch: &Dispatch,
+        group: &mut CommitBatch,
+        dispatch: &DispatchRequest,
         now: Timestamp,
-    ) -> Result<Outcome, Halt> {
-        let Dispatch { envelope, precondition, slice, row, .. } = dispatch;
+    ) -> Result<Outcome, CommandHalt> {
+        let DispatchRequest { envelope, precondition, slice, row, .. } = dispatch;
         let command = &envelope.command;
         let crosses_groups = slice.is_some() && self.bus.crosses_groups(&command.command_type);
         let right = WriteRight { dispatch, crosses_groups };
         right.check_own(group, self.log.as_mut())?;
         if let Some(row) = row
-            && !self.views.has(group, row).map_err(Halt::NotYet)?
+            && !self.views.has(group, row).map_err(CommandHalt::NotYet)?
         {
             let found = group.version(&command.stream, self.log.as_mut())?;
             return Err(WriteError::Precondition { stream: command.stream.clone(), found }.into());
         }
         let folded = self.fold_ahead(group, dispatch);
-        self.views.check_upcasters().map_err(Halt::NotYet)?;
+        self.views.check_upcasters().map_err(CommandHalt::NotYet)?;
         folded?;
         let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);
         if command.expected_version.is_none() && !precondition.is_empty() {
@@ -101,7 +103,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let epoch = self.log.as_mut().history().epoch();
         let (bus, mut store) = self.bus_and_store(group, right);
         let outcome = bus.dispatch_envelope(&mut store, epoch, now, &envelope);
-        let failure = store.failure.take().or(self.views.check_upcasters().err().map(Halt::NotYet));
+        let failure =
+            store.failure.take().or(self.views.check_upcasters().err().map(CommandHalt::NotYet));
         self.close_transaction(group, start)?;
         match failure {
             // The command was decided without some events, rows or receipts, so neither its events nor its
@@ -120,8 +123,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Returns the first answer to a command without asking its rules, which may be others by now.
     pub(super) fn first_answer(
         &mut self,
-        group: &mut Group,
-        dispatch: &Dispatch,
+        group: &mut CommitBatch,
+        dispatch: &DispatchRequest,
     ) -> Option<Outcome> {
         let command = &dispatch.envelope.command;
         let key = command.idempotency_key.as_deref()?;
@@ -132,11 +135,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 
     fn bus_and_store<'a>(
         &'a mut self,
-        group: &'a mut Group,
+        group: &'a mut CommitBatch,
         right: WriteRight<'a>,
     ) -> (&'a mut CommandBus, DecisionLog<'a>) {
         let Self { bus, log, reader, views, clock, .. } = self;
-        let Dispatch { envelope, patterns, .. } = right.dispatch;
+        let DispatchRequest { envelope, patterns, .. } = right.dispatch;
         let store = DecisionLog {
             log_and_group: LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group }.into(),
             views: views.into(),
@@ -156,7 +159,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 struct LogAndGroup<'a> {
     log: &'a mut dyn EventLog,
     reader: &'a mut dyn LogReader,
-    group: &'a mut Group,
+    group: &'a mut CommitBatch,
 }
 
 impl LogAndGroup<'_> {
@@ -245,7 +248,7 @@ struct DecisionLog<'a> {
     has_regions: bool,
     streams: ReadStreams,
     /// An error that the bus is not told. Nothing that was decided after it may be written.
-    failure: RefCell<Option<Halt>>,
+    failure: RefCell<Option<CommandHalt>>,
 }
 
 impl DecisionLog<'_> {
@@ -287,7 +290,7 @@ impl DecisionLog<'_> {
         format!("{key}\n{}", self.command.stream)
     }
 
-    fn check_other_streams(&mut self, events: &[NewEvent]) -> Result<(), Halt> {
+    fn check_other_streams(&mut self, events: &[NewEvent]) -> Result<(), CommandHalt> {
         let streams = events.iter().map(|event| &event.subject);
         let others: BTreeSet<_> =
             streams.filter(|stream| **stream != self.command.stream).collect();
@@ -343,7 +346,7 @@ impl EventStore for DecisionLog<'_> {
     fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
         let row = self.views.borrow_mut().row(self.log_and_group.borrow().group, view, key);
         row.unwrap_or_else(|reason| {
-            self.failure.borrow_mut().get_or_insert(Halt::NotYet(reason));
+            self.failure.borrow_mut().get_or_insert(CommandHalt::NotYet(reason));
             Ok(None)
         })
     }
@@ -355,7 +358,7 @@ impl EventStore for DecisionLog<'_> {
             self.views
                 .borrow_mut()
                 .rows(self.log_and_group.borrow().group, range)
-                .map_err(Halt::NotYet)
+                .map_err(CommandHalt::NotYet)
         };
         rows.unwrap_or_else(|halt| {
             self.failure.borrow_mut().get_or_insert(halt);

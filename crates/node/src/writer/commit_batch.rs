@@ -9,12 +9,12 @@ use everview_protocol::wire::{EventStamp, transaction};
 use hashbrown::HashTable;
 
 use super::trial::UntriedWrite;
-use super::{Answer, Job, MAX_GROUP_BYTES, MAX_GROUP_EVENTS, WriteError, check_length};
+use super::{MAX_GROUP_BYTES, MAX_GROUP_EVENTS, ReplySender, WriteError, WriterJob, check_length};
 use crate::log::{Draft, EventLog, LogError, Remembered};
 use crate::platform::traces::Spans;
 
 /// The events and answers to write, and the requests that wait for them.
-pub(super) struct Group {
+pub(super) struct CommitBatch {
     /// The last event of the log.
     pub(super) after: Position,
     pub(super) drafts: Vec<Draft>,
@@ -27,7 +27,7 @@ pub(super) struct Group {
     versions: HashMap<String, u64>,
     /// The types of the events, maybe also of some that were taken back.
     types: BTreeSet<String>,
-    replies: Replies,
+    replies: PendingReplies,
     /// Its last requests, until their trial: either all of its commands, or appends of limited senders.
     pub(super) untried: Vec<UntriedWrite>,
     /// A trace span for each request.
@@ -44,18 +44,18 @@ pub(super) struct Savepoint {
 /// The parts of a group that are needed after writing it.
 pub(super) struct GroupParts {
     pub(super) events: Vec<Draft>,
-    pub(super) replies: Replies,
+    pub(super) replies: PendingReplies,
     pub(super) spans: Spans,
 }
 
 /// The replies to send when the group is written or refused.
 #[derive(Default)]
-pub(super) struct Replies(Vec<Reply>);
+pub(super) struct PendingReplies(Vec<ReplyFn>);
 
 /// Sends one reply.
-type Reply = Box<dyn FnOnce(Result<(), WriteError>)>;
+type ReplyFn = Box<dyn FnOnce(Result<(), WriteError>)>;
 
-impl Replies {
+impl PendingReplies {
     /// Sends all replies. An error of the log replaces the answer of each request.
     pub(super) fn answer(self, written: &Result<(), WriteError>) {
         for answer in self.0 {
@@ -64,7 +64,7 @@ impl Replies {
     }
 }
 
-impl Group {
+impl CommitBatch {
     /// Creates an empty group that follows the event at `after`.
     pub(super) fn new(after: Position) -> Self {
         Self {
@@ -75,7 +75,7 @@ impl Group {
             names: HashTable::new(),
             versions: HashMap::new(),
             types: BTreeSet::new(),
-            replies: Replies::default(),
+            replies: PendingReplies::default(),
             untried: Vec::new(),
             spans: Spans::default(),
         }
@@ -107,11 +107,11 @@ impl Group {
     }
 
     /// Returns true if a job can be added before the trial of the last requests.
-    pub(super) fn shares_trial_with(&self, job: &Job) -> bool {
+    pub(super) fn shares_trial_with(&self, job: &WriterJob) -> bool {
         self.untried.last().is_none_or(|last| match job {
-            Job::Command(..) => last.dispatch.is_some(),
-            Job::LimitedAppend(..) => last.dispatch.is_none(),
-            other => matches!(other, Job::Aside(_)),
+            WriterJob::Command(..) => last.dispatch.is_some(),
+            WriterJob::LimitedAppend(..) => last.dispatch.is_none(),
+            other => matches!(other, WriterJob::Aside(_)),
         })
     }
 
@@ -230,7 +230,7 @@ impl Group {
     pub(super) fn answer_later<T: 'static>(
         &mut self,
         result: Result<T, WriteError>,
-        answer: Answer<T>,
+        answer: ReplySender<T>,
     ) {
         self.replies.0.push(Box::new(move |written| {
             // The client may have hung up.

@@ -3,23 +3,23 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Job, WriteError, Writer, WriterThread};
+use super::{WriteError, Writer, WriterJob, WriterThread};
 use crate::log::{Erasure, EventLog, LogError};
-use crate::views::{ErasurePlan, Objection, Preparation};
+use crate::views::{ErasureObjection, ErasurePlan, ErasurePreparation};
 
 /// The number of streams that are looked up between other writes.
 const LOOKUP_STREAMS: usize = 32;
 
 /// A request to commit an erasure that is prepared.
 #[derive(Debug)]
-pub(super) struct Erase {
+pub(super) struct EraseRequest {
     pub(super) plan: Arc<ErasurePlan>,
     /// How long the writer waits for the views.
     timeout: Duration,
 }
 
 /// The erased streams in the order of the plan, or why none was erased.
-pub(super) type Erased = Result<Vec<Erasure>, Objection>;
+pub(super) type EraseOutcome = Result<Vec<Erasure>, ErasureObjection>;
 
 /// The streams of a request as the log has them. Those that are erased already are left out.
 #[derive(Debug, Default)]
@@ -56,7 +56,7 @@ impl Writer {
     pub(crate) async fn prepare_erasure(
         &self,
         plan: &Arc<ErasurePlan>,
-    ) -> Result<Preparation, WriteError> {
+    ) -> Result<ErasurePreparation, WriteError> {
         let log = self.reader().await?;
         Ok(self.views.prepare_erasure(plan, log))
     }
@@ -66,17 +66,20 @@ impl Writer {
         &self,
         plan: &Arc<ErasurePlan>,
         timeout: Duration,
-    ) -> Result<Erased, WriteError> {
+    ) -> Result<EraseOutcome, WriteError> {
         self.wait_for_release().await?;
-        self.send(|answer| Job::Erase(Erase { plan: Arc::clone(plan), timeout }, answer)).await
+        self.send(|answer| {
+            WriterJob::Erase(EraseRequest { plan: Arc::clone(plan), timeout }, answer)
+        })
+        .await
     }
 }
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Returns an objection unless an erasure may be the next change of the log.
-    pub(super) fn check_erasure(&mut self, erase: &Erase) -> Result<(), Objection> {
+    pub(super) fn check_erasure(&mut self, erase: &EraseRequest) -> Result<(), ErasureObjection> {
         if self.hold.borrow().is_on() {
-            return Err(Objection::Late);
+            return Err(ErasureObjection::Late);
         }
         let log = self.log.as_mut();
         // An error of the log comes again when the plan is made anew.
@@ -86,7 +89,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             .iter()
             .all(|(stream, slot)| log.erased_number(stream).is_ok_and(|it| it == Some(*slot)))
         {
-            return Err(Objection::Outdated);
+            return Err(ErasureObjection::Outdated);
         }
         self.views.views.check_erasure(&erase.plan, log.head(), erase.timeout)
     }

@@ -6,10 +6,12 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 
-use super::commit_batch::{Group, GroupParts};
+use super::commit_batch::{CommitBatch, GroupParts};
 use super::trial::OWN_TRIAL_TIME;
-use super::{ClusterJob, Erase, Erased, Job, Request, WriteError, WriterThread};
-use crate::feed::Publisher;
+use super::{
+    ClusterJob, EraseOutcome, EraseRequest, WriteError, WriterJob, WriterRequest, WriterThread,
+};
+use crate::feed::CommitPublisher;
 use crate::log::EventLog;
 
 /// How often a log that refused events is tried again while no request comes.
@@ -17,7 +19,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 pub(super) struct OwnLog {
     pub(super) log: Box<dyn EventLog>,
-    pub(super) publisher: Publisher,
+    pub(super) publisher: CommitPublisher,
 }
 
 impl AsMut<dyn EventLog> for OwnLog {
@@ -27,7 +29,7 @@ impl AsMut<dyn EventLog> for OwnLog {
 }
 
 impl WriterThread<OwnLog> {
-    pub(super) fn run(mut self, jobs: &Receiver<Request>) {
+    pub(super) fn run(mut self, jobs: &Receiver<WriterRequest>) {
         let mut queue = VecDeque::new();
         while let Some(first) = queue.pop_front().or_else(|| self.next(jobs)) {
             let mut group = self.new_group();
@@ -47,7 +49,7 @@ impl WriterThread<OwnLog> {
     /// Waits for the next request. Returns None when the last `Writer` is dropped. If the log
     /// refused events, this tries it again meanwhile, because clients may wait for `/readyz` before
     /// they send more.
-    fn next(&mut self, jobs: &Receiver<Request>) -> Option<Request> {
+    fn next(&mut self, jobs: &Receiver<WriterRequest>) -> Option<WriterRequest> {
         loop {
             if self.trouble.borrow().is_none() && !self.rules.has_trouble() {
                 return jobs.recv().ok();
@@ -65,23 +67,26 @@ impl WriterThread<OwnLog> {
         }
     }
 
-    fn take(&mut self, (trace, job, _): Request, group: &mut Group) {
-        if matches!(job, Job::Append(..) | Job::LimitedAppend(..) | Job::Command(..)) {
+    fn take(&mut self, (trace, job, _): WriterRequest, group: &mut CommitBatch) {
+        if matches!(
+            job,
+            WriterJob::Append(..) | WriterJob::LimitedAppend(..) | WriterJob::Command(..)
+        ) {
             group.spans.begin("append", &trace);
         }
         if !group.shares_trial_with(&job) {
             self.end_trial(group);
         }
         match job {
-            Job::Append(append, answer) => {
+            WriterJob::Append(append, answer) => {
                 let result = self.append(group, append);
                 group.answer_later(result, answer);
             }
-            Job::LimitedAppend(append, answer) => {
+            WriterJob::LimitedAppend(append, answer) => {
                 let result = self.take_limited(group, &append, group.requests());
                 group.answer_later(result, answer);
             }
-            Job::Command(command, answer) => {
+            WriterJob::Command(command, answer) => {
                 let result = loop {
                     match self.take_command(group, &command, group.requests()) {
                         Some(result) => break result,
@@ -90,33 +95,36 @@ impl WriterThread<OwnLog> {
                 };
                 group.answer_later(result, answer);
             }
-            Job::Memos(memos, answer) => {
+            WriterJob::Memos(memos, answer) => {
                 let result = self.add_memos(group, &memos);
                 group.answer_later(result, answer);
             }
-            Job::Source(batch, answer) => {
+            WriterJob::Source(batch, answer) => {
                 self.begin_anew(group);
                 let result = self.add_batch(group, batch);
                 group.answer_later(result, answer);
                 self.begin_anew(group);
             }
-            Job::Erase(erase, answer) => {
+            WriterJob::Erase(erase, answer) => {
                 // The group may have events of the stream, which need its key to be written.
                 self.begin_anew(group);
                 // The client may have hung up.
                 let _ = answer.send(self.erase(&erase));
             }
-            Job::Cluster(ClusterJob::Define(text) | ClusterJob::Replace { text, .. }, answer) => {
+            WriterJob::Cluster(
+                ClusterJob::Define(text) | ClusterJob::Replace { text, .. },
+                answer,
+            ) => {
                 self.define(&text);
                 drop(answer.send(Ok(())));
             }
             // A node on its own leads, has every event, and has nobody to tell.
-            Job::Cluster(_, answer) => drop(answer.send(Ok(()))),
-            Job::Aside(task) => self.run_aside(task),
+            WriterJob::Cluster(_, answer) => drop(answer.send(Ok(()))),
+            WriterJob::Aside(task) => self.run_aside(task),
         }
     }
 
-    fn erase(&mut self, erase: &Erase) -> Result<Erased, WriteError> {
+    fn erase(&mut self, erase: &EraseRequest) -> Result<EraseOutcome, WriteError> {
         if let Err(objection) = self.check_erasure(erase) {
             return Ok(Err(objection));
         }
@@ -134,18 +142,18 @@ impl WriterThread<OwnLog> {
     }
 
     /// Writes a group, and puts an empty one in its place.
-    fn begin_anew(&mut self, group: &mut Group) {
-        self.commit(std::mem::replace(group, Group::new(Position::START)));
+    fn begin_anew(&mut self, group: &mut CommitBatch) {
+        self.commit(std::mem::replace(group, CommitBatch::new(Position::START)));
         *group = self.new_group();
     }
 
-    fn end_trial(&mut self, group: &mut Group) {
+    fn end_trial(&mut self, group: &mut CommitBatch) {
         for (request, error) in self.try_writes(group, OWN_TRIAL_TIME) {
             group.refuse(request, error);
         }
     }
 
-    fn commit(&mut self, mut group: Group) {
+    fn commit(&mut self, mut group: CommitBatch) {
         self.end_trial(&mut group);
         if let Err(error) = self.stamp(&mut group) {
             return group.into_parts().replies.answer(&Err(error.into()));

@@ -1,8 +1,8 @@
 //! Reads and adds [memos](crate::log::metadata) on the thread of the writer.
 
-use super::commit_batch::Group;
-use super::{Job, WriteError, Writer, WriterThread};
-use crate::log::metadata::{MemoReader, NumberedMemos, memo_key};
+use super::commit_batch::CommitBatch;
+use super::{WriteError, Writer, WriterJob, WriterThread};
+use crate::log::metadata::{MetadataReader, MetadataSeries, memo_key};
 use crate::log::{EventLog, LogError};
 
 /// Returns the text of a memo.
@@ -13,7 +13,7 @@ pub(super) fn read(log: &mut dyn EventLog, name: &str) -> Result<Option<String>,
 impl Writer {
     /// Stores memos, as names and texts. Returns false, and stores none, if a name is taken.
     pub(crate) async fn add_memos(&self, memos: Vec<(String, String)>) -> Result<bool, WriteError> {
-        self.send(|answer| Job::Memos(memos, answer)).await
+        self.send(|answer| WriterJob::Memos(memos, answer)).await
     }
 
     /// Returns the texts of memos, as far as this node has the log.
@@ -28,7 +28,7 @@ impl Writer {
     /// a store may lose its end.
     pub(crate) async fn last_memo(
         &self,
-        memos: NumberedMemos,
+        memos: MetadataSeries,
     ) -> Result<Option<(u64, String)>, WriteError> {
         self.with_memos(move |memo| memos.last(memo)).await
     }
@@ -41,7 +41,7 @@ impl Writer {
     /// Runs a closure that reads memos by their names. The log does not change meanwhile.
     pub(crate) async fn with_memos<T: Send + 'static>(
         &self,
-        task: impl FnOnce(&mut MemoReader<'_>) -> Result<T, LogError> + Send + 'static,
+        task: impl FnOnce(&mut MetadataReader<'_>) -> Result<T, LogError> + Send + 'static,
     ) -> Result<T, WriteError> {
         Ok(self.aside(|_, log| task(&mut |name| read(log, name))).await??)
     }
@@ -51,7 +51,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Adds memos to a group, unless a name is taken.
     pub(super) fn add_memos(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         memos: &[(String, String)],
     ) -> Result<bool, WriteError> {
         for (name, _) in memos {

@@ -2,10 +2,10 @@
 
 use everview_core::command::Command;
 
-use super::command::Halt;
-use super::commit_batch::Group;
+use super::command::CommandHalt;
+use super::commit_batch::CommitBatch;
 use super::rows::NotYet;
-use super::{Dispatch, WriteError, check_unreserved};
+use super::{DispatchRequest, WriteError, check_unreserved};
 use crate::log::EventLog;
 use crate::slices::matches;
 
@@ -16,7 +16,7 @@ fn refusal_key(Command { stream, idempotency_key, .. }: &Command) -> Option<Stri
 
 /// Stores that an end user's command was refused. Otherwise another attempt that is still on its way
 /// could be accepted once the right has come, although the sender was told that it is not done.
-pub(super) fn remember_refusal(group: &mut Group, command: &Command) {
+pub(super) fn remember_refusal(group: &mut CommitBatch, command: &Command) {
     if let Some(key) = refusal_key(command).filter(|key| group.remembered(key).is_none()) {
         group.remember(key, "{}".into());
     }
@@ -25,7 +25,7 @@ pub(super) fn remember_refusal(group: &mut Group, command: &Command) {
 /// A command's right to write to streams.
 #[derive(Clone, Copy)]
 pub(super) struct WriteRight<'a> {
-    pub(super) dispatch: &'a Dispatch,
+    pub(super) dispatch: &'a DispatchRequest,
     /// True if its rules let it write to other streams of any group.
     pub(super) crosses_groups: bool,
 }
@@ -33,7 +33,11 @@ pub(super) struct WriteRight<'a> {
 impl WriteRight<'_> {
     /// Checks the stream of the command. A repeated command gets its first answer in any case, since
     /// it may have ended the right itself.
-    pub(super) fn check_own(self, group: &mut Group, log: &mut dyn EventLog) -> Result<(), Halt> {
+    pub(super) fn check_own(
+        self,
+        group: &mut CommitBatch,
+        log: &mut dyn EventLog,
+    ) -> Result<(), CommandHalt> {
         let command = &self.dispatch.envelope.command;
         if self.dispatch.slice.is_some() {
             let mut has = |key: Option<&str>| match key {
@@ -56,9 +60,9 @@ impl WriteRight<'_> {
     pub(super) fn check(
         self,
         stream: &str,
-        group: &mut Group,
+        group: &mut CommitBatch,
         log: &mut dyn EventLog,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), CommandHalt> {
         let outside = || WriteError::OutsideSlice(stream.into());
         check_unreserved(stream)?;
         if self.dispatch.patterns.as_ref().is_some_and(|patterns| !matches(patterns, stream)) {
@@ -67,7 +71,7 @@ impl WriteRight<'_> {
         let Some(slice) = &self.dispatch.slice else { return Ok(()) };
         let own = group.stream(stream).map(|(_, draft)| draft.event.event_type.as_str());
         if slice.may_change(group.types(), own) {
-            return Err(Halt::NotYet(NotYet::OpenGroup));
+            return Err(CommandHalt::NotYet(NotYet::OpenGroup));
         }
         match slice.may_send(stream, group.version(stream, log)? == 0, group.after) {
             Some(true) => Ok(()),
@@ -76,12 +80,12 @@ impl WriteRight<'_> {
                 Err(WriteError::SliceClosed(stream.into()).into())
             }
             // A refusal is for good, and any event may bring the stream into the slice.
-            Some(false) if 0 < group.len() => Err(Halt::NotYet(NotYet::OpenGroup)),
+            Some(false) if 0 < group.len() => Err(CommandHalt::NotYet(NotYet::OpenGroup)),
             Some(false) if slice.is_read_only(stream) => {
-                Err(Halt::Forbidden(WriteError::ReadOnlyStream(stream.into())))
+                Err(CommandHalt::Forbidden(WriteError::ReadOnlyStream(stream.into())))
             }
-            Some(false) => Err(Halt::Forbidden(outside())),
-            None => Err(Halt::NotYet(NotYet::LateViews)),
+            Some(false) => Err(CommandHalt::Forbidden(outside())),
+            None => Err(CommandHalt::NotYet(NotYet::LateViews)),
         }
     }
 }

@@ -6,20 +6,20 @@ use super::WriteError;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Precondition {
     /// The stream must have one of these versions.
-    pub(crate) one_of: Option<Versions>,
+    pub(crate) one_of: Option<VersionSet>,
     /// The stream must have none of these versions.
-    pub(crate) none_of: Option<Versions>,
+    pub(crate) none_of: Option<VersionSet>,
 }
 
 /// A set of versions.
 #[derive(Debug, Clone)]
-pub(crate) enum Versions {
+pub(crate) enum VersionSet {
     /// All versions of a stream that has events.
     Any,
     Listed(Vec<u64>),
 }
 
-impl Versions {
+impl VersionSet {
     pub(crate) fn has(&self, version: u64) -> bool {
         match self {
             Self::Any => 0 < version,
@@ -37,8 +37,8 @@ impl Precondition {
     /// Returns the version that it expects, if it names exactly one.
     pub(crate) fn version(&self) -> Option<u64> {
         match (&self.one_of, &self.none_of) {
-            (Some(Versions::Listed(versions)), None) if versions.len() == 1 => Some(versions[0]),
-            (None, Some(Versions::Any)) => Some(0),
+            (Some(VersionSet::Listed(versions)), None) if versions.len() == 1 => Some(versions[0]),
+            (None, Some(VersionSet::Any)) => Some(0),
             _ => None,
         }
     }

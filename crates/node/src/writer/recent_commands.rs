@@ -18,10 +18,10 @@ const MAX_COMMANDS: usize = 1_000;
 const MAX_CHARACTERS: usize = 500;
 
 #[derive(Debug, Default)]
-pub(crate) struct RecentCommands(Mutex<KeptCommands>);
+pub(crate) struct RecentCommands(Mutex<RetainedCommands>);
 
 #[derive(Debug, Default)]
-struct KeptCommands {
+struct RetainedCommands {
     /// Apart from the others, so that a busy application does not push its rejections out.
     accepted: VecDeque<RecentCommand>,
     others: VecDeque<RecentCommand>,
@@ -29,14 +29,14 @@ struct KeptCommands {
 }
 
 impl RecentCommands {
-    fn kept(&self) -> MutexGuard<'_, KeptCommands> {
+    fn kept(&self) -> MutexGuard<'_, RetainedCommands> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Drops all commands, since the reason of any may quote an erased stream.
     pub(crate) fn erase(&self) {
         let mut kept = self.kept();
-        *kept = KeptCommands { erasures: kept.erasures + 1, ..KeptCommands::default() };
+        *kept = RetainedCommands { erasures: kept.erasures + 1, ..RetainedCommands::default() };
     }
 
     /// Returns the number of erasures so far.

@@ -12,9 +12,9 @@ use everview_core::command::{FoundRow, LookupError, RowAnswer, RowRange};
 use everview_core::{Definitions, Engine, Key, Stale, Value};
 use everview_protocol::definitions;
 
-use super::commit_batch::Group;
+use super::commit_batch::CommitBatch;
 use super::upcasters::UpcasterProxies;
-use crate::views::{AdmissionRequest, RangeScans, Views};
+use crate::views::{AdmissionRequest, RangeScans, ViewsHandle};
 
 /// How long the writer waits for a row. It also renews the lease, so it cannot wait long.
 pub(super) const PATIENCE: Duration = Duration::from_millis(100);
@@ -42,7 +42,7 @@ pub(crate) struct NeededRow {
 
 /// The views as the writer sees them.
 pub(super) struct WriterViews {
-    pub(super) views: Views,
+    pub(super) views: ViewsHandle,
     /// An engine without views and events, which has the upcasters of the definitions and of the program.
     pub(super) upcasters: Engine,
     proxies: Option<Rc<UpcasterProxies>>,
@@ -53,13 +53,13 @@ pub(super) struct WriterViews {
 }
 
 impl WriterViews {
-    pub(super) fn new(views: Views) -> Self {
+    pub(super) fn new(views: ViewsHandle) -> Self {
         let mut upcasters = Engine::default();
         let proxies = Some(UpcasterProxies::add_to(&mut upcasters, &views));
         Self { upcasters, proxies, ..Self::without_rust_upcasters(views) }
     }
 
-    pub(super) fn without_rust_upcasters(views: Views) -> Self {
+    pub(super) fn without_rust_upcasters(views: ViewsHandle) -> Self {
         let upcasters = Engine::default();
         Self { views, upcasters, proxies: None, names: Vec::new(), missed: Weak::new() }
     }
@@ -81,7 +81,7 @@ impl WriterViews {
     }
 
     /// Returns true if a row is there after a group.
-    pub(super) fn has(&mut self, group: &Group, needed: &NeededRow) -> Result<bool, NotYet> {
+    pub(super) fn has(&mut self, group: &CommitBatch, needed: &NeededRow) -> Result<bool, NotYet> {
         let name = needed.view.clone();
         let key = needed.key.clone();
         let found = self.read(group, &needed.view, move |engine, _| {
@@ -96,7 +96,7 @@ impl WriterViews {
     /// Returns a row as it is after a group.
     pub(super) fn row(
         &mut self,
-        group: &Group,
+        group: &CommitBatch,
         view: &str,
         key: &[Value],
     ) -> Result<RowAnswer, NotYet> {
@@ -110,7 +110,7 @@ impl WriterViews {
     /// Returns the rows of a range as they are after a group.
     pub(super) fn rows(
         &mut self,
-        group: &Group,
+        group: &CommitBatch,
         range: &RowRange,
     ) -> Result<Result<Vec<FoundRow>, LookupError>, NotYet> {
         let own = range.clone();
@@ -122,7 +122,7 @@ impl WriterViews {
 
     fn read<T: Send + 'static>(
         &mut self,
-        group: &Group,
+        group: &CommitBatch,
         view: &str,
         read: impl FnOnce(&mut Engine, &mut RangeScans) -> Result<T, NotYet> + Send + 'static,
     ) -> Result<T, NotYet> {
@@ -169,7 +169,7 @@ impl WriterViews {
     fn wait_for<T>(
         &mut self,
         more: Duration,
-        send: impl FnOnce(&Views, TaskReply<T>),
+        send: impl FnOnce(&ViewsHandle, TaskReply<T>),
     ) -> Result<T, NotYet> {
         if 0 < self.missed.strong_count() {
             return Err(NotYet::LateViews);

@@ -6,12 +6,12 @@ use std::time::Instant;
 use everview_core::command::{Command, Context, DispatchError, Envelope, Outcome, RejectionReason};
 
 use super::command::StreamEvent;
-use super::commit_batch::Group;
+use super::commit_batch::CommitBatch;
 use super::trial::UntriedWrite;
-use super::{CommandJob, Dispatch, WriteError, WriterThread, metadata};
+use super::{CommandJob, DispatchRequest, WriteError, WriterThread, metadata};
 use crate::log::EventLog;
 use crate::platform::{clock, logging};
-use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesStatus, development};
+use crate::rules::{FEW_EVENTS, FOLD_PAGE, GROUP_TIME, RulesAdmission, RulesStatus, development};
 
 /// Tells a developer of a command that was not accepted.
 pub(super) fn log_outcome(
@@ -45,18 +45,18 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     }
 
     /// Returns an empty group that follows the log.
-    pub(super) fn new_group(&mut self) -> Group {
+    pub(super) fn new_group(&mut self) -> CommitBatch {
         let log = self.log.as_mut();
         let head = log.head();
         self.rules.begin_group(log.history().lineage(), head, &self.bus);
-        Group::new(head)
+        CommitBatch::new(head)
     }
 
     /// Decides a command like [`WriterThread::decide`], and notes it for the trial of the group. `request`
     /// is its number there.
     pub(super) fn take_command(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         job: &CommandJob,
         request: usize,
     ) -> Option<Result<Outcome, WriteError>> {
@@ -94,15 +94,15 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 
     fn decide_if_ready(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         CommandJob { dispatch, turn }: &CommandJob,
     ) -> Option<Result<Outcome, WriteError>> {
         let command = &dispatch.envelope.command;
         match self.rules.admit(&command.command_type, turn.is_some(), &self.bus) {
-            Admission::Other => return self.decide(group, dispatch),
-            Admission::Later => return Some(Err(WriteError::RulesLate)),
-            Admission::Refused(problem) => return Some(Err(WriteError::Rules(problem))),
-            Admission::Now => {}
+            RulesAdmission::Other => return self.decide(group, dispatch),
+            RulesAdmission::Later => return Some(Err(WriteError::RulesLate)),
+            RulesAdmission::Refused(problem) => return Some(Err(WriteError::Rules(problem))),
+            RulesAdmission::Now => {}
         }
         let decided = self.decide(group, dispatch);
         let unavailable = self.rules.end_command(&command.command_type);
@@ -123,8 +123,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Returns [`WriteError::RulesLate`] if others have to get their turn first.
     pub(super) fn fold_ahead(
         &mut self,
-        group: &mut Group,
-        dispatch: &Dispatch,
+        group: &mut CommitBatch,
+        dispatch: &DispatchRequest,
     ) -> Result<(), WriteError> {
         let Command { command_type, stream, .. } = &dispatch.envelope.command;
         let start = Instant::now();

@@ -13,10 +13,13 @@ use everview_core::command::Outcome;
 use everview_protocol::wire::MemberRole;
 use opentelemetry::Context;
 
-use super::commit_batch::Group;
+use super::commit_batch::CommitBatch;
 use super::trial::SHARED_TRIAL_TIME;
-use super::{Appended, Erased, Job, Request, SourceReceipt, WriteError, WriterThread, metadata};
-use crate::cluster::{Change, Replica};
+use super::{
+    AppendReceipt, EraseOutcome, SourceReceipt, WriteError, WriterJob, WriterRequest, WriterThread,
+    metadata,
+};
+use crate::cluster::{EntryChange, Replica};
 use crate::log::{Erasure, EventLog as _, LogError, OWN_SOURCE, erased_name};
 use crate::platform::traces::Spans;
 
@@ -43,36 +46,36 @@ pub(crate) enum ClusterJob {
 }
 
 /// A job that is not answered yet.
-struct Pending {
-    job: Job,
+struct PendingJob {
+    job: WriterJob,
     trace: Context,
     deadline: Instant,
 }
 
 /// The result of a job.
-enum Done {
-    Append(Appended),
+enum JobResult {
+    Append(AppendReceipt),
     Command(Outcome),
     Memos(bool),
     Source(SourceReceipt),
-    Erase(Erased),
+    Erase(EraseOutcome),
     Cluster,
 }
 
 /// The results of the first jobs. There are none if another node was faster.
-type Attempt = Result<Vec<Result<Done, WriteError>>, LogError>;
+type AppendAttempt = Result<Vec<Result<JobResult, WriteError>>, LogError>;
 
 impl WriterThread<Replica> {
-    pub(super) fn run(mut self, jobs: &Receiver<Request>) {
+    pub(super) fn run(mut self, jobs: &Receiver<WriterRequest>) {
         self.log.cluster.writer.get_or_init(thread::current);
         self.log.trouble.reason = self.trouble.clone();
         let mut queue = VecDeque::new();
         let mut new = Vec::new();
         while !self.log.cluster.has_left.load(Ordering::Relaxed) {
             match jobs.try_recv() {
-                Ok((_, Job::Aside(task), _)) => self.run_aside(task),
+                Ok((_, WriterJob::Aside(task), _)) => self.run_aside(task),
                 Ok((trace, job, sent)) => {
-                    new.push(Pending { job, trace, deadline: sent + PATIENCE });
+                    new.push(PendingJob { job, trace, deadline: sent + PATIENCE });
                 }
                 Err(TryRecvError::Disconnected) => return,
                 Err(TryRecvError::Empty) => {
@@ -93,7 +96,7 @@ impl WriterThread<Replica> {
     }
 
     /// Keeps up with the log, and tries the first jobs. Returns false if there was nothing to try.
-    fn step(&mut self, queue: &mut VecDeque<Pending>) -> Result<bool, LogError> {
+    fn step(&mut self, queue: &mut VecDeque<PendingJob>) -> Result<bool, LogError> {
         self.log.keep_up()?;
         self.log.erase_again()?;
         let is_destroying = self.log.destroy_secrets()?;
@@ -102,14 +105,16 @@ impl WriterThread<Replica> {
             self.log.try_store();
             return Ok(is_destroying);
         }
-        let reads = |pending: &Pending| matches!(pending.job, Job::Cluster(ClusterJob::CatchUp, _));
+        let reads = |pending: &PendingJob| {
+            matches!(pending.job, WriterJob::Cluster(ClusterJob::CatchUp, _))
+        };
         // A standby may have been made the leader a moment ago.
         if queue.iter().any(reads) || !self.takes_writes() {
             self.log.catch_up()?;
-            answer(queue, reads, || Ok(Done::Cluster));
+            answer(queue, reads, || Ok(JobResult::Cluster));
         }
         let takes_writes = self.takes_writes();
-        let is_for_other = |pending: &Pending| !takes_writes && pending.job.needs_leader();
+        let is_for_other = |pending: &PendingJob| !takes_writes && pending.job.needs_leader();
         if !takes_writes && let Some(address) = self.other_writer() {
             answer(queue, is_for_other, || Err(WriteError::Elsewhere(address.clone())));
         }
@@ -147,12 +152,12 @@ impl WriterThread<Replica> {
         self.log.cluster.members().writer(Instant::now())
     }
 
-    fn attempt(&mut self, jobs: &[Pending]) -> Attempt {
+    fn attempt(&mut self, jobs: &[PendingJob]) -> AppendAttempt {
         let (change, done) = match &jobs[0].job {
-            Job::Erase(erase, _) => {
+            WriterJob::Erase(erase, _) => {
                 self.log.catch_up()?;
                 if let Err(objection) = self.check_erasure(erase) {
-                    return Ok(vec![Ok(Done::Erase(Err(objection)))]);
+                    return Ok(vec![Ok(JobResult::Erase(Err(objection)))]);
                 }
                 let erased = erase.plan.slots.iter().map(|(stream, slot)| {
                     Ok(Erasure {
@@ -162,76 +167,84 @@ impl WriterThread<Replica> {
                 });
                 let erased = erased.collect::<Result<_, LogError>>()?;
                 (
-                    Change::erasure(erase.plan.slots.values().copied().collect()),
-                    Done::Erase(Ok(erased)),
+                    EntryChange::erasure(erase.plan.slots.values().copied().collect()),
+                    JobResult::Erase(Ok(erased)),
                 )
             }
-            Job::Cluster(ClusterJob::Define(text), _) => {
-                (Change::Definitions(text.clone()), Done::Cluster)
+            WriterJob::Cluster(ClusterJob::Define(text), _) => {
+                (EntryChange::Definitions(text.clone()), JobResult::Cluster)
             }
-            Job::Cluster(ClusterJob::Replace { text, replaced, next_memo }, _) => {
+            WriterJob::Cluster(ClusterJob::Replace { text, replaced, next_memo }, _) => {
                 let has_changed = *self.log.cluster.definitions.borrow() != *replaced;
                 if has_changed || metadata::read(&mut self.log.copy, next_memo)?.is_some() {
                     let stream = next_memo.clone();
                     return Ok(vec![Err(WriteError::Precondition { stream, found: 1 })]);
                 }
-                (Change::Definitions(text.clone()), Done::Cluster)
+                (EntryChange::Definitions(text.clone()), JobResult::Cluster)
             }
-            Job::Cluster(job, _) => return self.change_leader(job),
-            Job::Source(..) => return self.write_group(&jobs[..1]),
-            Job::Append(..)
-            | Job::LimitedAppend(..)
-            | Job::Command(..)
-            | Job::Memos(..)
-            | Job::Aside(_) => {
+            WriterJob::Cluster(job, _) => return self.change_leader(job),
+            WriterJob::Source(..) => return self.write_group(&jobs[..1]),
+            WriterJob::Append(..)
+            | WriterJob::LimitedAppend(..)
+            | WriterJob::Command(..)
+            | WriterJob::Memos(..)
+            | WriterJob::Aside(_) => {
                 return self.write_group(jobs);
             }
         };
         Ok(settle(self.log.append(change, Spans::default(), jobs[0].deadline), vec![Ok(done)]))
     }
 
-    fn change_leader(&mut self, job: &ClusterJob) -> Attempt {
+    fn change_leader(&mut self, job: &ClusterJob) -> AppendAttempt {
         let members = self.log.cluster.members();
         let standby = members.alive(Instant::now()).find(|node| node.role == MemberRole::Standby);
         let leader = match (job, members.role(), standby) {
             (ClusterJob::Lead(to), ..) if members.leader.as_ref() != Some(to) => to.clone(),
             (ClusterJob::HandOver, MemberRole::Leader, Some(standby)) => standby.node.clone(),
-            _ => return Ok(vec![Ok(Done::Cluster)]),
+            _ => return Ok(vec![Ok(JobResult::Cluster)]),
         };
         drop(members);
         // The next attempt sees whether it is done.
         self.log.begin_term(Some(leader)).map(|_| Vec::new())
     }
 
-    fn end_trial(&mut self, group: &mut Group, results: &mut [Result<Done, WriteError>]) {
+    fn end_trial(
+        &mut self,
+        group: &mut CommitBatch,
+        results: &mut [Result<JobResult, WriteError>],
+    ) {
         for (request, error) in self.try_writes(group, SHARED_TRIAL_TIME) {
             results[request] = Err(error);
         }
     }
 
-    fn write_group(&mut self, jobs: &[Pending]) -> Attempt {
+    fn write_group(&mut self, jobs: &[PendingJob]) -> AppendAttempt {
         // All nodes change their rules at the same entry.
         self.follow_log();
         let (mut group, mut results) = (self.new_group(), Vec::new());
-        for Pending { job, trace, .. } in jobs {
+        for PendingJob { job, trace, .. } in jobs {
             if !group.shares_trial_with(job) {
                 self.end_trial(&mut group, &mut results);
             }
             results.push(match job {
                 _ if group.is_full() || self.rules.is_group_over() => break,
-                Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
-                Job::LimitedAppend(append, _) => {
-                    self.take_limited(&mut group, append, results.len()).map(Done::Append)
+                WriterJob::Append(append, _) => {
+                    self.append(&mut group, append.clone()).map(JobResult::Append)
                 }
-                Job::Command(command, _) => {
+                WriterJob::LimitedAppend(append, _) => {
+                    self.take_limited(&mut group, append, results.len()).map(JobResult::Append)
+                }
+                WriterJob::Command(command, _) => {
                     match self.take_command(&mut group, command, results.len()) {
-                        Some(decided) => decided.map(Done::Command),
+                        Some(decided) => decided.map(JobResult::Command),
                         None => break,
                     }
                 }
-                Job::Memos(memos, _) => self.add_memos(&mut group, memos).map(Done::Memos),
-                Job::Source(batch, _) if jobs.len() == 1 => {
-                    self.add_batch(&mut group, batch.clone()).map(Done::Source)
+                WriterJob::Memos(memos, _) => {
+                    self.add_memos(&mut group, memos).map(JobResult::Memos)
+                }
+                WriterJob::Source(batch, _) if jobs.len() == 1 => {
+                    self.add_batch(&mut group, batch.clone()).map(JobResult::Source)
                 }
                 _ => break,
             });
@@ -260,8 +273,8 @@ impl WriterThread<Replica> {
 /// Returns the results that hold after an entry was sent.
 fn settle(
     written: Result<bool, LogError>,
-    results: Vec<Result<Done, WriteError>>,
-) -> Vec<Result<Done, WriteError>> {
+    results: Vec<Result<JobResult, WriteError>>,
+) -> Vec<Result<JobResult, WriteError>> {
     match written.map_err(WriteError::from) {
         Ok(true) => results,
         Ok(false) => Vec::new(),
@@ -270,23 +283,23 @@ fn settle(
 }
 
 /// Refuses the jobs that have waited long enough, or all if waiting does not help.
-fn refuse(queue: &mut VecDeque<Pending>, error: LogError) {
+fn refuse(queue: &mut VecDeque<PendingJob>, error: LogError) {
     let (may_pass, now) = (matches!(error, LogError::Unavailable(_)), Instant::now());
     let error = WriteError::from(error);
     answer(queue, |pending| !may_pass || pending.deadline <= now, || Err(error.clone()));
 }
 
 fn answer(
-    queue: &mut VecDeque<Pending>,
-    is_meant: impl Fn(&Pending) -> bool,
-    result: impl Fn() -> Result<Done, WriteError>,
+    queue: &mut VecDeque<PendingJob>,
+    is_meant: impl Fn(&PendingJob) -> bool,
+    result: impl Fn() -> Result<JobResult, WriteError>,
 ) {
     for pending in std::mem::take(queue) {
         if is_meant(&pending) { pending.job.answer(result()) } else { queue.push_back(pending) }
     }
 }
 
-impl Job {
+impl WriterJob {
     /// Returns true for the writes of clients. Every node may write its audit and memos, erase
     /// and define.
     fn needs_leader(&self) -> bool {
@@ -300,15 +313,15 @@ impl Job {
     }
 
     /// Sends the result. The client may have hung up.
-    fn answer(self, result: Result<Done, WriteError>) {
+    fn answer(self, result: Result<JobResult, WriteError>) {
         match (self, result) {
-            (Self::Append(_, to) | Self::LimitedAppend(_, to), Ok(Done::Append(done))) => {
+            (Self::Append(_, to) | Self::LimitedAppend(_, to), Ok(JobResult::Append(done))) => {
                 drop(to.send(Ok(done)));
             }
-            (Self::Command(_, to), Ok(Done::Command(done))) => drop(to.send(Ok(done))),
-            (Self::Memos(_, to), Ok(Done::Memos(done))) => drop(to.send(Ok(done))),
-            (Self::Source(_, to), Ok(Done::Source(done))) => drop(to.send(Ok(done))),
-            (Self::Erase(_, to), Ok(Done::Erase(done))) => drop(to.send(Ok(done))),
+            (Self::Command(_, to), Ok(JobResult::Command(done))) => drop(to.send(Ok(done))),
+            (Self::Memos(_, to), Ok(JobResult::Memos(done))) => drop(to.send(Ok(done))),
+            (Self::Source(_, to), Ok(JobResult::Source(done))) => drop(to.send(Ok(done))),
+            (Self::Erase(_, to), Ok(JobResult::Erase(done))) => drop(to.send(Ok(done))),
             (Self::Append(_, to) | Self::LimitedAppend(_, to), Err(error)) => {
                 drop(to.send(Err(error)));
             }

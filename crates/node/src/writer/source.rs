@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use everview_core::{NewEvent, Position};
 use everview_protocol::definitions::sources::SourceTable;
 
-use super::commit_batch::{Group, Savepoint};
-use super::{Job, VIEWS_PATIENCE, WriteError, Writer, WriterThread, metadata};
+use super::commit_batch::{CommitBatch, Savepoint};
+use super::{VIEWS_PATIENCE, WriteError, Writer, WriterJob, WriterThread, metadata};
 use crate::log::metadata::memo_key;
 use crate::log::{EventLog, LogError, LogReader, OWN_SOURCE, Record};
 
@@ -59,7 +59,7 @@ impl Writer {
         &self,
         batch: SourceBatch,
     ) -> Result<SourceReceipt, WriteError> {
-        self.send(|answer| Job::Source(batch, answer)).await
+        self.send(|answer| WriterJob::Source(batch, answer)).await
     }
 
     /// Returns a reader that also sees the events that are held back.
@@ -99,7 +99,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Ends the transaction of a command or an append, or rolls it back if it is in the way of the source.
     pub(super) fn close_transaction(
         &self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         start: Savepoint,
     ) -> Result<(), WriteError> {
         let events = || group.between(start, None).iter().map(|draft| &draft.event);
@@ -123,7 +123,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Adds a batch to an empty group.
     pub(super) fn add_batch(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         batch: SourceBatch,
     ) -> Result<SourceReceipt, WriteError> {
         let SourceBatch { events, mut memos, is_held } = batch;
@@ -138,7 +138,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 
     fn add_transactions(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         events: Vec<SourceEvent>,
     ) -> Result<SourceReceipt, WriteError> {
         let mut differing = BTreeSet::new();
@@ -160,7 +160,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 
     fn add_unless_known(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         SourceEvent { mut event, command_id, may_repeat, .. }: SourceEvent,
         differing: &mut BTreeSet<String>,
     ) -> Result<(), LogError> {
@@ -196,7 +196,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 
     fn known(
         &mut self,
-        group: &Group,
+        group: &CommitBatch,
         source: &str,
         id: &str,
     ) -> Result<Option<NewEvent>, LogError> {

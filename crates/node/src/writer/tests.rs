@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::feed::LogChange;
 use crate::log::{Draft, Remembered, SqliteLog};
-use crate::views::{Archive, MemoryBudget};
+use crate::views::{MemoryBudget, ViewArchive};
 
 /// The state of a simulated disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,10 +107,10 @@ fn start_with(
     log.lead().unwrap();
     let disk = Arc::new(Mutex::new(Disk::Sound));
     let whole = (log.reader().unwrap(), log.history().clone(), log.head());
-    let archive = Archive::new(whole, None, None, MemoryBudget::new(None));
-    let (views, _) = Views::start::<LogError>(archive, || Ok(Engine::default())).unwrap();
+    let archive = ViewArchive::new(whole, None, None, MemoryBudget::new(None));
+    let (views, _) = ViewsHandle::start::<LogError>(archive, || Ok(Engine::default())).unwrap();
     let (publish, published) = channel();
-    let feed = Publisher::new(Hold::default(), move |change| {
+    let feed = CommitPublisher::new(TransactionHold::default(), move |change| {
         if let LogChange::Appended(commit) = change {
             publish.send(commit.last()).unwrap();
         }
@@ -140,7 +140,7 @@ impl TestWriter {
 }
 
 /// Returns a request with an event of 1 MB for each id.
-fn events(ids: std::ops::Range<u64>) -> Append {
+fn events(ids: std::ops::Range<u64>) -> AppendRequest {
     let event = |id: u64| {
         let event = NewEvent {
             id: id.to_string(),
@@ -153,7 +153,7 @@ fn events(ids: std::ops::Range<u64>) -> Append {
         let json = event.to_json();
         (event, json)
     };
-    Append { events: ids.map(event).collect(), expected: None }
+    AppendRequest { events: ids.map(event).collect(), expected: None }
 }
 
 fn command(command_type: &str, stream: &str, data: &str, key: &str) -> Command {

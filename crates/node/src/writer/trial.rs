@@ -14,13 +14,13 @@ use everview_core::Definitions;
 use everview_core::command::CommandBus;
 use everview_protocol::definitions::{self, reactions};
 
-use super::commit_batch::{Group, Savepoint};
-use super::{Dispatch, Job, WriteError, WriterThread};
+use super::commit_batch::{CommitBatch, Savepoint};
+use super::{DispatchRequest, WriteError, WriterJob, WriterThread};
 use crate::log::EventLog;
 use crate::slices::closing::RELATIONS;
 use crate::views::AdmissionTicket;
 pub use broken::BrokenView;
-use verdict::{Tenant, TrialCase, TriedCommand, Verdict};
+use verdict::{TenantSlice, TrialCase, TrialVerdict, TriedCommand};
 
 /// How long a trial that has begun may take: in a cluster, whose lease lasts 1.5 s, and alone.
 pub(super) const SHARED_TRIAL_TIME: Duration = Duration::from_millis(500);
@@ -46,7 +46,7 @@ pub(super) struct UntriedWrite {
     pub(super) request: usize,
     pub(super) start: Savepoint,
     /// None for an append.
-    pub(super) dispatch: Option<Arc<Dispatch>>,
+    pub(super) dispatch: Option<Arc<DispatchRequest>>,
     /// None if the sender is not limited.
     pub(super) ticket: Option<Arc<AdmissionTicket>>,
 }
@@ -81,16 +81,16 @@ impl CriticalViews {
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Puts the commands among some new requests first, and then the limited appends, so that each kind
     /// needs one trial.
-    pub(super) fn sort_for_trial<T>(&self, requests: &mut [T], job_of: impl Fn(&T) -> &Job) {
+    pub(super) fn sort_for_trial<T>(&self, requests: &mut [T], job_of: impl Fn(&T) -> &WriterJob) {
         let is_limited = |request: &T| match job_of(request) {
-            Job::Command(command, _) => command.dispatch.ticket.is_some(),
-            other => matches!(other, Job::LimitedAppend(..)),
+            WriterJob::Command(command, _) => command.dispatch.ticket.is_some(),
+            other => matches!(other, WriterJob::LimitedAppend(..)),
         };
         if 1 < requests.len() && (self.critical.exist(&self.bus) || requests.iter().any(is_limited))
         {
             requests.sort_by_key(|request| match job_of(request) {
-                Job::Command(..) => 0,
-                Job::LimitedAppend(..) => 1,
+                WriterJob::Command(..) => 0,
+                WriterJob::LimitedAppend(..) => 1,
                 _ => 2,
             });
         }
@@ -100,7 +100,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// that were taken out of it, by their numbers.
     pub(super) fn try_writes(
         &mut self,
-        group: &mut Group,
+        group: &mut CommitBatch,
         time: Duration,
     ) -> BTreeMap<usize, WriteError> {
         let writes = std::mem::take(&mut group.untried);
@@ -137,7 +137,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Returns the errors of commands, by their indexes.
     fn refusals(
         &mut self,
-        group: &Group,
+        group: &CommitBatch,
         commands: &[UntriedWrite],
         time: Duration,
     ) -> BTreeMap<usize, WriteError> {
@@ -166,7 +166,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             commands: tried.collect(),
         };
         let verdict = self.views.ask(time, move |engine, _| case.judge(engine)).ok().flatten();
-        let Some(Verdict { refusals, unread_types }) = verdict else {
+        let Some(TrialVerdict { refusals, unread_types }) = verdict else {
             return [(first_read, WriteError::ViewsLate)].into();
         };
         self.critical.unread_types.extend(unread_types);
@@ -174,9 +174,12 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     }
 
     /// Returns the sender of a command that may put streams only into their own groups.
-    fn tenant_of(&self, Dispatch { envelope, slice, .. }: &Dispatch) -> Option<Tenant> {
+    fn tenant_of(
+        &self,
+        DispatchRequest { envelope, slice, .. }: &DispatchRequest,
+    ) -> Option<TenantSlice> {
         let slice = slice.as_ref().filter(|slice| slice.reach.has_token_groups)?;
         let is_bound = !self.bus.crosses_groups(&envelope.command.command_type);
-        is_bound.then(|| Tenant(slice.clone()))
+        is_bound.then(|| TenantSlice(slice.clone()))
     }
 }

@@ -11,7 +11,7 @@ use everview_core::{Engine, Event};
 
 use super::command::StreamEvent;
 use super::rows::{NotYet, PATIENCE, WriterViews};
-use crate::views::Views;
+use crate::views::ViewsHandle;
 
 /// The proxies' connection to the thread of the views.
 pub(super) struct UpcasterProxies {
@@ -21,7 +21,7 @@ pub(super) struct UpcasterProxies {
 
 impl UpcasterProxies {
     /// Adds a proxy for each upcaster in Rust to an engine without definitions.
-    pub(super) fn add_to(engine: &mut Engine, views: &Views) -> Rc<Self> {
+    pub(super) fn add_to(engine: &mut Engine, views: &ViewsHandle) -> Rc<Self> {
         let proxies = Rc::new(Self {
             views: RefCell::new(WriterViews::without_rust_upcasters(views.clone())),
             has_timed_out: Cell::new(false),

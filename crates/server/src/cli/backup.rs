@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use everview_node::cluster::check_not_in_cluster;
-use everview_node::log::{CHOSEN, LogError, LogKeys, Moment, REPLACED, SqliteLog, restore};
+use everview_node::log::{CHOSEN, LogError, LogKeys, REPLACED, RestorePoint, SqliteLog, restore};
 use everview_node::platform::logging::eprint_line;
 use everview_node::views::PointInTime;
 
@@ -13,7 +13,7 @@ use super::source;
 
 /// The options of `everview backup`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Backup {
+pub(crate) struct BackupOptions {
     /// The file to write; it must not exist yet
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -23,7 +23,7 @@ pub(crate) struct Backup {
     data: Option<PathBuf>,
 }
 
-impl Backup {
+impl BackupOptions {
     /// Runs `everview backup`.
     pub(crate) fn run(self) -> Result<(), LogError> {
         let folder = self.data.unwrap_or_else(usual_folder);
@@ -47,7 +47,7 @@ impl Backup {
 
 /// The options of `everview restore`.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Restore {
+pub(crate) struct RestoreOptions {
     /// The backup; the file of a damaged log works too
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -74,13 +74,13 @@ pub(crate) struct Restore {
     until: Option<PointInTime>,
 }
 
-impl Restore {
+impl RestoreOptions {
     fn keys(&self) -> Result<Option<LogKeys>, LogError> {
         let read = |file| LogKeys::read_apart(file, self.log_subjects.as_deref());
         self.log_keys.as_deref().map(read).transpose()
     }
 
-    fn moment(&self) -> Result<Option<Moment>, LogError> {
+    fn moment(&self) -> Result<Option<RestorePoint>, LogError> {
         let Some(until) = self.until else { return Ok(None) };
         let mut backup = source::open(&self.file)?;
         if let Some(keys) = self.keys()?.filter(|_| backup.is_encrypted) {

@@ -9,7 +9,7 @@ use everview_core::{
 };
 use everview_protocol::definitions::{self, DefinitionsError};
 
-use super::replay::{ReplayError, ReplayOutcome, Sources};
+use super::replay::{ReplayError, ReplayOutcome, ReplaySources};
 
 /// The largest capsule that is read, in bytes.
 const MOST_BYTES: u64 = 64 << 20;
@@ -41,7 +41,7 @@ enum CapsuleCommand {
     /// Make a capsule of events and views, which the dashboard opens
     Make {
         #[command(flatten)]
-        sources: Sources,
+        sources: ReplaySources,
 
         /// The capsule to write, such as shop.everview; it must not exist yet
         #[arg(long, value_name = "FILE")]
@@ -95,7 +95,7 @@ pub(crate) fn run(options: CapsuleOptions) -> Result<ReplayOutcome, CapsuleFailu
     }
 }
 
-fn make(sources: &Sources, out: &Path) -> Result<ReplayOutcome, CapsuleFailure> {
+fn make(sources: &ReplaySources, out: &Path) -> Result<ReplayOutcome, CapsuleFailure> {
     let (definitions, parsed) = sources.definitions()?;
     let (mut engine, mut report) = sources.replay(&parsed, Limits::default(), true)?;
     let outcome = report.finish(&engine);

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use everview_node::platform::http_client::{self, Route};
+use everview_node::platform::http_client::{self, ProxyPolicy};
 use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::platform::tls::CertificateError;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -63,7 +63,7 @@ impl EraseOptions {
             error: http_client::reason(&error),
         };
         let tls = http_client::tls(self.trust.as_deref(), self.tls.as_deref())?;
-        let builder = http_client::builder(tls, Route::to(node));
+        let builder = http_client::builder(tls, ProxyPolicy::to(node));
         let client = http_client::blocking(builder, None).map_err(unreachable)?;
         let request = match &self.subject[..] {
             // Limited keys and earlier releases know only the route of one stream. A URL cannot name `..`.

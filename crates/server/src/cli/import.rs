@@ -13,14 +13,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use everview_node::log::transaction::may_end_batch;
-use everview_node::log::{Arrival, LogError, LogKeys, MovedEvent, SourceLog};
+use everview_node::log::{ImportOutcome, LogError, LogKeys, MovedEvent, SourceLog};
 use everview_node::platform::logging::printable;
 use everview_node::platform::tls::CertificateError;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
 use everview_node::views::PointInTime;
 use everview_protocol::definitions::DefinitionsError;
 
-use self::announcer::Announcer;
+use self::announcer::ImportAnnouncer;
 use self::node::RunningNode;
 use self::tally::ImportTally;
 use self::target::LogTarget;
@@ -147,7 +147,7 @@ impl ImportError {
 /// Takes events, and skips those that it has.
 trait EventTarget {
     /// Appends the events in their order, and returns the outcome for each.
-    fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError>;
+    fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<ImportOutcome>, ImportError>;
 
     /// Tells its reactions of a step, if it has any.
     fn announce(&mut self, step: &ImportStep) -> Result<ImportReceipt, ImportError>;
@@ -156,7 +156,7 @@ trait EventTarget {
 impl ImportOptions {
     /// Runs `everview import`.
     pub(crate) fn run(&self) -> Result<ReplayOutcome, ImportError> {
-        let mut tally = ImportTally::new(self.quiet, Announcer::new(self.overdue));
+        let mut tally = ImportTally::new(self.quiet, ImportAnnouncer::new(self.overdue));
         let done = match (self.files.iter().find(|file| SourceLog::is_at(file)), &self.files[..]) {
             (None, _) => self.import_files(&mut tally),
             (Some(log), [_]) => self.import_log(log, &mut tally),

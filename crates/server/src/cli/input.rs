@@ -21,19 +21,19 @@ pub(crate) struct InputError {
 }
 
 /// An event file that is being read.
-pub(crate) struct Input {
+pub(crate) struct InputFile {
     name: String,
     bytes: Box<dyn Read>,
     piece: Vec<u8>,
 }
 
-impl Input {
+impl InputFile {
     /// Opens a file, or standard input if the path is `-`. Gzip is recognised by its first bytes.
     pub(crate) fn open(path: &Path) -> Result<Self, InputError> {
         Self::open_with(path, |bytes| bytes)
     }
 
-    /// Opens a file like [`Input::open`], and reads its packed bytes through what `wrap` returns.
+    /// Opens a file like [`InputFile::open`], and reads its packed bytes through what `wrap` returns.
     pub(crate) fn open_with(
         path: &Path,
         wrap: impl FnOnce(Box<dyn Read>) -> Box<dyn Read>,
@@ -90,7 +90,7 @@ impl Input {
 /// Reads a small file as text, or standard input if the path is `-`.
 pub(crate) fn read_text(path: &Path) -> Result<String, InputError> {
     let is_none = || io::Error::other("it is not text in UTF-8, UTF-16 or Windows-1252");
-    let (mut input, mut bytes) = (Input::open(path)?, Vec::new());
+    let (mut input, mut bytes) = (InputFile::open(path)?, Vec::new());
     let text =
         input.bytes.read_to_end(&mut bytes).and_then(|_| text_of(&bytes).ok_or_else(is_none));
     text.map_err(|error| InputError { name: input.name, error })

@@ -10,7 +10,7 @@ use everview_node::platform::quoting::csv_header;
 
 /// The format in which views are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Format {
+pub(crate) enum OutputFormat {
     /// One object with the position and, for each view, its digest and rows.
     Json,
     /// The rows of one view after a line with its columns (RFC 4180).
@@ -24,7 +24,7 @@ pub(crate) enum Format {
 }
 
 /// The rows of a view, to be written once.
-pub(crate) struct Listing<'a> {
+pub(crate) struct RowListing<'a> {
     pub(crate) name: &'a str,
     /// The digest of all rows of the view, also of those that are not listed.
     pub(crate) digest: Digest,
@@ -33,7 +33,7 @@ pub(crate) struct Listing<'a> {
     pub(crate) rows: Box<dyn Iterator<Item = Row> + 'a>,
 }
 
-impl<'a> From<View<'a>> for Listing<'a> {
+impl<'a> From<View<'a>> for RowListing<'a> {
     fn from(view: View<'a>) -> Self {
         Self {
             name: view.name(),
@@ -47,24 +47,26 @@ impl<'a> From<View<'a>> for Listing<'a> {
 
 /// Writes the views, which are at `position`.
 pub(crate) fn write(
-    format: Format,
+    format: OutputFormat,
     position: Position,
-    views: Vec<Listing<'_>>,
+    views: Vec<RowListing<'_>>,
     out: &mut impl io::Write,
 ) -> io::Result<()> {
     match format {
-        Format::Json => json::write(position, views, out)?,
-        Format::Csv => views.into_iter().try_for_each(|view| write_csv_lines(view, &mut *out))?,
-        Format::Ndjson => {
+        OutputFormat::Json => json::write(position, views, out)?,
+        OutputFormat::Csv => {
+            views.into_iter().try_for_each(|view| write_csv_lines(view, &mut *out))?
+        }
+        OutputFormat::Ndjson => {
             views.into_iter().try_for_each(|view| json::write_lines(view, &mut *out))?;
         }
-        Format::List => table::write_turned(position, views, out)?,
-        Format::Table => table::write(position, views, out)?,
+        OutputFormat::List => table::write_turned(position, views, out)?,
+        OutputFormat::Table => table::write(position, views, out)?,
     }
     out.flush()
 }
 
-fn write_csv_lines(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+fn write_csv_lines(view: RowListing<'_>, out: &mut impl io::Write) -> io::Result<()> {
     let mut line = csv_header(&view.columns);
     out.write_all(line.as_bytes())?;
     for row in view.rows {

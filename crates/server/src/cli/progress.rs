@@ -7,7 +7,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 /// A progress display. A terminal shows one line that changes often; other outputs get a new line
 /// every 10 s.
-pub(crate) struct Progress {
+pub(crate) struct ProgressDisplay {
     started: Instant,
     shown: Instant,
     every: Duration,
@@ -15,7 +15,7 @@ pub(crate) struct Progress {
     is_line_open: bool,
 }
 
-impl Progress {
+impl ProgressDisplay {
     /// Starts the clock. Nothing is shown yet.
     pub(crate) fn start() -> Self {
         let now = Instant::now();
@@ -57,17 +57,17 @@ impl Progress {
 
 /// The progress of a task whose size is mostly known. A terminal shows a bar; other outputs get a line
 /// every 10 s.
-pub(crate) struct Bar {
+pub(crate) struct TaskBar {
     bar: ProgressBar,
     /// None if there is a terminal, or nothing is to be shown.
-    lines: Option<Progress>,
+    lines: Option<ProgressDisplay>,
 }
 
-impl Bar {
+impl TaskBar {
     pub(crate) fn new(is_quiet: bool) -> Self {
         let target =
             if is_quiet { ProgressDrawTarget::hidden() } else { ProgressDrawTarget::stderr() };
-        let lines = Some(Progress::start()).filter(|lines| !is_quiet && !lines.is_terminal);
+        let lines = Some(ProgressDisplay::start()).filter(|lines| !is_quiet && !lines.is_terminal);
         Self { bar: ProgressBar::with_draw_target(None, target), lines }
     }
 
@@ -94,7 +94,7 @@ impl Bar {
         self.tick();
     }
 
-    /// Returns a reader whose bytes count as done. [`Bar::tick`] has to follow.
+    /// Returns a reader whose bytes count as done. [`TaskBar::tick`] has to follow.
     pub(crate) fn counting(&self, bytes: Box<dyn Read>) -> Box<dyn Read> {
         Box::new(self.bar.wrap_read(bytes))
     }

@@ -16,11 +16,11 @@ use everview_node::views::{LogEngine, NotInLog, PointInTime};
 use everview_protocol::definitions::{self, DefinitionsError};
 
 use super::budget::BudgetOption;
-use super::input::{self, Input, InputError};
+use super::input::{self, InputError, InputFile};
 use super::mapping::{self, FieldAssignment, MappingNeeded};
-use super::output::{self, Listing};
-use super::report::Report;
-use super::selection::{Selection, query_problem};
+use super::output::{self, RowListing};
+use super::report::ReplayReport;
+use super::selection::{QueryOptions, query_problem};
 
 const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
@@ -42,7 +42,7 @@ const SAMPLE_BYTES: u64 = 1 << 20;
   4  some records were refused or quarantined, or a view outgrew its budget; the rest was written")]
 pub(crate) struct ReplayOptions {
     #[command(flatten)]
-    sources: Sources,
+    sources: ReplaySources,
 
     /// Write only this view; may be repeated
     #[arg(long = "view", value_name = "NAME")]
@@ -54,15 +54,15 @@ pub(crate) struct ReplayOptions {
 
     /// The format of the output
     #[arg(long, value_enum, default_value = "json")]
-    format: output::Format,
+    format: output::OutputFormat,
 
     #[command(flatten)]
-    selection: Selection,
+    selection: QueryOptions,
 }
 
 // The events and definitions of a replay. A doc comment would replace the help of its commands.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Sources {
+pub(crate) struct ReplaySources {
     /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also with gzip; `-`
     /// is standard input. docs/opening.md lists other formats. Or the folder of a log
     #[arg(value_name = "FILE", required = true)]
@@ -207,7 +207,7 @@ pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError>
     Ok(finding)
 }
 
-impl Sources {
+impl ReplaySources {
     /// Returns the folder of the log, if that is what is replayed.
     fn log(&self) -> Option<&PathBuf> {
         self.files.first().filter(|folder| self.files.len() == 1 && SqliteLog::is_in(folder))
@@ -237,12 +237,12 @@ impl Sources {
         definitions: &Definitions,
         limits: Limits,
         goes_back: bool,
-    ) -> Result<(Engine, Report), ReplayError> {
+    ) -> Result<(Engine, ReplayReport), ReplayError> {
         let mut engine = Engine::new(Limits { record_bytes: self.reading.max_record, ..limits });
         if let Some(bytes) = self.budget.bytes() {
             engine.set_view_budget(bytes);
         }
-        let mut report = Report::new(self.quiet);
+        let mut report = ReplayReport::new(self.quiet);
         // Definitions may use attributes that only some events have. Then they wait for the events.
         let is_early = match engine.clone().define(definitions) {
             Ok(()) => !self.reading.by_time,
@@ -290,7 +290,7 @@ impl Sources {
         &self,
         engine: Engine,
         (mut doubted, drops): (Option<&Definitions>, bool),
-        report: &mut Report,
+        report: &mut ReplayReport,
     ) -> Result<Engine, ReplayError> {
         let (limits, (sender, stretches)) = (engine.limits(), sync_channel(STRETCHES));
         let read = move || {
@@ -356,8 +356,8 @@ fn chosen_views(
     }
     let only_one = match (options.format, options.selection.is_used()) {
         (_, true) => Some("a query reads"),
-        (output::Format::Csv, false) => Some("CSV holds"),
-        (output::Format::Ndjson, false) => Some("NDJSON holds"),
+        (output::OutputFormat::Csv, false) => Some("CSV holds"),
+        (output::OutputFormat::Ndjson, false) => Some("NDJSON holds"),
         _ => None,
     };
     if let Some(what) = only_one.filter(|_| names.len() != 1) {
@@ -373,11 +373,11 @@ fn may_be_attribute(error: &DefineError) -> bool {
 /// Reads a file, and calls `hand_on` with its name after each piece.
 fn read_events(
     path: &Path,
-    options: &Sources,
+    options: &ReplaySources,
     log: &mut LogHalf,
     hand_on: &mut dyn FnMut(&str, &mut LogHalf) -> Result<(), ReplayError>,
 ) -> Result<(), ReplayError> {
-    let mut input = Input::open(path)?;
+    let mut input = InputFile::open(path)?;
     let name = input.name().to_owned();
     let (mut reader, start) = options.reading.begin(&mut input, log.engine().limits())?;
     let mut chunk = &start[..];
@@ -400,7 +400,7 @@ impl FileOptions {
     /// Returns the reader for a file, and a first chunk that is long enough to show how the file is read.
     pub(super) fn begin(
         &self,
-        input: &mut Input,
+        input: &mut InputFile,
         limits: Limits,
     ) -> Result<(Reader, Vec<u8>), ReplayError> {
         let mut start = input.next_piece()?.to_vec();
@@ -441,11 +441,11 @@ fn write_views(
     names: &[String],
 ) -> Result<(), ReplayError> {
     let position = engine.position();
-    let views: Vec<Listing<'_>> = if options.selection.is_used() {
+    let views: Vec<RowListing<'_>> = if options.selection.is_used() {
         let selected = names.iter().map(|name| options.selection.listing(engine, name));
         selected.collect::<Result<_, _>>()?
     } else {
-        names.iter().filter_map(|name| engine.view(name)).map(Listing::from).collect()
+        names.iter().filter_map(|name| engine.view(name)).map(RowListing::from).collect()
     };
     let mut out = BufWriter::new(io::stdout().lock());
     match output::write(options.format, position, views, &mut out) {

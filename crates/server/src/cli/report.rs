@@ -3,15 +3,15 @@
 use everview_core::{Concern, Engine, OverBudget, RefuseReason, Value};
 use everview_node::platform::logging::{eprint_line, printable};
 
-use super::progress::{Progress, counted};
+use super::progress::{ProgressDisplay, counted};
 use super::replay::ReplayOutcome;
 
 /// How many problems of each kind are listed one by one.
 const MAX_LISTED: usize = 20;
 
 /// The report of a replay.
-pub(crate) struct Report {
-    progress: Progress,
+pub(crate) struct ReplayReport {
+    progress: ProgressDisplay,
     /// True if only problems are reported.
     is_quiet: bool,
     /// How many refused records of the engine's list were reported.
@@ -20,10 +20,10 @@ pub(crate) struct Report {
     gaps: usize,
 }
 
-impl Report {
+impl ReplayReport {
     /// Creates an empty report.
     pub(crate) fn new(is_quiet: bool) -> Self {
-        Self { progress: Progress::start(), is_quiet, refusals: 0, gaps: 0 }
+        Self { progress: ProgressDisplay::start(), is_quiet, refusals: 0, gaps: 0 }
     }
 
     /// Reports new problems. They are all in `file`, which may be read for a second time.

@@ -3,13 +3,13 @@
 use everview_core::{Engine, Read, ReadError};
 use everview_node::platform::logging::{eprint_line, printable};
 
-use super::output::Listing;
+use super::output::RowListing;
 use super::replay::ReplayError;
 
 /// A query over the one view that is written.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Query over one view")]
-pub(crate) struct Selection {
+pub(crate) struct QueryOptions {
     /// Write only rows for which this is true, an SQL expression over the view's columns
     #[arg(long = "where", value_name = "CONDITION")]
     filter: Option<String>,
@@ -35,7 +35,7 @@ pub(crate) struct Selection {
     explain: bool,
 }
 
-impl Selection {
+impl QueryOptions {
     /// Returns true if any of the options is set.
     pub(crate) const fn is_used(&self) -> bool {
         self.filter.is_some()
@@ -57,7 +57,7 @@ impl Selection {
         &self,
         engine: &mut Engine,
         view: &'a str,
-    ) -> Result<Listing<'a>, ReplayError> {
+    ) -> Result<RowListing<'a>, ReplayError> {
         let selection = Read {
             view: view.to_owned(),
             filter: self.filter.clone(),
@@ -83,7 +83,7 @@ impl Selection {
         if let Some(next) = &answer.next {
             eprint_line(&format!("there are more rows: continue with --after {next}"));
         }
-        Ok(Listing {
+        Ok(RowListing {
             name: view,
             digest: answer.as_of.digest,
             columns: answer.columns,

@@ -11,11 +11,11 @@ use std::{io, process, thread};
 
 use everview_node::cluster::SharedLog;
 use everview_node::platform::logging;
-use everview_node::platform::logging::stderr::{LineFormat, LineLevel, Lines};
+use everview_node::platform::logging::stderr::{LineFormat, LineLevel, StderrLogger};
 use everview_node::platform::logging::{eprint_line, printable};
-use everview_node::platform::traces::Export;
+use everview_node::platform::traces::TraceExport;
 use everview_node::rules::development;
-use everview_node::server::{Checked, ServeError, Server};
+use everview_node::server::{CheckResult, ServeError, Server};
 use everview_node::services::example::ExamplePast;
 use everview_node::services::region::Region;
 use everview_node::services::sources::Source;
@@ -165,7 +165,7 @@ pub(super) fn run(
     extend: fn(Server) -> Server,
 ) -> ExitCode {
     let format = options.log_format;
-    let Ok(lines) = Lines::install(format, options.log_level) else {
+    let Ok(lines) = StderrLogger::install(format, options.log_level) else {
         eprint_line("everview: the system refuses a thread");
         return ExitCode::FAILURE;
     };
@@ -186,7 +186,7 @@ pub(super) fn run(
 fn serve(
     options: ServeOptions,
     settings: &ServeSettings,
-    lines: &Lines,
+    lines: &StderrLogger,
     extend: fn(Server) -> Server,
 ) -> Result<(), ServeError> {
     let signals = Signals::new().map_err(ServeError::System)?;
@@ -198,7 +198,7 @@ fn serve(
     let kept = if options.shared.is_some() { "copy of the shared log" } else { "log" };
     let folder = options.data.clone().unwrap_or_else(usual_folder).display().to_string();
     logging::info!(version = env!("CARGO_PKG_VERSION"), data = folder, "the node starts");
-    let _traces = Export::start().map_err(ServeError::System)?;
+    let _traces = TraceExport::start().map_err(ServeError::System)?;
     let running = extend(server(options)).start()?;
     let begin = || {
         let (address, pulse) = (running.address(), running.pulse());
@@ -237,7 +237,7 @@ fn exit_with_input() -> io::Result<()> {
 }
 
 /// Takes the level of the lines from the settings as they are now, and tells of other changes.
-fn reload_settings(first: &ServeSettings, lines: &Lines) {
+fn reload_settings(first: &ServeSettings, lines: &StderrLogger) {
     let (Arguments { command }, now) = match settings::read() {
         Ok(read) => read,
         Err(problem) => return logging::warn!("the settings stay as they are: {problem}"),
@@ -254,21 +254,21 @@ fn reload_settings(first: &ServeSettings, lines: &Lines) {
 
 /// Prints a line for each test. Fails if the node would not start, or could not work.
 fn check(server: Server, settings: &ServeSettings) -> ExitCode {
-    let set = |(name, source)| Checked::Passed(format!("--{name} is set by {source}"));
+    let set = |(name, source)| CheckResult::Passed(format!("--{name} is set by {source}"));
     let mut findings: Vec<_> = settings.sources().map(set).collect();
     findings.extend(server.check());
-    findings.extend(match Export::start() {
+    findings.extend(match TraceExport::start() {
         Ok(None) => None,
-        Ok(Some(_)) => Some(Checked::Note("the collector of traces was not asked".into())),
-        Err(error) => Some(Checked::Failed(error.to_string())),
+        Ok(Some(_)) => Some(CheckResult::Note("the collector of traces was not asked".into())),
+        Err(error) => Some(CheckResult::Failed(error.to_string())),
     });
     let mut code = ExitCode::SUCCESS;
     for finding in findings {
         let (kind, text) = match finding {
-            Checked::Passed(text) => ("ok", text),
-            Checked::Note(text) => ("note", text),
-            Checked::Proposed(line) => ("", line),
-            Checked::Failed(text) => {
+            CheckResult::Passed(text) => ("ok", text),
+            CheckResult::Note(text) => ("note", text),
+            CheckResult::Proposed(line) => ("", line),
+            CheckResult::Failed(text) => {
                 code = ExitCode::FAILURE;
                 ("failed", text)
             }

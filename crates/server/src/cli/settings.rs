@@ -198,10 +198,10 @@ fn read_table(file: &Path) -> Result<Table, String> {
     }
 }
 
-type Values = Result<Vec<OsString>, String>;
+type SettingValues = Result<Vec<OsString>, String>;
 
 /// Returns the variable that sets an option, and its values.
-fn from_variable(name: &str, option: &Arg) -> Option<(String, Values)> {
+fn from_variable(name: &str, option: &Arg) -> Option<(String, SettingValues)> {
     let plain = variable_of(name);
     let with_file = format!("{plain}_FILE");
     Some(match (env::var_os(&plain), env::var_os(&with_file)) {
@@ -215,7 +215,7 @@ fn from_variable(name: &str, option: &Arg) -> Option<(String, Values)> {
     })
 }
 
-fn from_file(file: &Path, option: &Arg) -> Values {
+fn from_file(file: &Path, option: &Arg) -> SettingValues {
     match fs::read_to_string(file) {
         Ok(text) if text.trim().is_empty() => Err(format!("{} is empty", file.display())),
         Ok(text) => Ok(split(text.trim(), option)),
@@ -235,7 +235,7 @@ fn split(text: &str, option: &Arg) -> Vec<OsString> {
 }
 
 /// Returns the values of an entry of the file. Paths begin at the file's folder.
-fn from_table(value: Value, option: &Arg, folder: &Path) -> Values {
+fn from_table(value: Value, option: &Arg, folder: &Path) -> SettingValues {
     let is_path = option.get_value_parser().type_id() == TypeId::of::<PathBuf>();
     let single = |value| match value {
         Value::String(text) if is_path && !text.is_empty() => Ok(folder.join(text).into()),
@@ -256,7 +256,7 @@ fn from_table(value: Value, option: &Arg, folder: &Path) -> Values {
 }
 
 /// Returns the arguments that give an option these values.
-fn arguments(name: &str, option: &Arg, values: Vec<OsString>) -> Values {
+fn arguments(name: &str, option: &Arg, values: Vec<OsString>) -> SettingValues {
     let (flag, range) = (format!("--{name}"), option.get_num_args().unwrap_or_default());
     if let ([value], 0) = (&values[..], range.min_values()) {
         let is_flag = !range.takes_values();

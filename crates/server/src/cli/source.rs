@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use everview_node::log::{
-    COPY, Locations, LogError, LogKeys, Moment, SECRETS, SourceLog, SqliteLog,
+    COPY, FileLocations, LogError, LogKeys, RestorePoint, SECRETS, SourceLog, SqliteLog,
 };
 use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::views::PointInTime;
@@ -37,7 +37,10 @@ pub(super) fn open(path: &Path) -> Result<SourceLog, LogError> {
 }
 
 /// Returns the moment of a log at a position or time, or none for a time after all that it has.
-pub(super) fn moment(log: &SourceLog, point: PointInTime) -> Result<Option<Moment>, LogError> {
+pub(super) fn moment(
+    log: &SourceLog,
+    point: PointInTime,
+) -> Result<Option<RestorePoint>, LogError> {
     let moment = match point {
         PointInTime::Position(position) => {
             if log.head < position {
@@ -46,7 +49,7 @@ pub(super) fn moment(log: &SourceLog, point: PointInTime) -> Result<Option<Momen
                     log.head
                 ));
             }
-            Some(Moment::of_event(position))
+            Some(RestorePoint::of_event(position))
         }
         PointInTime::Time(time) => {
             log.moment_at(time, |note| eprint_line(&format!("everview: note: {note}")))?
@@ -69,10 +72,10 @@ pub(super) fn moment(log: &SourceLog, point: PointInTime) -> Result<Option<Momen
 pub(super) fn tell_needed_files(log: &SourceLog) {
     let needed = match log.locations() {
         _ if !log.is_encrypted => return,
-        Some(Locations { keys: Some(keys), secrets, .. }) => {
+        Some(FileLocations { keys: Some(keys), secrets, .. }) => {
             format!("the keys in {keys}, and the secrets in {secrets}")
         }
-        Some(Locations { secrets, .. }) => format!(
+        Some(FileLocations { secrets, .. }) => format!(
             "the cluster's --log-keys, and the secrets in {secrets}. Name a copy of those with \
              --log-subjects, or with --secrets for `import` and `verify`"
         ),

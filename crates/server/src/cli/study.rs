@@ -13,7 +13,7 @@ use everview_cluster::study::{
 };
 use everview_node::platform::logging::eprint_line;
 
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 use rate::RateAssignment;
 
 /// The options of `everview study`.
@@ -84,7 +84,7 @@ impl StudyError {
 
 /// Runs the study and writes its table to standard output.
 pub(crate) fn run(options: &StudyOptions) -> Result<(), StudyError> {
-    let mut progress = Progress::start();
+    let mut progress = ProgressDisplay::start();
     let recovery = Recovery::measured(options.seed, options.failovers)?;
     let mut rates = Rates::default();
     for assignment in &options.rates {

@@ -7,7 +7,7 @@ use everview_node::log::{DefinitionsMismatch, LogError, LogKeys, SourceLog, Sqli
 use everview_node::platform::logging::eprint_line;
 use everview_protocol::definitions;
 
-use super::progress::{Bar, counted};
+use super::progress::{TaskBar, counted};
 use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
@@ -61,7 +61,7 @@ impl VerifyOptions {
             }
             self.secrets.unlock(&mut log, keys)?;
         }
-        let mut bar = Bar::new(false);
+        let mut bar = TaskBar::new(false);
         bar.begin("events", Some(log.head.get()));
         log.verify(|position| bar.show(position.get()))?;
         drop(bar);

@@ -12,8 +12,8 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
-use super::{BURST_SECONDS, Taken};
-use crate::platform::tls::{self, Certificate, CertificateError, Trust};
+use super::{BURST_SECONDS, BucketOutcome};
+use crate::platform::tls::{self, Certificate, CertificateError, TrustStore};
 
 /// How long a request waits for Redis.
 const TIMEOUT: Duration = Duration::from_millis(50);
@@ -83,7 +83,7 @@ impl SharedBuckets {
 
     /// Takes a request from a bucket. Returns none if Redis does not answer. From then on nobody
     /// waits for it, until [`SharedBuckets::probe`] reaches it again.
-    pub(in crate::auth) async fn take(&self, key: &str, rate: u32) -> Option<Taken> {
+    pub(in crate::auth) async fn take(&self, key: &str, rate: u32) -> Option<BucketOutcome> {
         if self.state.borrow().is_none() {
             timeout(TIMEOUT, self.state.subscribe().changed()).await.ok();
         }
@@ -156,19 +156,19 @@ impl SharedBuckets {
         connection: &mut MultiplexedConnection,
         key: &str,
         rate: u32,
-    ) -> Result<Taken, RedisFailure> {
+    ) -> Result<BucketOutcome, RedisFailure> {
         let size = f64::from(rate) * BURST_SECONDS;
         let mut call = self.take.key(format!("everview:rate:{key}"));
         let (allowed, left, wait): (u8, _, _) =
             call.arg(rate).arg(size).invoke_async(connection).await?;
-        Ok(Taken { is_allowed: allowed == 1, rate, left, wait })
+        Ok(BucketOutcome { is_allowed: allowed == 1, rate, left, wait })
     }
 }
 
 type RedisFailure = Box<dyn Error + Send + Sync>;
 
 fn connector((trusted, own): &TlsFiles) -> Result<TlsConnector, CertificateError> {
-    let trust = trusted.as_deref().map_or_else(Trust::system, Trust::read)?;
+    let trust = trusted.as_deref().map_or_else(TrustStore::system, TrustStore::read)?;
     let own = Certificate::of(own.as_ref().map(|files| &files[..]))?;
     Ok(Arc::new(tls::client::with_trust(trust.into(), own, false)?).into())
 }

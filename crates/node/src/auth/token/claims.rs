@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::settings::{Mapped, TokenSettings};
+use super::settings::{MappedRole, TokenSettings};
 use crate::auth::permission::Role;
 use crate::auth::policy::{Grant, now};
 
@@ -142,11 +142,11 @@ impl<'a> Claims<'a> {
         for name in names {
             let mapped = match roles {
                 Some(roles) => roles.get(&name).copied(),
-                None => Role::named(&name).map(Mapped::Role),
+                None => Role::named(&name).map(MappedRole::Role),
             };
             match mapped {
-                Some(Mapped::Role(role)) => highest = highest.max(Some(role)),
-                Some(Mapped::Refused) => {
+                Some(MappedRole::Role(role)) => highest = highest.max(Some(role)),
+                Some(MappedRole::Refused) => {
                     return Err(format!("the role `{name}` in the claim `{path}` is refused"));
                 }
                 None => {}

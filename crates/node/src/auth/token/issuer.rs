@@ -19,7 +19,7 @@ use super::algorithm::Algorithm;
 use super::keys::{self, SigningKey};
 use super::settings::{TokenSettings, invalid};
 use crate::auth::AccessError;
-use crate::platform::http_client::{self, Route};
+use crate::platform::http_client::{self, ProxyPolicy};
 use crate::platform::logging;
 
 /// The seconds after which keys are fetched again, unless the file sets them.
@@ -40,15 +40,15 @@ const MOST_BYTES: u64 = 1 << 20;
 /// The keys of an issuer as they were last fetched. Dropping it ends its thread.
 #[derive(Debug)]
 pub(in crate::auth) struct Issuer {
-    fetched: watch::Receiver<Fetched>,
+    fetched: watch::Receiver<FetchedKeys>,
     wake: SyncSender<()>,
-    asked: Mutex<Asked>,
+    asked: Mutex<FetchRequests>,
     /// The changes of the keys that were reported.
     reported: AtomicU64,
 }
 
 #[derive(Debug, Default)]
-struct Fetched {
+struct FetchedKeys {
     /// None until a fetch has succeeded.
     keys: Option<Arc<[SigningKey]>>,
     /// The start of the last fetch that has ended.
@@ -59,7 +59,7 @@ struct Fetched {
 
 /// The fetches that requests have asked for.
 #[derive(Debug)]
-struct Asked {
+struct FetchRequests {
     last: Instant,
     /// The time at which all of them have had their pause.
     rested: Instant,
@@ -80,12 +80,12 @@ impl Issuer {
     /// Begins to fetch keys, and does not wait for them.
     pub(super) fn start(settings: &TokenSettings, folder: &Path) -> Result<Self, AccessError> {
         let source = KeySource::new(settings, folder)?;
-        let (publish, fetched) = watch::channel(Fetched::default());
+        let (publish, fetched) = watch::channel(FetchedKeys::default());
         let (wake, woken) = mpsc::sync_channel(1);
         let now = Instant::now();
         let thread = std::thread::Builder::new().name("issuer".into());
         thread.spawn(move || source.keep_fetching(&publish, &woken))?;
-        let asked = Mutex::new(Asked { last: now, rested: now });
+        let asked = Mutex::new(FetchRequests { last: now, rested: now });
         Ok(Self { fetched, wake, asked, reported: AtomicU64::new(0) })
     }
 
@@ -126,7 +126,7 @@ impl Issuer {
         let now = Instant::now();
         let is_answered = self.fetched.borrow().begun >= Some(asked.last);
         if is_answered && asked.rested <= now + PAUSE * (BURST - 1) {
-            *asked = Asked { last: now, rested: asked.rested.max(now) + PAUSE };
+            *asked = FetchRequests { last: now, rested: asked.rested.max(now) + PAUSE };
             // If the channel is full, the thread is about to fetch anyway.
             let _ = self.wake.try_send(());
         }
@@ -160,7 +160,7 @@ impl KeySource {
         })
     }
 
-    fn keep_fetching(&self, publish: &watch::Sender<Fetched>, woken: &Receiver<()>) {
+    fn keep_fetching(&self, publish: &watch::Sender<FetchedKeys>, woken: &Receiver<()>) {
         let mut said = None;
         loop {
             let begun = Instant::now();
@@ -217,7 +217,8 @@ impl KeySource {
     fn get(&self, address: &Uri, deadline: Instant) -> Result<Value, String> {
         let get = || -> Result<Value, Box<dyn Error>> {
             let left = deadline.saturating_duration_since(Instant::now());
-            let builder = http_client::builder(self.tls.clone(), Route::to(&address.to_string()));
+            let builder =
+                http_client::builder(self.tls.clone(), ProxyPolicy::to(&address.to_string()));
             let client = http_client::blocking(builder, None)?;
             let response = client.get(address.to_string()).timeout(left).send()?;
             if response.status() != 200 {
@@ -236,7 +237,7 @@ impl KeySource {
     }
 }
 
-impl Fetched {
+impl FetchedKeys {
     /// Notes the end of a fetch. `keys` is none if it failed.
     fn take(&mut self, begun: Instant, keys: Option<Vec<SigningKey>>) {
         (self.begun, self.has_succeeded) = (Some(begun), keys.is_some());

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::algorithm::Algorithm;
-use crate::platform::file_watch::Files;
+use crate::platform::file_watch::WatchedFiles;
 
 /// A key of the issuer.
 #[derive(Debug, Clone)]
@@ -23,7 +23,7 @@ pub(super) struct SigningKey {
 /// Reads a file with a set of keys, a public key in PEM, or a shared secret.
 pub(super) fn read(
     file: &Path,
-    files: &mut Files,
+    files: &mut WatchedFiles,
     algorithm: Algorithm,
 ) -> Result<Vec<SigningKey>, Box<dyn Error>> {
     let bytes = files.read(file)?;

@@ -10,10 +10,10 @@ use serde_json::Value;
 
 use super::algorithm::Algorithm;
 use super::settings::TokenSettings;
-use crate::auth::Refusal;
+use crate::auth::AccessRefusal;
 
 /// A token whose header fits the settings. Its signature is not checked yet.
-pub(super) struct Parts<'a> {
+pub(super) struct TokenParts<'a> {
     pub(super) key_id: Option<String>,
     /// The bytes that are signed.
     pub(super) message: &'a [u8],
@@ -22,7 +22,7 @@ pub(super) struct Parts<'a> {
 }
 
 #[derive(Deserialize)]
-struct Header {
+struct TokenHeader {
     alg: String,
     kid: Option<String>,
     typ: Option<String>,
@@ -30,26 +30,26 @@ struct Header {
     b64: Option<bool>,
 }
 
-impl<'a> Parts<'a> {
-    pub(super) fn read(token: &'a str, settings: &TokenSettings) -> Result<Self, Refusal> {
+impl<'a> TokenParts<'a> {
+    pub(super) fn read(token: &'a str, settings: &TokenSettings) -> Result<Self, AccessRefusal> {
         let too_few = || malformed("it has fewer than three parts");
         let (message, signature) = token.rsplit_once('.').ok_or_else(too_few)?;
         let (header, payload) = message.rsplit_once('.').ok_or_else(too_few)?;
-        let header: Header = decode(header)?;
+        let header: TokenHeader = decode(header)?;
         header.check(settings)?;
         Ok(Self { key_id: header.kid, message: message.as_bytes(), signature, payload })
     }
 
-    pub(super) fn claims(&self) -> Result<Value, Refusal> {
+    pub(super) fn claims(&self) -> Result<Value, AccessRefusal> {
         decode(self.payload)
     }
 }
 
-impl Header {
-    fn check(&self, settings: &TokenSettings) -> Result<(), Refusal> {
+impl TokenHeader {
+    fn check(&self, settings: &TokenSettings) -> Result<(), AccessRefusal> {
         let unexpected = |name: &str, expected: &str, found: &str| {
             let problem = format!("expected {expected} in its header `{name}`, found {found:.100}");
-            Err(Refusal::Token(problem))
+            Err(AccessRefusal::Token(problem))
         };
         if Algorithm::named(&self.alg) != Some(settings.algorithm) {
             return unexpected("alg", &settings.algorithm.to_string(), &self.alg);
@@ -86,10 +86,10 @@ fn has_other_purpose(media_type: &str) -> bool {
     })
 }
 
-fn decode<T: DeserializeOwned>(part: &str) -> Result<T, Refusal> {
+fn decode<T: DeserializeOwned>(part: &str) -> Result<T, AccessRefusal> {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).map_err(malformed)?).map_err(malformed)
 }
 
-fn malformed(reason: impl std::fmt::Display) -> Refusal {
-    Refusal::Token(format!("expected a signed JWT: {reason}"))
+fn malformed(reason: impl std::fmt::Display) -> AccessRefusal {
+    AccessRefusal::Token(format!("expected a signed JWT: {reason}"))
 }

@@ -39,16 +39,16 @@ pub(in crate::auth) struct TokenSettings {
     #[serde(default, deserialize_with = "required")]
     pub(super) require: BTreeMap<String, Vec<String>>,
     #[serde(default)]
-    pub(super) claims: Paths,
+    pub(super) claims: ClaimPaths,
     /// Our roles by the issuer's names. Without a map, the issuer uses our names.
-    pub(super) roles: Option<BTreeMap<String, Mapped>>,
+    pub(super) roles: Option<BTreeMap<String, MappedRole>>,
     pub(super) default_role: Option<Role>,
 }
 
 /// The paths of the claims that the file names.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Paths {
+pub(super) struct ClaimPaths {
     pub(super) audience: Option<String>,
     pub(super) user: Option<String>,
     pub(super) role: Option<String>,
@@ -62,12 +62,12 @@ pub(super) struct Paths {
 
 /// The meaning of one of the issuer's roles.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Mapped {
+pub(super) enum MappedRole {
     Role(Role),
     Refused,
 }
 
-impl<'de> Deserialize<'de> for Mapped {
+impl<'de> Deserialize<'de> for MappedRole {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         match Value::deserialize(from)? {
             Value::Boolean(false) => Ok(Self::Refused),
@@ -136,7 +136,7 @@ impl TokenSettings {
 
     /// Refuses settings that would have no effect.
     pub(super) fn check(&self) -> Result<(), AccessError> {
-        let Paths { audience, user, role, groups, streams, views, deciders } = &self.claims;
+        let ClaimPaths { audience, user, role, groups, streams, views, deciders } = &self.claims;
         let paths = [audience, user, role, groups, streams, views].into_iter().flatten();
         if paths.chain(deciders).any(String::is_empty) {
             return Err(invalid("claims", "expected the path of a claim, found an empty text"));

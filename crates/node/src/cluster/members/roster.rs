@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use everview_protocol::wire::{Liveness, MemberReport, MemberRole};
 use serde::{Deserialize, Serialize};
 
-use super::{FORGOTTEN, Members, millis};
+use super::{ClusterMembers, FORGOTTEN, millis};
 
 /// The members of a cluster by name.
 pub(crate) type Roster = BTreeMap<String, ListedMember>;
@@ -25,7 +25,7 @@ pub(crate) struct ListedMember {
 /// The silence from which the log records it. Restarts and pauses would only fill the log.
 const LASTING: Duration = Duration::from_secs(10);
 
-impl Members {
+impl ClusterMembers {
     /// Takes in the list of the log. `now_ms` is `now` by the wall clock.
     pub(crate) fn set_roster(&mut self, roster: &Roster, now: Instant, now_ms: u64) {
         let before = std::mem::take(&mut self.listed);

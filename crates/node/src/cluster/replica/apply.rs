@@ -9,9 +9,9 @@ use everview_core::Epoch;
 use everview_protocol::wire::IncidentReport;
 use serde::{Deserialize, Serialize};
 
-use super::{Patience, Replica, of_other_log};
-use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
-use crate::log::{EventLog as _, GroupRows, LogError};
+use super::{Replica, StartTimeout, of_other_log};
+use crate::cluster::entry::{EntryChange, EntryHash, SharedLogEntry, encode, hash, read_or_skip};
+use crate::log::{BatchRows, EventLog as _, LogError};
 use crate::platform::metrics::Fact;
 use crate::platform::traces::Spans;
 use crate::platform::{clock, logging};
@@ -30,7 +30,7 @@ const LAG: Duration = Duration::from_secs(1);
 
 /// How far the shared log is copied.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Mark {
+pub(super) struct ReplicationMark {
     /// The number of the last entry.
     pub(super) number: u64,
     pub(super) last: EntryHash,
@@ -68,7 +68,7 @@ impl Replica {
         let known = self.copy.note(TIMELINE)?.and_then(|bytes| postcard::from_bytes(&bytes).ok());
         let timeline = self.store.current()?.timeline(known);
         let timeline = timeline.map_err(|reason| self.store.give_up(reason))?;
-        let Mark { number, first, .. } = self.mark;
+        let ReplicationMark { number, first, .. } = self.mark;
         if head < number
             && self.ahead_since.get_or_insert_with(Instant::now).elapsed()
                 < self.store.current()?.staleness()
@@ -138,7 +138,7 @@ impl Replica {
     fn start_over(&mut self) -> Result<(), LogError> {
         self.copy.clear()?;
         self.sent.is_copied = false;
-        (self.mark, self.needs_term, self.waiting_since) = (Mark::default(), true, None);
+        (self.mark, self.needs_term, self.waiting_since) = (ReplicationMark::default(), true, None);
         self.publisher.rewritten(&mut self.copy, []);
         self.read_erasures()?;
         self.load_secrets()
@@ -191,17 +191,17 @@ impl Replica {
                  every node with --skip-entry {number}"
             ))
         })?;
-        let mut mark = Mark { number, last: hash(bytes), ..self.mark.clone() };
+        let mut mark = ReplicationMark { number, last: hash(bytes), ..self.mark.clone() };
         if number == 1 {
             mark.first = mark.last;
         }
         let change = match entry {
-            Some(Entry { previous, change, .. }) if previous == self.mark.last => change,
+            Some(SharedLogEntry { previous, change, .. }) if previous == self.mark.last => change,
             other => return self.pass_over(mark, other.is_some()),
         };
         match change {
-            Change::Group(rows) => return self.insert(rows, mark),
-            Change::Term { lineage, epoch, leader } => {
+            EntryChange::Group(rows) => return self.insert(rows, mark),
+            EntryChange::Term { lineage, epoch, leader } => {
                 let (lineage, epoch) = (Lineage::new(lineage), Epoch::new(epoch));
                 self.copy.begin(Term { lineage, epoch, first: self.copy.head().next() })?;
                 self.publisher.begin_term(&self.copy);
@@ -211,14 +211,14 @@ impl Replica {
                 self.highest = self.highest.max(epoch);
                 mark.leader = leader;
             }
-            Change::Erasure(slot) => self.erase(&[slot])?,
-            Change::Erasures(slots) => self.erase(&slots)?,
-            Change::Definitions(text) => {
+            EntryChange::Erasure(slot) => self.erase(&[slot])?,
+            EntryChange::Erasures(slots) => self.erase(&slots)?,
+            EntryChange::Definitions(text) => {
                 self.copy
                     .set_note((DEFINITIONS, &self.store.wrapping.wrap(0, text.as_bytes())?))?;
                 self.cluster.definitions.send_replace(Some(text));
             }
-            Change::Incident(json) => self.list_incident(serde_json::from_str(&json).ok())?,
+            EntryChange::Incident(json) => self.list_incident(serde_json::from_str(&json).ok())?,
         }
         self.copy.set_note((MARK, &encode(&mark)?))?;
         self.sent.is_copied |= self.sent.hash == mark.last;
@@ -228,7 +228,7 @@ impl Replica {
 
     /// Moves the mark past an entry without effect: one that follows another entry than the copy's
     /// last, or one that no node wrote.
-    fn pass_over(&mut self, mark: Mark, is_of_node: bool) -> Result<(), LogError> {
+    fn pass_over(&mut self, mark: ReplicationMark, is_of_node: bool) -> Result<(), LogError> {
         // Either its writer had another history, or this node has.
         self.compare_last()?;
         let before = self.mark.number;
@@ -238,7 +238,8 @@ impl Replica {
                 mark.number
             );
         } else if 0 < before
-            && Entry::read(before, &self.page(before - 1)?[0].1, &self.store.wrapping).is_err()
+            && SharedLogEntry::read(before, &self.page(before - 1)?[0].1, &self.store.wrapping)
+                .is_err()
         {
             // The writer of this entry read something else there, which must not be dropped.
             let detail = format!("entry {before} of the shared log was changed");
@@ -252,13 +253,13 @@ impl Replica {
     /// Returns true if the shared log has had these definitions. This may read all of it.
     pub(crate) fn has_had_definitions(&mut self, text: &str) -> Result<bool, LogError> {
         let mut after = 0;
-        Patience::ToStart.run(|| {
+        StartTimeout::ToStart.run(|| {
             self.catch_up()?;
             while after < self.mark.number {
                 for (number, bytes) in self.page(after)? {
-                    let change = Entry::read(number, &bytes, &self.store.wrapping);
+                    let change = SharedLogEntry::read(number, &bytes, &self.store.wrapping);
                     let change = change.map(|entry| entry.change);
-                    if matches!(change, Ok(Change::Definitions(known)) if known == text) {
+                    if matches!(change, Ok(EntryChange::Definitions(known)) if known == text) {
                         return Ok(true);
                     }
                     after = number;
@@ -268,7 +269,11 @@ impl Replica {
         })
     }
 
-    pub(super) fn insert(&mut self, rows: GroupRows, mut mark: Mark) -> Result<(), LogError> {
+    pub(super) fn insert(
+        &mut self,
+        rows: BatchRows,
+        mut mark: ReplicationMark,
+    ) -> Result<(), LogError> {
         mark.slots = mark.slots.max(rows.slots());
         self.prepare_secrets(&rows, mark.slots)?;
         // At the start nobody needs the events. But a secret that does not fit has to be noticed.

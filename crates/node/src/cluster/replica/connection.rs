@@ -9,9 +9,9 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::cluster::Cluster;
-use crate::cluster::entry::Wrapping;
-use crate::cluster::members::Notice;
-use crate::cluster::store::{Hear, Store, StoreAddress};
+use crate::cluster::entry::EntryCodec;
+use crate::cluster::members::Gossip;
+use crate::cluster::store::{GossipHandler, SharedLogStore, StoreAddress};
 use crate::log::LogError;
 
 /// How long the store may take to answer. A frozen server looks like a slow one, so this is short.
@@ -28,16 +28,17 @@ const RECOVERED: u32 = 16;
 const GAP: Duration = Duration::from_secs(1);
 
 /// Pages of entries with their numbers, which were read ahead.
-pub(super) type Pages = mpsc::UnboundedReceiver<(Vec<(u64, Bytes)>, OwnedSemaphorePermit)>;
+pub(super) type PrefetchedPages =
+    mpsc::UnboundedReceiver<(Vec<(u64, Bytes)>, OwnedSemaphorePermit)>;
 
 pub(super) struct StoreConnection {
-    pub(super) wrapping: Wrapping,
+    pub(super) wrapping: EntryCodec,
     /// The slots that this node knows to be erased, and those of them that the store still has.
     pub(super) erased: BTreeSet<u32>,
     pub(super) undestroyed: BTreeSet<u32>,
     address: StoreAddress,
-    hear: Hear,
-    store: Option<Arc<dyn Store>>,
+    hear: GossipHandler,
+    store: Option<Arc<dyn SharedLogStore>>,
     attempt: usize,
     timeout: Duration,
     /// The number of answers on this connection.
@@ -50,7 +51,7 @@ pub(super) struct StoreConnection {
 impl StoreConnection {
     pub(super) fn new(
         address: StoreAddress,
-        wrapping: Wrapping,
+        wrapping: EntryCodec,
         cluster: &Arc<Cluster>,
     ) -> Result<Self, LogError> {
         let (cluster, of_notices) = (Arc::clone(cluster), wrapping.clone());
@@ -100,13 +101,13 @@ impl StoreConnection {
         Ok(true)
     }
 
-    pub(super) fn current(&self) -> Result<Arc<dyn Store>, LogError> {
+    pub(super) fn current(&self) -> Result<Arc<dyn SharedLogStore>, LogError> {
         self.store.clone().ok_or_else(|| LogError::Unavailable("the connection was lost".into()))
     }
 
     pub(super) fn call<T>(
         &mut self,
-        call: impl AsyncFnOnce(&dyn Store) -> Result<T, LogError>,
+        call: impl AsyncFnOnce(&dyn SharedLogStore) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
         let (store, start) = (self.current()?, Instant::now());
         let result = self.within(self.timeout, call(&*store));
@@ -132,7 +133,7 @@ impl StoreConnection {
         &self,
         (mut after, last): (u64, u64),
         bytes: u32,
-    ) -> Result<Pages, LogError> {
+    ) -> Result<PrefetchedPages, LogError> {
         let (store, (pages, received)) = (self.current()?, mpsc::unbounded_channel());
         let room = Arc::new(Semaphore::new(bytes as usize));
         self.runtime.spawn(async move {
@@ -183,7 +184,7 @@ impl StoreConnection {
     }
 
     /// Sends a notice without waiting for it. The next heartbeat makes up for a lost one.
-    pub(super) fn announce(&self, notice: &Notice) {
+    pub(super) fn announce(&self, notice: &Gossip) {
         let bytes = self.wrapping.wrap(0, &serde_json::to_vec(notice).unwrap_or_default());
         if let (Ok(store), Ok(bytes)) = (self.current(), bytes) {
             self.runtime.spawn(async move {

@@ -4,8 +4,8 @@
 //! again for the nodes that have not.
 
 use super::Replica;
-use crate::cluster::entry::Change;
-use crate::log::{GroupRows, LogError, erased_name};
+use crate::cluster::entry::EntryChange;
+use crate::log::{BatchRows, LogError, erased_name};
 use crate::platform::logging;
 
 impl Replica {
@@ -48,7 +48,7 @@ impl Replica {
     }
 
     /// Gets the secrets for the next group, except those of streams that were erased before.
-    pub(super) fn prepare_secrets(&mut self, rows: &GroupRows, count: u32) -> Result<(), LogError> {
+    pub(super) fn prepare_secrets(&mut self, rows: &BatchRows, count: u32) -> Result<(), LogError> {
         let (are_loaded, erased) =
             (self.store.need_secrets(count)?, self.erased_streams.slots_in(rows));
         erased.iter().try_for_each(|slot| self.store.forget_secret(*slot))?;
@@ -65,7 +65,7 @@ impl Replica {
             && self.take_turn()?
             && let Some(slot) = self.lost_erasure()
         {
-            if self.send(&self.entry(Change::Erasure(slot))?)? {
+            if self.send(&self.entry(EntryChange::Erasure(slot))?)? {
                 let stream = erased_name(slot);
                 logging::warn!("the shared log had lost an erasure: {stream} is erased again");
                 self.cluster.members().erased_again.push(stream);

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use everview_cluster::Term;
 use everview_core::{Epoch, Position};
 
-use super::{Patience, Replica};
-use crate::cluster::entry::Change;
-use crate::log::{EventLog as _, LogError, MovedAnswer, MovedEvent, MovedRows};
+use super::{Replica, StartTimeout};
+use crate::cluster::entry::EntryChange;
+use crate::log::{EventLog as _, LogError, MovedEvent, MovedReceipt, MovedRows};
 use crate::platform::traces::Spans;
 
 /// How long it may take to find out whether an entry has arrived.
@@ -23,10 +23,10 @@ impl Replica {
     /// Appends the change that `prepare` returns, if any. It is made again if another entry came first.
     fn import<T>(
         &mut self,
-        mut prepare: impl FnMut(&mut Self) -> Result<(Option<Change>, T), LogError>,
+        mut prepare: impl FnMut(&mut Self) -> Result<(Option<EntryChange>, T), LogError>,
     ) -> Result<T, LogError> {
         loop {
-            if !Patience::ToStart.run(|| self.take_turn())? {
+            if !StartTimeout::ToStart.run(|| self.take_turn())? {
                 continue;
             }
             let (change, made) = prepare(self)?;
@@ -53,21 +53,23 @@ impl Replica {
                 store.provide_secret(keys, slot).map(|()| slot)
             })?;
             let rows = std::mem::take(&mut made.rows);
-            Ok(((0 < rows.count()).then_some(Change::Group(rows)), made))
+            Ok(((0 < rows.count()).then_some(EntryChange::Group(rows)), made))
         })
     }
 
     /// Appends answers. If a node gives one of them meanwhile, that one stays.
-    pub fn import_answers(&mut self, answers: &[MovedAnswer]) -> Result<(), LogError> {
-        self.import(|replica| Ok((Some(Change::Group(replica.copy.prepare_answers(answers)?)), ())))
+    pub fn import_answers(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
+        self.import(|replica| {
+            Ok((Some(EntryChange::Group(replica.copy.prepare_answers(answers)?)), ()))
+        })
     }
 
     pub fn import_erasure(&mut self, slot: u32) -> Result<(), LogError> {
-        self.import(|_| Ok((Some(Change::Erasure(slot)), ())))
+        self.import(|_| Ok((Some(EntryChange::Erasure(slot)), ())))
     }
 
     pub fn import_definitions(&mut self, text: &str) -> Result<(), LogError> {
-        self.import(|_| Ok((Some(Change::Definitions(text.into())), ())))
+        self.import(|_| Ok((Some(EntryChange::Definitions(text.into())), ())))
     }
 
     /// Goes on in the term of another log. It has to be the last one of the copy, or begin at its end.
@@ -77,7 +79,7 @@ impl Replica {
             let is_next = term.first == replica.copy.head().next();
             let (lineage, epoch) = (term.lineage.get(), term.epoch.get());
             let leader = replica.mark.leader.clone();
-            Ok((is_next.then_some(Change::Term { lineage, epoch, leader }), ()))
+            Ok((is_next.then_some(EntryChange::Term { lineage, epoch, leader }), ()))
         })
     }
 

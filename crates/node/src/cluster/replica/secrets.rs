@@ -9,7 +9,7 @@ use crate::log::{ERASED_SECRET, LogError, LogKeys, SLOT_BYTES};
 /// The number of secrets in a block.
 const BLOCK: u32 = 2_048;
 
-type Secrets = Vec<[u8; SLOT_BYTES]>;
+type ClusterSecrets = Vec<[u8; SLOT_BYTES]>;
 
 impl StoreConnection {
     /// Reads the secrets from a slot on, instead of those in memory. Erased ones stay erased.
@@ -109,13 +109,18 @@ impl StoreConnection {
         })
     }
 
-    fn block(&mut self, block: u32) -> Result<Option<(u64, Secrets)>, LogError> {
+    fn block(&mut self, block: u32) -> Result<Option<(u64, ClusterSecrets)>, LogError> {
         let found = self.call(async |store| store.secrets(block).await)?;
         let Some((revision, bytes)) = found else { return Ok(None) };
         Ok(Some((revision, self.wrapping.open(place(block), &bytes)?.as_chunks().0.to_vec())))
     }
 
-    fn set_block(&mut self, block: u32, revision: u64, secrets: &Secrets) -> Result<(), LogError> {
+    fn set_block(
+        &mut self,
+        block: u32,
+        revision: u64,
+        secrets: &ClusterSecrets,
+    ) -> Result<(), LogError> {
         let bytes = self.wrapping.wrap(place(block), secrets.as_flattened())?;
         self.call(async |store| store.set_secrets(block, revision, bytes.into()).await)
     }

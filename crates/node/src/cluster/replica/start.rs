@@ -8,11 +8,11 @@ use std::{fmt, thread};
 
 use bytes::Bytes;
 
-use super::apply::Mark;
-use super::connection::Pages;
+use super::apply::ReplicationMark;
+use super::connection::PrefetchedPages;
 use super::{RETRY_PAUSE, Replica};
-use crate::cluster::entry::{Change, Entry, hash};
-use crate::log::{EventLog as _, GroupRows, LogError};
+use crate::cluster::entry::{EntryChange, SharedLogEntry, hash};
+use crate::log::{BatchRows, EventLog as _, LogError};
 use crate::platform::logging;
 
 /// The bytes of entries that are written in one transaction, and that are read meanwhile.
@@ -23,14 +23,14 @@ const FEW_ENTRIES: u64 = 1_000;
 
 /// How far a node that starts has copied the shared log.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Copied {
+pub struct CopyProgress {
     /// The number of entries in the copy, and in the shared log. An entry may have many events.
     pub(crate) entries: u64,
     pub(crate) total: u64,
     pub(crate) events: u64,
 }
 
-impl fmt::Display for Copied {
+impl fmt::Display for CopyProgress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { entries, total, events } = self;
         if *total == 0 {
@@ -46,14 +46,14 @@ impl fmt::Display for Copied {
 
 /// How long a node that starts waits for its store.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Patience {
+pub(super) enum StartTimeout {
     /// It has nothing to serve, and ends. An election of `JetStream` fits in.
     ToStart,
     /// It then serves reads from its copy.
     ToServeCopy,
 }
 
-impl Patience {
+impl StartTimeout {
     /// Repeats an attempt while the store is away.
     pub(super) fn run<T>(
         self,
@@ -78,8 +78,8 @@ impl Patience {
 
 impl Replica {
     /// Brings the copy up to date. If the store is away or the disk is full, the copy may have to do.
-    pub(super) fn begin(&mut self, patience: Patience) -> Result<(), LogError> {
-        let can_serve = patience == Patience::ToServeCopy && 0 < self.mark.number;
+    pub(super) fn begin(&mut self, patience: StartTimeout) -> Result<(), LogError> {
+        let can_serve = patience == StartTimeout::ToServeCopy && 0 < self.mark.number;
         let mut until = "the shared log is back";
         if self.is_set_up || !can_serve {
             match self.copy_at_start() {
@@ -105,7 +105,7 @@ impl Replica {
         loop {
             let before = self.mark.number;
             // The time for a store that is away begins anew whenever the copy has got on.
-            let is_through = Patience::ToStart.run(|| match self.catch_up() {
+            let is_through = StartTimeout::ToStart.run(|| match self.catch_up() {
                 Err(LogError::Unavailable(_)) if before < self.mark.number => Ok(false),
                 result => result.map(|()| true),
             })?;
@@ -125,7 +125,7 @@ impl Replica {
         let mut unread = VecDeque::new();
         self.tell_progress(last);
         while self.mark.number < last {
-            let (mut rows, mut mark) = (GroupRows::default(), self.mark.clone());
+            let (mut rows, mut mark) = (BatchRows::default(), self.mark.clone());
             let other = self.gather((&mut rows, &mut mark), (&mut unread, &mut pages), last);
             // The groups before an error are kept, or a store that often fails would never be copied.
             if self.mark.number < mark.number {
@@ -144,8 +144,8 @@ impl Replica {
     /// the batch, if it is no plain group.
     fn gather(
         &mut self,
-        (rows, mark): (&mut GroupRows, &mut Mark),
-        (unread, pages): (&mut VecDeque<(u64, Bytes)>, &mut Pages),
+        (rows, mark): (&mut BatchRows, &mut ReplicationMark),
+        (unread, pages): (&mut VecDeque<(u64, Bytes)>, &mut PrefetchedPages),
         last: u64,
     ) -> Result<Option<(u64, Bytes)>, LogError> {
         let mut size = 0;
@@ -157,9 +157,9 @@ impl Replica {
                 });
                 continue;
             };
-            match Entry::read(number, &bytes, &self.store.wrapping) {
+            match SharedLogEntry::read(number, &bytes, &self.store.wrapping) {
                 // The mark takes special note of the first entry.
-                Ok(Entry { previous, change: Change::Group(group), .. })
+                Ok(SharedLogEntry { previous, change: EntryChange::Group(group), .. })
                     if previous == mark.last && number == mark.number + 1 && 1 < number =>
                 {
                     rows.append(group);
@@ -174,7 +174,7 @@ impl Replica {
     fn tell_progress(&self, total: u64) {
         if let Some(starting) = &self.starting {
             let (entries, events) = (self.mark.number, self.copy.head().get());
-            starting.send_replace(Copied { entries, total, events });
+            starting.send_replace(CopyProgress { entries, total, events });
         }
     }
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::Replica;
-use crate::cluster::entry::Change;
+use crate::cluster::entry::EntryChange;
 use crate::log::LogError;
 use crate::platform::logging;
 use crate::platform::logging::printable;
@@ -21,7 +21,7 @@ const MOST_LINES: usize = 8;
 
 /// The errors of a node's shared log.
 #[derive(Default)]
-pub(crate) struct Trouble {
+pub(crate) struct WriteFailures {
     /// The reason why the node is not ready.
     pub(crate) reason: watch::Sender<Option<String>>,
     /// The time of the latest error.
@@ -34,7 +34,7 @@ pub(crate) struct Trouble {
     limit: Option<usize>,
 }
 
-impl Trouble {
+impl WriteFailures {
     /// Records an error.
     pub(crate) fn fail(&mut self, error: &LogError) {
         let line = printable(&error.to_string());
@@ -83,7 +83,7 @@ impl Replica {
     pub(crate) fn try_store(&mut self) {
         let is_due = self.trouble.latest.is_some_and(|latest| CALM <= latest.elapsed());
         if let Some(bytes) = self.trouble.owed.filter(|_| is_due) {
-            let blank = |bytes| self.entry(Change::Incident(" ".repeat(bytes)));
+            let blank = |bytes| self.entry(EntryChange::Incident(" ".repeat(bytes)));
             let blank = blank(bytes).or_else(|_| blank(0));
             // An error of the store is recorded, and fails no request.
             let _ = blank.and_then(|blank| self.send(&blank));

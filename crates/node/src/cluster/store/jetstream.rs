@@ -21,11 +21,12 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::{
-    Examination, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress, unavailable,
+    AppendOutcome, GossipHandler, PAGE_BYTES, PAGE_ENTRIES, SharedLogStore, StoreAddress,
+    StoreReport, unavailable,
 };
 use crate::log::LogError;
-use login::{Denial, is_lasting};
-use server_urls::Address;
+use login::{PermissionDenial, is_lasting};
+use server_urls::NatsServers;
 
 /// The error codes of `JetStream` for a missing message, and for another last message.
 const NO_MESSAGE: &[u64] = &[10_037];
@@ -55,10 +56,10 @@ const ECHO: &[u8] = b"echo";
 
 pub(super) struct JetStream {
     client: Client,
-    address: Address,
+    address: NatsServers,
     /// The beginning of the subjects of the API.
     api: String,
-    denial: Denial,
+    denial: PermissionDenial,
     writes: bool,
     listening: JoinSet<()>,
 }
@@ -67,10 +68,11 @@ pub(super) struct JetStream {
 pub(super) async fn connect(
     store: &StoreAddress,
     attempt: usize,
-    hear: Hear,
+    hear: GossipHandler,
 ) -> Result<JetStream, LogError> {
-    let servers = Address::read(&store.settings.log)?.servers.len();
-    first_answer(servers, |turn| connect_to(store, attempt + turn, Hear::clone(&hear))).await
+    let servers = NatsServers::read(&store.settings.log)?.servers.len();
+    first_answer(servers, |turn| connect_to(store, attempt + turn, GossipHandler::clone(&hear)))
+        .await
 }
 
 /// Makes a call, and up to `most` in all while none has succeeded. Only an error of the first one counts.
@@ -97,9 +99,9 @@ async fn first_answer<T, F: Future<Output = Result<T, LogError>>>(
 async fn connect_to(
     store: &StoreAddress,
     attempt: usize,
-    hear: Hear,
+    hear: GossipHandler,
 ) -> Result<JetStream, LogError> {
-    let address = Address::read(&store.settings.log)?;
+    let address = NatsServers::read(&store.settings.log)?;
     let (client, denial) = login::connect(store, &address, attempt).await?;
     let api =
         address.domain.as_ref().map_or("$JS.API".into(), |domain| format!("$JS.{domain}.API"));
@@ -216,13 +218,13 @@ impl JetStream {
         subject: String,
         (header, sequence): (&str, u64),
         bytes: Bytes,
-    ) -> Result<Placing, LogError> {
+    ) -> Result<AppendOutcome, LogError> {
         let (mut headers, found) = (HeaderMap::new(), bytes.len());
         headers.insert(header, sequence.to_string());
         let answer = self.request(subject, headers, bytes).await?;
         match answer.get("error") {
-            None => Ok(Placing::Placed),
-            Some(error) if has_code(error, OTHER_SEQUENCE) => Ok(Placing::Overtaken),
+            None => Ok(AppendOutcome::Placed),
+            Some(error) if has_code(error, OTHER_SEQUENCE) => Ok(AppendOutcome::Overtaken),
             Some(error) if has_code(error, &[TOO_LARGE]) => {
                 let stream = answer["stream"].as_str().unwrap_or(&self.address.name);
                 let info = self.call(format!("STREAM.INFO.{stream}"), json!({}), &[]).await?;
@@ -274,8 +276,8 @@ fn reason(error: &Value) -> String {
 }
 
 #[async_trait]
-impl Store for JetStream {
-    async fn examine(&self, may_create: bool) -> Result<Examination, LogError> {
+impl SharedLogStore for JetStream {
+    async fn examine(&self, may_create: bool) -> Result<StoreReport, LogError> {
         let version = self.client.server_info().version;
         if !self.client.is_server_compatible(2, 12, 0) {
             return Err(LogError::Unsuitable(format!(
@@ -283,7 +285,7 @@ impl Store for JetStream {
             )));
         }
         let (caveats, has_log) = self.examine_streams(may_create).await?;
-        Ok(Examination { name: format!("NATS JetStream {version}"), caveats, has_log })
+        Ok(StoreReport { name: format!("NATS JetStream {version}"), caveats, has_log })
     }
 
     fn most_bytes(&self) -> usize {
@@ -371,7 +373,7 @@ impl Store for JetStream {
         self.unless_denied(subject, entries).await
     }
 
-    async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError> {
+    async fn append(&self, after: u64, entry: Bytes) -> Result<AppendOutcome, LogError> {
         self.publish(
             format!("{}.log", self.address.name),
             ("Nats-Expected-Last-Sequence", after),

@@ -18,11 +18,14 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
-use super::{Examination, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
+use super::{
+    AppendOutcome, PAGE_BYTES, PAGE_ENTRIES, PostgresTimeline, SharedLogStore, StoreReport,
+    unavailable,
+};
 use crate::log::LogError;
 pub(super) use hosts::connect;
 pub(crate) use login::HostLogin;
-use tables::Schema;
+use tables::StoreSchema;
 
 const SETTINGS: &str = "
     SELECT split_part(current_setting('server_version'), ' ', 1),
@@ -57,17 +60,17 @@ const SET_SECRETS: &str = "
 /// connection, a demoted primary, a deadlock, no memory, a lock, a shutdown, a failing system.
 const PASSING: [&str; 8] = ["08", "25", "40", "532", "55", "57", "58", "XX"];
 
-pub(in crate::cluster) struct Postgres {
+pub(in crate::cluster) struct PostgresStore {
     client: Client,
-    schema: Schema,
+    schema: StoreSchema,
     writes: bool,
     /// None if the server does not tell it.
-    timeline: Option<Timeline>,
+    timeline: Option<PostgresTimeline>,
     has_other_hosts: bool,
     tasks: JoinSet<()>,
 }
 
-impl Postgres {
+impl PostgresStore {
     /// Runs a statement in the schema. Its parameters are some numbers, then the bytes.
     async fn run(
         &self,
@@ -101,8 +104,8 @@ fn numbered(row: &Row) -> Result<(u64, Bytes), LogError> {
 }
 
 #[async_trait]
-impl Store for Postgres {
-    async fn examine(&self, may_create: bool) -> Result<Examination, LogError> {
+impl SharedLogStore for PostgresStore {
+    async fn examine(&self, may_create: bool) -> Result<StoreReport, LogError> {
         let settings = self.client.query_typed_one(SETTINGS, &[]).await.map_err(unavailable)?;
         let name = format!("PostgreSQL {}", settings.get::<_, &str>(0));
         if !settings.get::<_, bool>(1) {
@@ -124,7 +127,7 @@ impl Store for Postgres {
             ),
         ];
         let caveats = caveats.into_iter().filter(|(holds, _)| *holds).map(|(_, it)| it.into());
-        Ok(Examination { name, caveats: caveats.chain(of_tables).collect(), has_log })
+        Ok(StoreReport { name, caveats: caveats.chain(of_tables).collect(), has_log })
     }
 
     fn most_bytes(&self) -> usize {
@@ -135,7 +138,10 @@ impl Store for Postgres {
         Duration::ZERO
     }
 
-    fn timeline(&self, known: Option<Timeline>) -> Result<Option<Timeline>, String> {
+    fn timeline(
+        &self,
+        known: Option<PostgresTimeline>,
+    ) -> Result<Option<PostgresTimeline>, String> {
         match self.timeline.zip(known) {
             Some((own, known)) if self.has_other_hosts && own.is_replaced_by(known) => {
                 Err(format!(
@@ -173,12 +179,12 @@ impl Store for Postgres {
         self.run(READ, &page, None).await.map_err(unavailable)?.iter().map(numbered).collect()
     }
 
-    async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError> {
+    async fn append(&self, after: u64, entry: Bytes) -> Result<AppendOutcome, LogError> {
         match self.run(APPEND, &[after], Some(&entry)).await {
-            Ok(rows) if rows.is_empty() => Ok(Placing::Overtaken),
-            Ok(_) => Ok(Placing::Placed),
+            Ok(rows) if rows.is_empty() => Ok(AppendOutcome::Overtaken),
+            Ok(_) => Ok(AppendOutcome::Placed),
             Err(error) if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
-                Ok(Placing::Blocked)
+                Ok(AppendOutcome::Blocked)
             }
             Err(error) => Err(not_written(error)),
         }

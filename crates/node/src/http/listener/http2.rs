@@ -42,7 +42,7 @@ tokio::task_local! {
 
 /// The limits that all connections share.
 #[derive(Debug, Clone)]
-pub(super) struct Limits {
+pub(super) struct Http2Limits {
     /// One permit for each request beside the first of its connection. Further ones wait.
     pub(super) requests: Arc<Semaphore>,
     /// How long a connection may have no request.
@@ -55,7 +55,7 @@ pub(super) struct Limits {
 pub(super) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     routes: Router,
-    Limits { requests, idle, blocked }: Limits,
+    Http2Limits { requests, idle, blocked }: Http2Limits,
     stop: &mut watch::Receiver<()>,
 ) {
     let (routes, first) = (TowerToHyperService::new(routes), Arc::new(Semaphore::new(1)));
@@ -67,12 +67,12 @@ pub(super) async fn serve(
                 place = first.acquire_owned() => place.ok(),
                 place = others.acquire_owned() => place.ok(),
             };
-            let pieces = |body| Pieces { body, rest: Bytes::new(), _place: place };
+            let pieces = |body| ChunkedBody { body, rest: Bytes::new(), _place: place };
             Ok::<_, Infallible>(answer.await?.map(pieces))
         }
     });
     let (running, mut counts) = watch::channel(None);
-    let mut builder = Builder::new(Streams { running, blocked });
+    let mut builder = Builder::new(StreamExecutor { running, blocked });
     builder
         .max_header_list_size(MAX_HEADER_BYTES.into())
         .max_concurrent_streams(STREAMS)
@@ -100,13 +100,13 @@ async fn lasts<T>(values: &mut watch::Receiver<T>, is_met: impl Fn(&T) -> bool, 
 
 /// Runs each request of a connection as a task, and ends those whose client takes nothing.
 #[derive(Clone)]
-struct Streams {
+struct StreamExecutor {
     /// The number of tasks. None before the first.
     running: watch::Sender<Option<usize>>,
     blocked: Duration,
 }
 
-impl<F: Future<Output = ()> + Send + 'static> Executor<F> for Streams {
+impl<F: Future<Output = ()> + Send + 'static> Executor<F> for StreamExecutor {
     fn execute(&self, stream: F) {
         let Self { running, blocked } = self.clone();
         running.send_modify(|count| *count = Some(count.unwrap_or(0) + 1));
@@ -124,13 +124,13 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for Streams {
 }
 
 /// The body of an answer. The library asks for a piece when it has room for the one before.
-struct Pieces {
+struct ChunkedBody {
     body: Body,
     rest: Bytes,
     _place: Option<OwnedSemaphorePermit>,
 }
 
-impl Pieces {
+impl ChunkedBody {
     fn poll_piece(
         &mut self,
         context: &mut Context<'_>,
@@ -146,7 +146,7 @@ impl Pieces {
     }
 }
 
-impl HttpBody for Pieces {
+impl HttpBody for ChunkedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -155,7 +155,7 @@ impl HttpBody for Pieces {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let piece = self.poll_piece(context);
-        // Only `Streams` runs this, so the value is there.
+        // Only `StreamExecutor` runs this, so the value is there.
         let _ = IS_BLOCKED.try_with(|is_blocked| {
             is_blocked.send_if_modified(|was| std::mem::replace(was, piece.is_ready()) || *was)
         });

@@ -19,13 +19,15 @@ use futures_util::StreamExt as _;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
-use crate::auth::{Access, Expiry, Identity, Need, Refusal, Taken};
+use crate::auth::{
+    AccessControl, AccessRefusal, BucketOutcome, Expiry, Identity, RequiredPermission,
+};
 use crate::http::problem::DiscreetBody;
 use crate::http::routes::{application, slice};
 use crate::http::{Problem, event_stream};
 use crate::node::{Node, RefusedRequest};
 use crate::platform::file_watch::CHECK_PAUSE;
-use crate::slices::{Reach, Slice};
+use crate::slices::{AccessScope, Slice};
 
 /// The cookie with the API key of a browser. Scripts cannot read it.
 const COOKIE: &str = "everview";
@@ -44,9 +46,9 @@ const LOGIN_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-
 
 /// The rules for all requests.
 #[derive(Debug, Clone)]
-pub(crate) struct Guard {
+pub(crate) struct AccessGuard {
     /// None if there is no access file.
-    pub(crate) access: Option<Arc<Access>>,
+    pub(crate) access: Option<Arc<AccessControl>>,
     /// True if connections use TLS.
     pub(crate) is_encrypted: bool,
 }
@@ -57,9 +59,9 @@ struct GuardRefusal(String);
 
 /// The name of the key or token of a request, if the node asks for one.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Caller(pub(crate) Option<String>);
+pub(crate) struct CallerName(pub(crate) Option<String>);
 
-impl<S: Sync> FromRequestParts<S> for Caller {
+impl<S: Sync> FromRequestParts<S> for CallerName {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
@@ -69,9 +71,9 @@ impl<S: Sync> FromRequestParts<S> for Caller {
 
 /// The owner of a request's key or token, if the node asks for one.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Sender(Option<Arc<Identity>>);
+pub(crate) struct RequestSender(Option<Arc<Identity>>);
 
-impl<S: Sync> FromRequestParts<S> for Sender {
+impl<S: Sync> FromRequestParts<S> for RequestSender {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
@@ -79,7 +81,7 @@ impl<S: Sync> FromRequestParts<S> for Sender {
     }
 }
 
-impl Sender {
+impl RequestSender {
     /// Returns a command with the metadata `identity`, `role` and `claims`, as far as there are any.
     pub(crate) fn envelope(&self, command: Command) -> Envelope {
         let Some(sender) = &self.0 else { return command.into() };
@@ -95,9 +97,9 @@ impl Sender {
 /// True if the node asks for keys, and that of a request is missing or opens only some streams and
 /// views.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Limited(pub(crate) bool);
+pub(crate) struct IsLimited(pub(crate) bool);
 
-impl<S: Sync> FromRequestParts<S> for Limited {
+impl<S: Sync> FromRequestParts<S> for IsLimited {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
@@ -119,9 +121,9 @@ impl<S: Sync> FromRequestParts<S> for NoOperator {
 
 /// The sources of a slice, if a request is allowed only within that. Its handler has to see to it.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Within(pub(crate) Option<Reach>);
+pub(crate) struct WithinScope(pub(crate) Option<AccessScope>);
 
-impl<S: Sync> FromRequestParts<S> for Within {
+impl<S: Sync> FromRequestParts<S> for WithinScope {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
@@ -129,7 +131,7 @@ impl<S: Sync> FromRequestParts<S> for Within {
     }
 }
 
-impl Within {
+impl WithinScope {
     /// Returns the slice, if there is one.
     pub(crate) fn slice(self, node: &Node) -> Result<Option<Slice>, Problem> {
         self.0.map(|reach| slice::of(node, reach).inspect(Slice::note_login)).transpose()
@@ -165,7 +167,7 @@ fn introduce(identity: &Identity) -> HeaderMap {
 
 /// Lets a request pass if there is no access file, or if it allows the request.
 pub(crate) async fn check(
-    State((Guard { access, .. }, node)): State<(Guard, Arc<Node>)>,
+    State((AccessGuard { access, .. }, node)): State<(AccessGuard, Arc<Node>)>,
     route: Option<MatchedPath>,
     mut request: Request,
     next: Next,
@@ -174,14 +176,14 @@ pub(crate) async fn check(
     let has_body = !request.body().is_end_stream();
     let identity = match credential(request.headers()) {
         Some(credential) => access.authenticate(credential).await,
-        None => Err(Refusal::Missing),
+        None => Err(AccessRefusal::Missing),
     };
     let by = identity.as_ref().ok().map(|identity| identity.name.clone());
     let method =
         ["GET", "POST", "PUT", "DELETE"].into_iter().find(|name| request.method() == *name);
-    request.extensions_mut().insert(Caller(by.clone()));
+    request.extensions_mut().insert(CallerName(by.clone()));
     let is_limited = identity.as_ref().map_or(true, Identity::is_limited);
-    request.extensions_mut().insert(Limited(is_limited));
+    request.extensions_mut().insert(IsLimited(is_limited));
     request.extensions_mut().insert(NoOperator(!identity.as_ref().is_ok_and(Identity::operates)));
     // Caches may keep the files of the dashboard.
     let introduction = identity.as_ref().ok().filter(|_| route.is_some()).map(introduce);
@@ -210,7 +212,7 @@ pub(crate) async fn check(
 }
 
 async fn check_with(
-    (access, identity): (Arc<Access>, Result<Identity, Refusal>),
+    (access, identity): (Arc<AccessControl>, Result<Identity, AccessRefusal>),
     route: Option<&MatchedPath>,
     mut request: Request,
     next: Next,
@@ -222,20 +224,21 @@ async fn check_with(
         // A client asks it first for what is there, and needs the reason and the pause.
         let is_client = event_stream::is_accepted(request.headers());
         return match identity {
-            Err(refusal) if is_start && is_client && refusal != Refusal::Missing => {
+            Err(refusal) if is_start && is_client && refusal != AccessRefusal::Missing => {
                 refuse(&refusal)
             }
             Err(refusal) if is_start => login_page(&refusal),
             _ => next.run(request).await,
         };
     };
-    let (permission, target) = match Need::of(request.method(), route.as_str(), request.uri()) {
-        Some(Need::Nothing) => return next.run(request).await,
-        Some(Need::Permission(permission, target)) => (permission, target),
-        None => return refuse(&Refusal::Closed),
-    };
+    let (permission, target) =
+        match RequiredPermission::of(request.method(), route.as_str(), request.uri()) {
+            Some(RequiredPermission::Nothing) => return next.run(request).await,
+            Some(RequiredPermission::Permission(permission, target)) => (permission, target),
+            None => return refuse(&AccessRefusal::Closed),
+        };
     let checked = identity.and_then(|identity| {
-        request.extensions_mut().insert(Within(identity.check(permission, &target)?));
+        request.extensions_mut().insert(WithinScope(identity.check(permission, &target)?));
         Ok(identity)
     });
     let identity = match checked {
@@ -247,7 +250,7 @@ async fn check_with(
         let reason = GuardRefusal("the sender has passed their rate limit".into());
         return (Extension(reason), with_rate(too_many(taken), taken)).into_response();
     }
-    request.extensions_mut().insert(Sender(Some(Arc::clone(&identity))));
+    request.extensions_mut().insert(RequestSender(Some(Arc::clone(&identity))));
     let response = while_allowed(next.run(request).await, access, identity);
     match taken {
         Some(taken) => with_rate(response, taken),
@@ -256,7 +259,7 @@ async fn check_with(
 }
 
 /// Returns true if there is an access file, and a request has no key or a limited one.
-pub(crate) async fn is_limited(access: Option<&Access>, headers: &HeaderMap) -> bool {
+pub(crate) async fn is_limited(access: Option<&AccessControl>, headers: &HeaderMap) -> bool {
     let (Some(access), Some(credential)) = (access, credential(headers)) else {
         return access.is_some();
     };
@@ -276,7 +279,11 @@ fn credential(headers: &HeaderMap) -> Option<&str> {
 
 /// Ends a stream of events when its token expires, and soon after its reader lost the right to it in
 /// another way.
-fn while_allowed(response: Response, access: Arc<Access>, identity: Arc<Identity>) -> Response {
+fn while_allowed(
+    response: Response,
+    access: Arc<AccessControl>,
+    identity: Arc<Identity>,
+) -> Response {
     let kind = response.headers().get(header::CONTENT_TYPE);
     if kind.is_none_or(|kind| kind != "text/event-stream") {
         return response;
@@ -296,17 +303,18 @@ fn while_allowed(response: Response, access: Arc<Access>, identity: Arc<Identity
     })
 }
 
-fn refuse(refusal: &Refusal) -> Response {
+fn refuse(refusal: &AccessRefusal) -> Response {
     let (status, code) = match refusal {
-        Refusal::IssuerAway => (StatusCode::SERVICE_UNAVAILABLE, "issuer-unreachable"),
-        Refusal::Missing | Refusal::UnknownKey | Refusal::Token(_) | Refusal::UnknownSigner => {
-            (StatusCode::UNAUTHORIZED, "identity-unknown")
-        }
-        Refusal::Role { .. }
-        | Refusal::Elsewhere { .. }
-        | Refusal::EmptyLists { .. }
-        | Refusal::OnlySlice { .. }
-        | Refusal::Closed => (StatusCode::FORBIDDEN, "not-allowed"),
+        AccessRefusal::IssuerAway => (StatusCode::SERVICE_UNAVAILABLE, "issuer-unreachable"),
+        AccessRefusal::Missing
+        | AccessRefusal::UnknownKey
+        | AccessRefusal::Token(_)
+        | AccessRefusal::UnknownSigner => (StatusCode::UNAUTHORIZED, "identity-unknown"),
+        AccessRefusal::Role { .. }
+        | AccessRefusal::Elsewhere { .. }
+        | AccessRefusal::EmptyLists { .. }
+        | AccessRefusal::OnlySlice { .. }
+        | AccessRefusal::Closed => (StatusCode::FORBIDDEN, "not-allowed"),
     };
     let mut response =
         Problem::new(status, code, refusal.to_string()).for_limited(None).into_response();
@@ -318,7 +326,7 @@ fn refuse(refusal: &Refusal) -> Response {
     response
 }
 
-fn too_many(taken: Taken) -> Response {
+fn too_many(taken: BucketOutcome) -> Response {
     let detail = format!(
         "expected at most {} requests a second, found more: try again in {} s",
         taken.rate, taken.wait
@@ -330,8 +338,8 @@ fn too_many(taken: Taken) -> Response {
 }
 
 /// Adds the fields by which a client can slow down in time.
-fn with_rate(mut response: Response, taken: Taken) -> Response {
-    let Taken { rate, left, wait, .. } = taken;
+fn with_rate(mut response: Response, taken: BucketOutcome) -> Response {
+    let BucketOutcome { rate, left, wait, .. } = taken;
     let fields = [
         ("ratelimit-policy", format!("\"requests\";q={rate};w=1")),
         ("ratelimit", format!("\"requests\";r={left};t={wait}")),
@@ -344,11 +352,13 @@ fn with_rate(mut response: Response, taken: Taken) -> Response {
     response
 }
 
-fn login_page(refusal: &Refusal) -> Response {
+fn login_page(refusal: &AccessRefusal) -> Response {
     let (status, problem) = match refusal {
-        Refusal::Missing => (StatusCode::OK, ""),
-        Refusal::UnknownKey => (StatusCode::UNAUTHORIZED, "This node does not know the key."),
-        Refusal::IssuerAway => (StatusCode::SERVICE_UNAVAILABLE, "The login service is away."),
+        AccessRefusal::Missing => (StatusCode::OK, ""),
+        AccessRefusal::UnknownKey => (StatusCode::UNAUTHORIZED, "This node does not know the key."),
+        AccessRefusal::IssuerAway => {
+            (StatusCode::SERVICE_UNAVAILABLE, "The login service is away.")
+        }
         _ => (StatusCode::UNAUTHORIZED, "The token is not valid, or has expired."),
     };
     let about = [
@@ -362,15 +372,15 @@ fn login_page(refusal: &Refusal) -> Response {
 
 /// The form of the login page.
 #[derive(Deserialize)]
-pub(crate) struct Login {
+pub(crate) struct LoginForm {
     key: String,
 }
 
 /// Stores the key in a cookie, so that the dashboard can send it.
 pub(crate) async fn login(
-    Extension(Guard { access, is_encrypted }): Extension<Guard>,
+    Extension(AccessGuard { access, is_encrypted }): Extension<AccessGuard>,
     headers: HeaderMap,
-    Form(Login { key }): Form<Login>,
+    Form(LoginForm { key }): Form<LoginForm>,
 ) -> Response {
     let Some(access) = access else {
         return Problem::not_found("this node needs no login").into_response();
@@ -390,7 +400,7 @@ pub(crate) async fn login(
             let headers = [(header::SET_COOKIE, cookie), (header::LOCATION, start)];
             (StatusCode::SEE_OTHER, headers).into_response()
         }
-        Err(_) => login_page(&Refusal::UnknownKey),
+        Err(_) => login_page(&AccessRefusal::UnknownKey),
     }
 }
 

@@ -19,7 +19,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::http::Problem;
 use crate::node::{MemoryPool, MemoryReservation};
-use crate::views::{MemoryBudget, Views};
+use crate::views::{MemoryBudget, ViewsHandle};
 
 /// The largest body, in bytes.
 const MAX_BODY_BYTES: usize = 16 << 20;
@@ -40,17 +40,17 @@ const FOLD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The memory for requests.
 #[derive(Debug, Clone)]
-pub(crate) struct Memory {
+pub(crate) struct RequestMemory {
     short_bodies: MemoryPool,
     long_bodies: MemoryPool,
     low_costs: MemoryPool,
     high_costs: MemoryPool,
     budget: MemoryBudget,
-    views: Views,
+    views: ViewsHandle,
 }
 
-impl Memory {
-    pub(crate) fn new(budget: MemoryBudget, views: Views) -> Self {
+impl RequestMemory {
+    pub(crate) fn new(budget: MemoryBudget, views: ViewsHandle) -> Self {
         let bytes = budget.requests();
         Self {
             short_bodies: MemoryPool::new((bytes / 8).min(64 << 20)),
@@ -87,7 +87,7 @@ impl Memory {
 
 /// Receives the whole body before the request is handled, so a slow client blocks no handler.
 pub(crate) async fn receive(
-    State(memory): State<Memory>,
+    State(memory): State<RequestMemory>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -140,7 +140,10 @@ pub(crate) async fn receive(
 }
 
 /// Reads a body. The reservation is for the memory that it takes.
-async fn read(mut body: Body, memory: &Memory) -> Result<(Bytes, MemoryReservation), Problem> {
+async fn read(
+    mut body: Body,
+    memory: &RequestMemory,
+) -> Result<(Bytes, MemoryReservation), Problem> {
     let length = body.size_hint().upper();
     let mut reserved =
         length.map_or(SHORT_BODY_BYTES, |length| length.try_into().unwrap_or(usize::MAX));
@@ -221,7 +224,7 @@ mod tests {
         };
         let routes = Router::new().route("/", post(handler)).with_state(Arc::clone(&steps));
         let rig = Rig::new("[views.all]\nkey = 'id'\non.T = {}", 1 << 20, false);
-        let memory = Memory::new(MemoryBudget::new(None), rig.views.clone());
+        let memory = RequestMemory::new(MemoryBudget::new(None), rig.views.clone());
         let routes = routes.layer(from_fn_with_state(memory, receive));
         let request = Request::post("/").body(Body::from("text")).unwrap();
         let [begun, go_on, done] = &*steps;

@@ -21,7 +21,7 @@ use crate::http::Problem;
 
 /// The host names and origins that a node accepts besides its own.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Allowed {
+pub(crate) struct AllowedOrigins {
     /// Host names, such as `shop.example`.
     pub(crate) hosts: Vec<String>,
     /// Origins such as `https://shop.example`.
@@ -41,7 +41,7 @@ pub(crate) struct InvalidAllowed {
     pub(crate) found: String,
 }
 
-impl Allowed {
+impl AllowedOrigins {
     /// Returns the names and origins as browsers write them.
     pub(crate) fn checked(&self) -> Result<Self, InvalidAllowed> {
         let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '*', ',', ' ']);
@@ -133,7 +133,7 @@ fn needs_preflight(request: &Request) -> bool {
 
 /// Refuses requests for foreign host names and from foreign pages. Tells browsers what is allowed.
 pub(crate) async fn check(
-    State((allowed, cluster)): State<(Arc<Allowed>, Option<Arc<Cluster>>)>,
+    State((allowed, cluster)): State<(Arc<AllowedOrigins>, Option<Arc<Cluster>>)>,
     request: Request,
     next: Next,
 ) -> Response {

@@ -22,7 +22,7 @@ use tokio_rustls::rustls;
 
 use crate::cluster::{Cluster, Mode, SharedLog};
 use crate::http::Problem;
-use crate::http::problem::Leader;
+use crate::http::problem::LeaderUrl;
 use crate::node::Node;
 use crate::platform::logging::printable;
 use crate::platform::tls::client::config_for_nodes;
@@ -65,7 +65,7 @@ pub(crate) struct Forwarder {
 }
 
 /// Why a write got no answer from the other node.
-enum Failure {
+enum ForwardFailure {
     /// It was not sent, because the node does not listen.
     Down(String),
     /// It was not sent, and waiting does not help.
@@ -98,10 +98,12 @@ pub(crate) async fn forward(
     let mut first_failure = None;
     loop {
         let own = next.clone().run(Request::from_parts(about.clone(), body.clone().into())).await;
-        let Some(Leader(leader)) = own.extensions().get::<Leader>().cloned() else { return own };
+        let Some(LeaderUrl(leader)) = own.extensions().get::<LeaderUrl>().cloned() else {
+            return own;
+        };
         let sent = tokio::select! {
             sent = forwarder.send(&leader, &about, body.clone()) => sent,
-            () = replaced(cluster, &leader) => Err(Failure::Unanswered("it is silent".into())),
+            () = replaced(cluster, &leader) => Err(ForwardFailure::Unanswered("it is silent".into())),
         };
         let is_patient = first_failure.get_or_insert_with(Instant::now).elapsed() < PATIENCE;
         match sent {
@@ -112,14 +114,14 @@ pub(crate) async fn forward(
                 }
                 return answer;
             }
-            Ok(_) | Err(Failure::Down(_)) if is_patient => {}
-            Err(Failure::Unanswered(_)) if is_patient && may_repeat => {}
+            Ok(_) | Err(ForwardFailure::Down(_)) if is_patient => {}
+            Err(ForwardFailure::Unanswered(_)) if is_patient && may_repeat => {}
             Ok(_) => return own,
-            Err(Failure::Down(reason) | Failure::Unfit(reason)) => {
+            Err(ForwardFailure::Down(reason) | ForwardFailure::Unfit(reason)) => {
                 forwarder.print(&leader, &reason);
                 return own;
             }
-            Err(Failure::Unanswered(reason)) => {
+            Err(ForwardFailure::Unanswered(reason)) => {
                 let detail = format!(
                     "{leader} got the write, and did not answer: {reason}. Send it again with the \
                      same key or ids"
@@ -161,21 +163,28 @@ impl Forwarder {
         to_bytes(response.into_body(), MAX_ANSWER_BYTES).await.ok()
     }
 
-    async fn send(&self, node: &str, about: &Parts, body: Bytes) -> Result<Response, Failure> {
-        let unfit = |error: &dyn Error| Failure::Unfit(error.to_string());
+    async fn send(
+        &self,
+        node: &str,
+        about: &Parts,
+        body: Bytes,
+    ) -> Result<Response, ForwardFailure> {
+        let unfit = |error: &dyn Error| ForwardFailure::Unfit(error.to_string());
         let path = about.uri.path_and_query().map_or("/", |path| path.as_str());
         let url = Url::parse(&format!("{node}{path}")).map_err(|error| unfit(&error))?;
         if self.own.is_some() && url.scheme() != "https" {
-            return Err(Failure::Unfit("keys would travel without TLS".into()));
+            return Err(ForwardFailure::Unfit("keys would travel without TLS".into()));
         }
         // A stream named `..` would make it another route.
         if url.path().split('/').count() < about.uri.path().split('/').count() {
-            return Err(Failure::Unfit("a URL cannot have its path".into()));
+            return Err(ForwardFailure::Unfit("a URL cannot have its path".into()));
         }
         let tls =
             config_for_nodes(self.trusted.as_deref(), self.own.clone(), self.shown.as_deref());
-        let builder =
-            http_client::builder(tls.map_err(|error| unfit(&error))?, http_client::Route::Direct);
+        let builder = http_client::builder(
+            tls.map_err(|error| unfit(&error))?,
+            http_client::ProxyPolicy::Direct,
+        );
         let client = builder.connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).build();
         let mut request = client
             .map_err(|error| unfit(&error))?
@@ -191,7 +200,7 @@ impl Forwarder {
         let (mut about, body) = Response::<reqwest::Body>::from(answer).into_parts();
         about.headers.remove(header::CONNECTION);
         let body = to_bytes(Body::new(body), MAX_ANSWER_BYTES).await;
-        let body = body.map_err(|error| Failure::Unanswered(http_client::reason(&error)))?;
+        let body = body.map_err(|error| ForwardFailure::Unanswered(http_client::reason(&error)))?;
         Ok((about.status, about.headers, body).into_response())
     }
 
@@ -208,12 +217,12 @@ impl Forwarder {
     }
 }
 
-fn failure(error: &reqwest::Error) -> Failure {
+fn failure(error: &reqwest::Error) -> ForwardFailure {
     // In TLS 1.3, a client learns only after its request that its certificate is refused.
     match tls_refusal(error) {
-        Some(refusal) => Failure::Unfit(refusal.to_string()),
-        None if error.is_connect() => Failure::Down(http_client::reason(error)),
-        None => Failure::Unanswered(http_client::reason(error)),
+        Some(refusal) => ForwardFailure::Unfit(refusal.to_string()),
+        None if error.is_connect() => ForwardFailure::Down(http_client::reason(error)),
+        None => ForwardFailure::Unanswered(http_client::reason(error)),
     }
 }
 

@@ -27,13 +27,13 @@ const LAST_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
 
 /// Marks a response that is worth more time to compress: a slice is small, and often goes to a phone.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Dense;
+pub(crate) struct HighCompression;
 
-/// Compresses a response with text, or a [`Dense`] one, if the client accepts gzip.
+/// Compresses a response with text, or a [`HighCompression`] one, if the client accepts gzip.
 pub(crate) async fn pack(request: Request, next: Next) -> Response {
     let is_accepted = accepts(request.headers(), "gzip");
     let mut response = next.run(request).await;
-    let is_dense = response.extensions().get::<Dense>().is_some();
+    let is_dense = response.extensions().get::<HighCompression>().is_some();
     let headers = response.headers_mut();
     if headers.contains_key(header::CONTENT_ENCODING) || !(is_dense || is_text(headers)) {
         return response;

@@ -7,7 +7,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use crate::http::Problem;
-use crate::writer::{Precondition, Versions};
+use crate::writer::{Precondition, VersionSet};
 
 const IF_MATCH: &str = "If-Match";
 const IF_NONE_MATCH: &str = "If-None-Match";
@@ -52,7 +52,7 @@ pub(crate) fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem>
     Ok(Precondition { one_of, none_of })
 }
 
-fn versions(headers: &HeaderMap, name: &str) -> Result<Option<Versions>, Problem> {
+fn versions(headers: &HeaderMap, name: &str) -> Result<Option<VersionSet>, Problem> {
     let lines = headers.get_all(name).iter().map(|line| line.to_str().unwrap_or_default());
     let tags: Vec<&str> = lines.flat_map(|line| line.split(',')).map(str::trim).collect();
     let version = |tag: &str| {
@@ -67,7 +67,7 @@ fn versions(headers: &HeaderMap, name: &str) -> Result<Option<Versions>, Problem
     };
     Ok(match tags[..] {
         [] => None,
-        ["*"] => Some(Versions::Any),
-        _ => Some(Versions::Listed(tags.into_iter().map(version).collect::<Result<_, _>>()?)),
+        ["*"] => Some(VersionSet::Any),
+        _ => Some(VersionSet::Listed(tags.into_iter().map(version).collect::<Result<_, _>>()?)),
     })
 }

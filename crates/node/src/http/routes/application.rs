@@ -19,12 +19,12 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::slice;
-use crate::http::middleware::authorization::Caller;
+use crate::http::middleware::authorization::CallerName;
 use crate::http::middleware::forward::FORWARDED;
-use crate::http::{Forwarder, Guard, Problem};
-use crate::node::{Action, Node};
+use crate::http::{AccessGuard, Forwarder, Problem};
+use crate::node::{AuditAction, Node};
 use crate::reads::slice::preview::preview;
-use crate::slices::Reach;
+use crate::slices::AccessScope;
 
 /// The most commands in a response.
 const LISTED: usize = 200;
@@ -108,8 +108,8 @@ pub(crate) fn note_refused(node: &Node, url: &Uri, user: &str, reason: String) {
 )]
 pub(crate) async fn view_as(
     State(node): State<Arc<Node>>,
-    Extension(guard): Extension<Guard>,
-    Caller(by): Caller,
+    Extension(guard): Extension<AccessGuard>,
+    CallerName(by): CallerName,
     body: Bytes,
 ) -> Result<Json<UserView>, Problem> {
     let invalid = |detail: String| Problem::bad_request("view-as-invalid", detail);
@@ -121,7 +121,7 @@ pub(crate) async fn view_as(
             user.len()
         )));
     }
-    if !node.audit.record_first(&Action::ViewedAs { by, user: user.clone() }).await {
+    if !node.audit.record_first(&AuditAction::ViewedAs { by, user: user.clone() }).await {
         let detail = "the log takes no writes, so the audit cannot record this: try again later";
         return Err(Problem::new(
             axum::http::StatusCode::SERVICE_UNAVAILABLE,
@@ -152,7 +152,10 @@ pub(crate) async fn view_as(
         )),
         _ => is_ambiguous.then(|| format!("These are the rights of {user}’s last request. The key of that name has others.")),
     };
-    let slice = slice::of(&node, known.unwrap_or(Reach { user: Some(user), ..Reach::default() }))?;
+    let slice = slice::of(
+        &node,
+        known.unwrap_or(AccessScope { user: Some(user), ..AccessScope::default() }),
+    )?;
     slice::wait_for_rights(&node).await?;
     let mut view = preview(&node.views, &node.readers, slice, stream).await?;
     view.caveats.extend(caveat);

@@ -21,7 +21,7 @@ use utoipa::ToSchema;
 use super::commands;
 use crate::http::middleware::authorization;
 use crate::http::problem::ProblemCode;
-use crate::http::{Guard, Problem};
+use crate::http::{AccessGuard, Problem};
 use crate::node::Node;
 
 const MAX_COMMANDS: usize = 1_000;
@@ -37,7 +37,7 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 pub(crate) struct CommandRoute(TowerToHyperService<Router>);
 
 impl CommandRoute {
-    pub(crate) fn new(node: Arc<Node>, guard: Guard) -> Self {
+    pub(crate) fn new(node: Arc<Node>, guard: AccessGuard) -> Self {
         let route = Router::new()
             .route("/commands/{type}", post(commands::dispatch))
             .layer(axum::extract::DefaultBodyLimit::disable())

@@ -19,7 +19,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use utoipa::IntoParams;
 
-use crate::http::middleware::authorization::Caller;
+use crate::http::middleware::authorization::CallerName;
 use crate::http::{Problem, to_its_end};
 use crate::log::LogError;
 use crate::log::metadata::BOARDS;
@@ -94,7 +94,7 @@ pub(crate) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedSpec
 )]
 pub(crate) async fn save(
     State(node): State<Arc<Node>>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
     body: Bytes,
 ) -> Result<Json<SavedSpecs>, Problem> {
     let mut next: SavedSpecs = parse(&body)?;

@@ -18,14 +18,14 @@ use tokio::time::{Instant, sleep_until};
 use utoipa::IntoParams;
 
 use super::views::paged;
-use crate::http::middleware::authorization::{Limited, Within};
+use crate::http::middleware::authorization::{IsLimited, WithinScope};
 use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, event_stream};
 use crate::log::LogError;
-use crate::node::{Node, NodeTrouble};
+use crate::node::{Node, NodeFailure};
 use crate::reads::{KeyedFollower, ListChange, ListFollower};
-use crate::services::status::Connected;
-use crate::views::Stopped;
+use crate::services::status::FollowerRegistration;
+use crate::views::NodeStopped;
 use crate::writer::ClusterJob;
 
 /// How often a response checks that the views still follow the log.
@@ -77,7 +77,7 @@ pub(crate) async fn changes(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<ChangesQuery>,
-    (new_follower, headers, limited, within): (NewFollower, HeaderMap, Limited, Within),
+    (new_follower, headers, limited, within): (NewFollower, HeaderMap, IsLimited, WithinScope),
 ) -> Result<Response, Problem> {
     if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
         // The client has rows, maybe from another node. Older ones must not replace them.
@@ -94,7 +94,7 @@ pub(crate) async fn changes(
         // Clients take the first list as current.
         let mut states = node.views.states();
         let folded = states.wait_for(|state| state.is_current || state.failure.is_some());
-        folded.await.map(drop).map_err(|_| Stopped)?;
+        folded.await.map(drop).map_err(|_| NodeStopped)?;
         check_current(&node)?;
     }
     let reads = format!("the view {view}");
@@ -140,7 +140,7 @@ pub(crate) async fn changes(
 fn check_current(node: &Node) -> Result<(), Problem> {
     match node.health().of_rows() {
         None => Ok(()),
-        Some(NodeTrouble::OutOfTouch) => {
+        Some(NodeFailure::OutOfTouch) => {
             Err(LogError::Unavailable("follow another node".into()).into())
         }
         Some(other) => {
@@ -152,7 +152,7 @@ fn check_current(node: &Node) -> Result<(), Problem> {
 /// The state of a client's connection.
 struct ChangeStream {
     node: Arc<Node>,
-    connected: Connected,
+    connected: FollowerRegistration,
     follower: ViewFollower,
     /// The times of the next check and of the next comment, which changes of other rows do not move.
     check: Instant,
@@ -203,7 +203,7 @@ enum ViewFollower {
 
 impl ViewFollower {
     /// Waits for news. Returns the change of a list, unless the rows have to be asked for.
-    async fn wait(&mut self) -> Result<Option<Arc<ListChange>>, Stopped> {
+    async fn wait(&mut self) -> Result<Option<Arc<ListChange>>, NodeStopped> {
         match self {
             Self::List(list) => Ok(list.wait().await),
             Self::Keyed(keyed) => keyed.wait().await.map(|()| None),

@@ -13,10 +13,10 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::slice;
 use crate::http::Problem;
-use crate::http::middleware::authorization::{Sender, Within, tag_of};
+use crate::http::middleware::authorization::{RequestSender, WithinScope, tag_of};
 use crate::http::middleware::preconditions::precondition;
 use crate::node::Node;
-use crate::writer::{CommandShape, Dispatch, WriteError};
+use crate::writer::{CommandShape, DispatchRequest, WriteError};
 
 /// The commands that a node decides.
 #[derive(Serialize, ToSchema)]
@@ -107,7 +107,7 @@ pub(crate) async fn dispatch(
     State(node): State<Arc<Node>>,
     Path(command_type): Path<String>,
     Query(CommandQuery { stream }): Query<CommandQuery>,
-    (headers, sender, mut within): (HeaderMap, Sender, Within),
+    (headers, sender, mut within): (HeaderMap, RequestSender, WithinScope),
     data: String,
 ) -> Result<Json<AcceptedCommand>, Problem> {
     if stream.is_empty() {
@@ -139,7 +139,8 @@ pub(crate) async fn dispatch(
         expected_version: precondition.version(),
     };
     let envelope = sender.envelope(command);
-    let dispatch = Dispatch { precondition, patterns, slice, ..Dispatch::new(envelope) };
+    let dispatch =
+        DispatchRequest { precondition, patterns, slice, ..DispatchRequest::new(envelope) };
     let as_sent = |mut error| {
         // The writer knows the key only with the tag of its user.
         if let WriteError::Command(DispatchError::KeyReused { key: tagged }) = &mut error {

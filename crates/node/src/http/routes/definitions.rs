@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 
 use super::views::BuildProgress;
-use crate::http::middleware::authorization::{Caller, Limited, NoOperator};
+use crate::http::middleware::authorization::{CallerName, IsLimited, NoOperator};
 use crate::http::middleware::preconditions::precondition;
 use crate::http::{Problem, to_its_end};
 use crate::node::{Node, Publication, ReplaceError, for_viewers, hides_parts};
@@ -63,7 +63,7 @@ pub(super) struct DefinitionsFile {
 pub(crate) async fn definitions(
     State(node): State<Arc<Node>>,
     Query(DefinitionsQuery { original }): Query<DefinitionsQuery>,
-    Limited(is_limited): Limited,
+    IsLimited(is_limited): IsLimited,
     NoOperator(is_no_operator): NoOperator,
 ) -> Response {
     let (text, version) = node.versioned_definitions(original, is_limited).await;
@@ -141,7 +141,7 @@ fn publication(
 )]
 pub(crate) async fn define(
     State(node): State<Arc<Node>>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
     Query(ReasonQuery { reason }): Query<ReasonQuery>,
     headers: HeaderMap,
     text: String,
@@ -178,7 +178,7 @@ pub(crate) async fn define(
 )]
 pub(crate) async fn replace_app(
     State(node): State<Arc<Node>>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
     Query(ReasonQuery { reason }): Query<ReasonQuery>,
     headers: HeaderMap,
     text: String,

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::http::middleware::authorization::{Caller, Limited};
+use crate::http::middleware::authorization::{CallerName, IsLimited};
 use crate::http::{Problem, to_its_end};
 use crate::log::{Erasure, LogError};
 use crate::node::{ErasureError, ErasureReport, MAX_ERASED_STREAMS, Node};
@@ -46,8 +46,8 @@ pub(crate) struct ErasedStream {
 pub(crate) async fn erase(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
-    Caller(by): Caller,
-    Limited(is_limited): Limited,
+    CallerName(by): CallerName,
+    IsLimited(is_limited): IsLimited,
     RawQuery(query): RawQuery,
 ) -> Result<Json<ErasedStream>, Problem> {
     refuse_dry_run(query.as_deref())?;
@@ -119,7 +119,7 @@ pub(super) struct ErasedBatch {
 )]
 pub(crate) async fn erase_all(
     State(node): State<Arc<Node>>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
     RawQuery(query): RawQuery,
     Json(body): Json<ErasureBody>,
 ) -> Result<Json<ErasedBatch>, Problem> {

@@ -18,15 +18,15 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::following::FollowerStream;
 use super::slice;
-use crate::feed::{EventFilter, Followed, cursor_at};
-use crate::http::middleware::authorization::{Caller, Limited, Within};
+use crate::feed::{EventFilter, FollowerKind, cursor_at};
+use crate::http::middleware::authorization::{CallerName, IsLimited, WithinScope};
 use crate::http::middleware::preconditions::precondition;
 use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, cloudevents, event_stream};
 use crate::log::LogError;
 use crate::node::{Node, Pager};
 use crate::slices::Slice;
-use crate::writer::{Append, Appended, ClusterJob, Precondition};
+use crate::writer::{AppendReceipt, AppendRequest, ClusterJob, Precondition};
 
 /// The query of an address that reads events.
 #[derive(Debug, Default, Deserialize, IntoParams)]
@@ -61,7 +61,7 @@ pub(super) struct EventsQuery {
 pub(crate) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<EventsQuery>,
-    (new_follower, headers, limited): (NewFollower, HeaderMap, Limited),
+    (new_follower, headers, limited): (NewFollower, HeaderMap, IsLimited),
 ) -> Result<Response, Problem> {
     answer(node, query, (new_follower, &headers, limited, None), None).await
 }
@@ -83,7 +83,7 @@ pub(crate) async fn follow_stream(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
     Query(query): Query<EventsQuery>,
-    (new_follower, headers, limited, within): (NewFollower, HeaderMap, Limited, Within),
+    (new_follower, headers, limited, within): (NewFollower, HeaderMap, IsLimited, WithinScope),
 ) -> Result<Response, Problem> {
     let query = EventsQuery { stream: Some(stream.clone()), ..query };
     let slice = within.slice(&node)?;
@@ -95,7 +95,7 @@ pub(crate) async fn follow_stream(
 async fn answer(
     node: Arc<Node>,
     query: EventsQuery,
-    (new_follower, headers, limited, slice): (NewFollower, &HeaderMap, Limited, Option<Slice>),
+    (new_follower, headers, limited, slice): (NewFollower, &HeaderMap, IsLimited, Option<Slice>),
     expected: Option<(String, Precondition)>,
 ) -> Result<Response, Problem> {
     let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
@@ -105,7 +105,7 @@ async fn answer(
         stream: query.stream,
         types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
     };
-    let (history, head, shared) = place_of(&node, &resume, Followed::Log).await?;
+    let (history, head, shared) = place_of(&node, &resume, FollowerKind::Log).await?;
     if let (Some(slice), Some(stream)) = (&slice, &wanted.stream) {
         slice::check(&node, slice, stream).await?;
     }
@@ -176,7 +176,7 @@ pub(super) fn heartbeat_pause(millis: Option<u64>) -> Duration {
 pub(super) async fn place_of(
     node: &Node,
     resume: &Resume,
-    followed: Followed,
+    followed: FollowerKind,
 ) -> Result<(History, Position, Position), Problem> {
     // The client may come from a node that is ahead of this one.
     if resume.shared(&node.feed.history_of(followed), node.feed.head()) < resume.position() {
@@ -287,7 +287,7 @@ struct AppendedEvents {
 )]
 pub(crate) async fn append(
     State(node): State<Arc<Node>>,
-    (headers, Caller(user)): (HeaderMap, Caller),
+    (headers, CallerName(user)): (HeaderMap, CallerName),
     body: Bytes,
 ) -> Result<Response, Problem> {
     let events = cloudevents::events(&headers, &body, None, user.as_deref())?;
@@ -297,7 +297,7 @@ pub(crate) async fn append(
         return Ok(axum::Json(AppendedEvents::default()).into_response());
     }
     node.check_times(&events)?;
-    Ok(done(&node.writer.append(Append { events, expected: None }).await?))
+    Ok(done(&node.writer.append(AppendRequest { events, expected: None }).await?))
 }
 
 /// Appends events to one stream. `If-Match` and `If-None-Match` can set the versions that the stream
@@ -335,7 +335,7 @@ pub(crate) async fn append(
 pub(crate) async fn append_to(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
-    (headers, Caller(user), Limited(is_limited)): (HeaderMap, Caller, Limited),
+    (headers, CallerName(user), IsLimited(is_limited)): (HeaderMap, CallerName, IsLimited),
     body: Bytes,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&headers)?;
@@ -345,7 +345,7 @@ pub(crate) async fn append_to(
         check_ids(&node, &events).await?;
     }
     node.check_times(&events)?;
-    let append = Append { events, expected: Some((stream, precondition)) };
+    let append = AppendRequest { events, expected: Some((stream, precondition)) };
     let appended = if is_limited {
         node.writer.append_limited(append, user.as_deref()).await
     } else {
@@ -373,7 +373,7 @@ async fn check_ids(node: &Node, events: &[(NewEvent, String)]) -> Result<(), Pro
     Err(Problem::new(StatusCode::FORBIDDEN, "name-reserved", detail).with("event", number))
 }
 
-fn done(appended: &Appended) -> Response {
+fn done(appended: &AppendReceipt) -> Response {
     let positions: Vec<u64> = appended.positions.iter().map(|position| position.get()).collect();
     let status = if appended.is_repeated { StatusCode::OK } else { StatusCode::CREATED };
     // A tree of JSON would take 32 bytes for each position. Numbers can always be written.

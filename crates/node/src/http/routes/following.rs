@@ -19,14 +19,14 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::slice;
-use crate::feed::{EventFilter, Followed, Next, frames, pieces};
+use crate::feed::{EventFilter, FollowerKind, NextEvents, frames, pieces};
 use crate::http::event_stream;
-use crate::http::middleware::authorization::Limited;
+use crate::http::middleware::authorization::IsLimited;
 use crate::http::routes::status::NewFollower;
 use crate::log::LogError;
 use crate::node::{Node, Pager};
 use crate::platform::metrics::FollowerGuard;
-use crate::services::status::Connected;
+use crate::services::status::FollowerRegistration;
 use crate::slices::Slice;
 
 /// The state of a follower's connection.
@@ -38,7 +38,7 @@ pub(super) struct FollowerStream {
     pager: Pager,
     /// True if the follower reads pieces.
     pub(crate) takes_pieces: bool,
-    limited: Limited,
+    limited: IsLimited,
     /// The slice of an end user. The stream that is followed may leave it at any time.
     slice: Option<Slice>,
     position: Position,
@@ -56,7 +56,7 @@ pub(super) struct FollowerStream {
     /// Counts this follower while it is connected.
     #[expect(dead_code, reason = "it is kept to be dropped")]
     followed: FollowerGuard,
-    connected: Connected,
+    connected: FollowerRegistration,
 }
 
 impl FollowerStream {
@@ -67,7 +67,7 @@ impl FollowerStream {
         (history, position, wanted): (History, Position, EventFilter),
         (mut text, answer): (String, &Frame),
         pause: Duration,
-        (new_follower, limited, slice): (NewFollower, Limited, Option<Slice>),
+        (new_follower, limited, slice): (NewFollower, IsLimited, Option<Slice>),
     ) -> Self {
         answer.write(&mut text);
         let heads = node.feed.heads();
@@ -118,7 +118,7 @@ impl FollowerStream {
             }
             Some((bytes, following))
         });
-        until_next_history(node, Followed::Log, &history, limited, pieces)
+        until_next_history(node, FollowerKind::Log, &history, limited, pieces)
     }
 
     /// Returns the next bytes to send, or None to end the connection.
@@ -138,7 +138,7 @@ impl FollowerStream {
                 self.heartbeat = Instant::now() + spread(self.pause);
                 let mut own = PulseNotes::default();
                 own.sent = (!self.wanted.is_all()).then_some(self.position);
-                return Some(heartbeat(&self.node, Followed::Log, self.limited, own));
+                return Some(heartbeat(&self.node, FollowerKind::Log, self.limited, own));
             }
             let stream = Arc::clone(&self.stream);
             let mut news = pin!(stream.notified());
@@ -147,7 +147,7 @@ impl FollowerStream {
             let (feed, takes_all) = (&self.node.feed, self.takes_pieces && self.wanted.is_all());
             let piece = takes_all.then(|| feed.piece_after(self.position)).flatten();
             match piece.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
-                Next::Frames(bytes, last) => {
+                NextEvents::Frames(bytes, last) => {
                     self.position = last;
                     // With a filter, these are whole commits.
                     let bytes = self.tell_end(bytes, true);
@@ -156,7 +156,7 @@ impl FollowerStream {
                     }
                     continue;
                 }
-                Next::Older => {
+                NextEvents::Older => {
                     // Without heartbeats, the follower would take the node for dead.
                     if timeout_at(self.heartbeat, self.pager.wait_for_memory()).await.is_err() {
                         continue;
@@ -170,7 +170,7 @@ impl FollowerStream {
                     }
                     continue;
                 }
-                Next::Nothing => {}
+                NextEvents::Nothing => {}
             }
             self.connected.wait();
             let is_woken = self.wanted.stream.is_some();
@@ -212,7 +212,7 @@ impl FollowerStream {
             is_end = true;
         }
         // A term may have begun meanwhile, which this follower was not told.
-        if self.node.feed.lineage(Followed::Log) == self.history.lineage() {
+        if self.node.feed.lineage(FollowerKind::Log) == self.history.lineage() {
             self.position = last;
         } else {
             return Ok(Bytes::new());
@@ -228,9 +228,9 @@ impl FollowerStream {
 /// Returns a body that ends with a history.
 pub(super) fn until_next_history(
     node: Arc<Node>,
-    followed: Followed,
+    followed: FollowerKind,
     history: &History,
-    limited: Limited,
+    limited: IsLimited,
     pieces: impl Stream<Item = Bytes> + Send + 'static,
 ) -> Body {
     let lineage = history.lineage();
@@ -248,8 +248,8 @@ pub(super) fn until_next_history(
 /// it could try guesses about the data of others. `own` tells one follower how far it has got.
 pub(super) fn heartbeat(
     node: &Node,
-    followed: Followed,
-    Limited(is_limited): Limited,
+    followed: FollowerKind,
+    IsLimited(is_limited): IsLimited,
     own: PulseNotes,
 ) -> Bytes {
     if !is_limited && own.sent.is_none() {

@@ -23,7 +23,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use crate::http::Problem;
-use crate::http::middleware::authorization::Within;
+use crate::http::middleware::authorization::WithinScope;
 use crate::node::Node;
 use crate::reads;
 use crate::slices::matches;
@@ -63,14 +63,14 @@ pub(super) struct InquiryQuery {
 pub(crate) async fn inquire(
     State(node): State<Arc<Node>>,
     Query(InquiryQuery { question, at }): Query<InquiryQuery>,
-    Within(reach): Within,
+    WithinScope(reach): WithinScope,
 ) -> Result<Json<Finding>, Problem> {
     let question = serde_json::from_str(&question).map_err(|error| {
         let detail = format!("expected a question of this version's dashboard: {error}");
         Problem::bad_request("question-invalid", detail)
     })?;
     let at = at.map(|at| PointInTime::Position(Position::new(at)));
-    let asked = Inquired { node, at, past_engine: PastEngine::for_caller(reach.is_some()) };
+    let asked = InquiryTarget { node, at, past_engine: PastEngine::for_caller(reach.is_some()) };
     Ok(Json(match reach {
         Some(reach) => asked.answer_within(question, &reach.views).await?,
         None => asked.answer(question).await?,
@@ -78,13 +78,13 @@ pub(crate) async fn inquire(
 }
 
 /// A node, and the position at which its views are asked for.
-struct Inquired {
+struct InquiryTarget {
     node: Arc<Node>,
     at: Option<PointInTime>,
     past_engine: PastEngine,
 }
 
-impl Inquired {
+impl InquiryTarget {
     async fn answer(&self, question: Question) -> Result<Finding, Problem> {
         Ok(match question {
             Question::Head { after } => {

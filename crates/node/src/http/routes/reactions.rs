@@ -9,12 +9,12 @@ use axum::response::IntoResponse;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::http::middleware::authorization::{Caller, NoOperator};
+use crate::http::middleware::authorization::{CallerName, NoOperator};
 use crate::http::{Problem, to_its_end};
-use crate::node::Action;
+use crate::node::AuditAction;
 use crate::services::Services;
 use crate::services::reactions::{
-    Decision, ImportReceipt, ImportStage, ImportStep, ReactionList, WorkSelection,
+    ImportReceipt, ImportStage, ImportStep, OperatorDecision, ReactionList, WorkSelection,
 };
 
 /// The pieces of work that are listed for each reaction without `limit`.
@@ -66,9 +66,9 @@ pub(super) struct ResolvedWork {
 pub(crate) async fn retry(
     State(services): State<Arc<Services>>,
     Query(selection): Query<WorkSelection>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
 ) -> Result<Json<ResolvedWork>, Problem> {
-    to_its_end(resolve(services, selection, by, Decision::Retry)).await?
+    to_its_end(resolve(services, selection, by, OperatorDecision::Retry)).await?
 }
 
 /// Gives up the work that waits for an operator, one piece in any state, skipped rows, or all work
@@ -86,16 +86,16 @@ pub(crate) async fn retry(
 pub(crate) async fn discard(
     State(services): State<Arc<Services>>,
     Query(selection): Query<WorkSelection>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
 ) -> Result<Json<ResolvedWork>, Problem> {
-    to_its_end(resolve(services, selection, by, Decision::Discard)).await?
+    to_its_end(resolve(services, selection, by, OperatorDecision::Discard)).await?
 }
 
 async fn resolve(
     services: Arc<Services>,
     selection: WorkSelection,
     by: Option<String>,
-    decision: Decision,
+    decision: OperatorDecision,
 ) -> Result<Json<ResolvedWork>, Problem> {
     if selection.skipped && (selection.reaction.is_none() || selection.work.is_some()) {
         let detail = "expected `skipped` with the name of a `reaction`, and without `work`";
@@ -106,8 +106,8 @@ async fn resolve(
     let work = resolved.ok_or_else(|| unknown(reaction.as_deref()))?;
     if 0 < work {
         let action = match decision {
-            Decision::Retry => Action::WorkRetried { by, reaction, work },
-            Decision::Discard => Action::WorkDiscarded { by, reaction, work },
+            OperatorDecision::Retry => AuditAction::WorkRetried { by, reaction, work },
+            OperatorDecision::Discard => AuditAction::WorkDiscarded { by, reaction, work },
         };
         services.node.audit.record(&action).await;
     }
@@ -148,13 +148,13 @@ pub(super) struct ChangedReactions {
 pub(crate) async fn pause(
     State(services): State<Arc<Services>>,
     Query(ReactionQuery { reaction }): Query<ReactionQuery>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
 ) -> Result<Json<ChangedReactions>, Problem> {
     to_its_end(async move {
         let name = reaction.as_deref();
         let reactions = services.pause_reactions(name).await?.ok_or_else(|| unknown(name))?;
         if 0 < reactions {
-            services.node.audit.record(&Action::ReactionPaused { by, reaction }).await;
+            services.node.audit.record(&AuditAction::ReactionPaused { by, reaction }).await;
         }
         Ok(Json(ChangedReactions { reactions }))
     })
@@ -175,13 +175,13 @@ pub(crate) async fn pause(
 pub(crate) async fn resume(
     State(services): State<Arc<Services>>,
     Query(ReactionQuery { reaction }): Query<ReactionQuery>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
 ) -> Result<Json<ChangedReactions>, Problem> {
     to_its_end(async move {
         let name = reaction.as_deref();
         let reactions = services.resume_reactions(name).await?.ok_or_else(|| unknown(name))?;
         if 0 < reactions {
-            services.node.audit.record(&Action::ReactionResumed { by, reaction }).await;
+            services.node.audit.record(&AuditAction::ReactionResumed { by, reaction }).await;
         }
         Ok(Json(ChangedReactions { reactions }))
     })

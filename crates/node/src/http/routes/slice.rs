@@ -16,14 +16,14 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::events;
-use crate::feed::Followed;
-use crate::http::middleware::authorization::Within;
-use crate::http::middleware::gzip::Dense;
+use crate::feed::FollowerKind;
+use crate::http::middleware::authorization::WithinScope;
+use crate::http::middleware::gzip::HighCompression;
 use crate::http::routes::status::NewFollower;
 use crate::http::{Problem, event_stream};
 use crate::node::Node;
-use crate::slices::{Held, PatternError, Reach, Slice};
-use sending::Sending;
+use crate::slices::{AccessScope, ClaimedEvents, PatternError, Slice};
+use sending::SliceStream;
 
 /// The query of the address of a slice.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -55,7 +55,7 @@ pub(super) struct SliceQuery {
 pub(super) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (new_follower, headers, within): (NewFollower, HeaderMap, Within),
+    (new_follower, headers, within): (NewFollower, HeaderMap, WithinScope),
 ) -> Result<Response, Problem> {
     answer(node, query, (new_follower, &headers, within), None).await
 }
@@ -76,7 +76,7 @@ pub(super) async fn follow(
 pub(super) async fn compare(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (new_follower, headers, within): (NewFollower, HeaderMap, Within),
+    (new_follower, headers, within): (NewFollower, HeaderMap, WithinScope),
     Json(counts): Json<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
     answer(node, query, (new_follower, &headers, within), Some(counts)).await
@@ -85,7 +85,7 @@ pub(super) async fn compare(
 async fn answer(
     node: Arc<Node>,
     query: SliceQuery,
-    (new_follower, headers, Within(reach)): (NewFollower, &HeaderMap, Within),
+    (new_follower, headers, WithinScope(reach)): (NewFollower, &HeaderMap, WithinScope),
     counts: Option<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
     let resume = events::resume(query.after.as_deref())?;
@@ -96,7 +96,7 @@ async fn answer(
     let slice = of(&node, reach.unwrap_or_else(all_streams))?;
     slice.note_login();
     // The history is read first. If a term follows, the answer ends with that history.
-    let (history, _, shared) = events::place_of(&node, &resume, Followed::Slice).await?;
+    let (history, _, shared) = events::place_of(&node, &resume, FollowerKind::Slice).await?;
     wait_for_rights(&node).await?;
     let (epoch, mut first) = (history.epoch(), String::new());
     let is_rewound = shared < resume.position();
@@ -108,29 +108,30 @@ async fn answer(
     let (held, claim) = match counts {
         // The list may count events that are void.
         Some(_) if is_rewound => return Ok(event_stream::response((first + COMPARE).into())),
-        Some(counts) => (Held::Listed(counts), None),
-        None => (Held::UpTo(shared), Some(sum)),
+        Some(counts) => (ClaimedEvents::Listed(counts), None),
+        None => (ClaimedEvents::UpTo(shared), Some(sum)),
     };
     let _lease = slice.load_patterns(&node.views).await?;
     let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
     let pause = events::heartbeat_pause(query.heartbeat);
-    let mut sending = Sending::new(node, (history, shared, claim), followed, pause, new_follower);
+    let mut sending =
+        SliceStream::new(node, (history, shared, claim), followed, pause, new_follower);
     sending.takes_pieces = event_stream::takes_pieces(headers);
     let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));
     if !is_large {
-        response.extensions_mut().insert(Dense);
+        response.extensions_mut().insert(HighCompression);
     }
     Ok(response)
 }
 
 /// Returns the reach of a key or token that may read everything.
-fn all_streams() -> Reach {
-    Reach { streams: vec!["*".into()], ..Reach::default() }
+fn all_streams() -> AccessScope {
+    AccessScope { streams: vec!["*".into()], ..AccessScope::default() }
 }
 
 /// Returns the slice of a key or token.
-pub(crate) fn of(node: &Node, reach: Reach) -> Result<Slice, Problem> {
+pub(crate) fn of(node: &Node, reach: AccessScope) -> Result<Slice, Problem> {
     if node.region.is_some() {
         let detail = "a node of two regions has no slices: their orders of events differ";
         return Err(Problem::new(StatusCode::CONFLICT, "slices-unavailable", detail));

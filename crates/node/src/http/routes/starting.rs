@@ -13,16 +13,20 @@ use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use tokio::sync::watch;
 
-use crate::auth::Access;
-use crate::cluster::Copied;
+use crate::auth::AccessControl;
+use crate::cluster::CopyProgress;
 use crate::http::middleware::{authorization, cors, forward};
-use crate::http::{Allowed, Problem, event_stream};
+use crate::http::{AllowedOrigins, Problem, event_stream};
 
 /// The progress of the copy, and who may learn it.
-type Starting = (watch::Receiver<Copied>, Option<Arc<Access>>);
+type StartupState = (watch::Receiver<CopyProgress>, Option<Arc<AccessControl>>);
 
 /// Returns the service that refuses all but `/healthz` until the node's own is `ready`.
-pub(crate) fn routes(progress: Starting, allowed: Allowed, ready: Arc<OnceLock<Router>>) -> Router {
+pub(crate) fn routes(
+    progress: StartupState,
+    allowed: AllowedOrigins,
+    ready: Arc<OnceLock<Router>>,
+) -> Router {
     let refusing = event_stream::FOLLOWED
         .into_iter()
         .fold(Router::new(), |routes, path| routes.route(path, any(refuse)))
@@ -39,7 +43,7 @@ pub(crate) fn routes(progress: Starting, allowed: Allowed, ready: Arc<OnceLock<R
     })
 }
 
-async fn refuse(State((copied, access)): State<Starting>, request: Request) -> Response {
+async fn refuse(State((copied, access)): State<StartupState>, request: Request) -> Response {
     let (head, body) = request.into_parts();
     // A body is not read, so the connection cannot be used again.
     let close = (!body.is_end_stream()).then_some([(header::CONNECTION, "close")]);
@@ -47,14 +51,14 @@ async fn refuse(State((copied, access)): State<Starting>, request: Request) -> R
         // A standby may not know yet that its leader was restarted. After this it waits for the next.
         return (StatusCode::TEMPORARY_REDIRECT, close, ()).into_response();
     }
-    let problem = |copied: Copied| {
+    let problem = |copied: CopyProgress| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", copied.to_string())
     };
     if authorization::is_limited(access.as_deref(), &head.headers).await {
-        return (close, problem(Copied::default())).into_response();
+        return (close, problem(CopyProgress::default())).into_response();
     }
     let copied = *copied.borrow();
-    let Copied { entries, total, events } = copied;
+    let CopyProgress { entries, total, events } = copied;
     let problem = problem(copied).with("copied", entries).with("total", total);
     (close, problem.with("events", events)).into_response()
 }

@@ -14,8 +14,8 @@ use utoipa::IntoParams;
 
 use crate::feed::cursor_at;
 use crate::http::Problem;
-use crate::http::middleware::authorization::{Caller, Limited};
-use crate::node::{Action, EndedPart, Node, NodeTrouble};
+use crate::http::middleware::authorization::{CallerName, IsLimited};
+use crate::node::{AuditAction, EndedPart, Node, NodeFailure};
 use crate::services::status::metrics_text;
 use crate::services::{Services, region};
 use crate::writer::ClusterJob;
@@ -46,7 +46,7 @@ fn needs_restart(part: EndedPart) -> Problem {
 pub(crate) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
     match node.health().gravest() {
         None => Ok("ready\n"),
-        Some(NodeTrouble::Ended(part)) => Err(needs_restart(*part)),
+        Some(NodeFailure::Ended(part)) => Err(needs_restart(*part)),
         Some(trouble) => {
             Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", trouble.to_string()))
         }
@@ -61,7 +61,7 @@ pub(crate) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static 
 )]
 pub(super) async fn cluster(
     State(services): State<Arc<Services>>,
-    Limited(is_limited): Limited,
+    IsLimited(is_limited): IsLimited,
 ) -> Json<ClusterReport> {
     let mut report = services.node.report();
     if !is_limited {
@@ -115,7 +115,7 @@ pub(super) struct LeaderQuery {
 pub(crate) async fn lead(
     State(node): State<Arc<Node>>,
     Query(LeaderQuery { to }): Query<LeaderQuery>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
 ) -> Result<StatusCode, Problem> {
     let own = node.pulse().node;
     let to = to.unwrap_or_else(|| own.clone());
@@ -131,7 +131,7 @@ pub(crate) async fn lead(
         let detail = "only a node with --mode active-passive can be made the leader";
         return Err(Problem::new(StatusCode::CONFLICT, "not-a-standby", detail));
     }
-    node.audit.record(&Action::HandOverAsked { by, to: to.clone() }).await;
+    node.audit.record(&AuditAction::HandOverAsked { by, to: to.clone() }).await;
     node.writer.in_cluster(ClusterJob::CatchUp).await?;
     node.writer.in_cluster(ClusterJob::Lead(to)).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -160,7 +160,7 @@ pub(super) struct MemberQuery {
 pub(crate) async fn remove_member(
     State(services): State<Arc<Services>>,
     Query(MemberQuery { node: name }): Query<MemberQuery>,
-    Caller(by): Caller,
+    CallerName(by): CallerName,
 ) -> Result<Json<ClusterReport>, Problem> {
     let member = services.node.report().nodes.into_iter().find(|member| member.node == name);
     if name == services.node.pulse().node || member.as_ref().is_some_and(|member| !member.is_down) {
@@ -170,7 +170,7 @@ pub(crate) async fn remove_member(
     let remove = async move {
         if let Some(cluster) = services.node.cluster.as_ref().filter(|_| member.is_some()) {
             services.remove_member(cluster, &name).await?;
-            services.node.audit.record(&Action::MemberRemoved { by, node: name }).await;
+            services.node.audit.record(&AuditAction::MemberRemoved { by, node: name }).await;
         }
         Ok(Json(services.node.report()))
     };

@@ -11,33 +11,36 @@ use everview_core::Position;
 use everview_protocol::wire::{FollowersReport, HistoryReport, StatusReport};
 
 use super::RouteState;
-use crate::http::middleware::authorization::{Caller, Limited, NoOperator, Within};
+use crate::http::middleware::authorization::{CallerName, IsLimited, NoOperator, WithinScope};
 use crate::services::Services;
-use crate::services::status::{Connected, Visitor};
+use crate::services::status::{ClientIdentity, FollowerRegistration};
 
 /// The sender of a request that is about to follow, and the list of followers that it will join.
 pub(super) struct NewFollower {
-    visitor: Visitor,
+    visitor: ClientIdentity,
     services: Arc<Services>,
 }
 
 impl NewFollower {
     /// Lists the follower in `/status/followers` until the result is dropped.
-    pub(super) fn register(self, reads: &str, position: Position) -> Connected {
+    pub(super) fn register(self, reads: &str, position: Position) -> FollowerRegistration {
         self.services.connect(self.visitor, reads, position)
     }
 }
 
-/// It has to come before [`Caller`] and [`Within`], which take what it reads.
+/// It has to come before [`CallerName`] and [`WithinScope`], which take what it reads.
 impl FromRequestParts<RouteState> for NewFollower {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, state: &RouteState) -> Result<Self, Infallible> {
-        let name = parts.extensions.get().and_then(|Caller(name)| name.as_deref());
-        let reach = parts.extensions.get().and_then(|Within(reach)| reach.as_ref());
+        let name = parts.extensions.get().and_then(|CallerName(name)| name.as_deref());
+        let reach = parts.extensions.get().and_then(|WithinScope(reach)| reach.as_ref());
         let agent = parts.headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
-        let visitor =
-            Visitor::new(name, reach.map_or(&[], |reach| &reach.groups), agent.unwrap_or_default());
+        let visitor = ClientIdentity::new(
+            name,
+            reach.map_or(&[], |reach| &reach.groups),
+            agent.unwrap_or_default(),
+        );
         Ok(Self { visitor, services: Arc::clone(&state.0) })
     }
 }
@@ -51,7 +54,7 @@ impl FromRequestParts<RouteState> for NewFollower {
 )]
 pub(crate) async fn status(
     State(services): State<Arc<Services>>,
-    Limited(is_limited): Limited,
+    IsLimited(is_limited): IsLimited,
 ) -> Json<StatusReport> {
     Json(services.status_report(is_limited).await)
 }

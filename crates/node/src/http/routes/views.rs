@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::http::Problem;
-use crate::http::middleware::authorization::{Limited, Within};
+use crate::http::middleware::authorization::{IsLimited, WithinScope};
 use crate::node::{Node, ResponseReservation};
 use crate::platform::quoting::{csv_header, quoted};
 use crate::reads::{self, RowsError, group_column};
@@ -149,7 +149,7 @@ pub(super) struct ViewListQuery {
 pub(super) async fn list(
     State(services): State<Arc<Services>>,
     Query(query): Query<ViewListQuery>,
-    Within(reach): Within,
+    WithinScope(reach): WithinScope,
 ) -> Result<Response, Problem> {
     if query.source == Some(true) && !services.sync_with_source().await {
         let detail = "the node lacks the latest changes of its database: /status says why";
@@ -268,7 +268,7 @@ pub(super) async fn read(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<RowsQuery>,
-    (headers, limited, within): (HeaderMap, Limited, Within),
+    (headers, limited, within): (HeaderMap, IsLimited, WithinScope),
 ) -> Result<Response, Problem> {
     let slice = within.slice(&node)?;
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
@@ -315,7 +315,7 @@ pub(super) fn paged(
     read: Read,
     offset: Option<usize>,
     count: Option<bool>,
-    Limited(is_limited): Limited,
+    IsLimited(is_limited): IsLimited,
 ) -> Selection {
     let selection = Selection::from(read).skip(offset.unwrap_or(0));
     let selection = if is_limited { selection.without_sources() } else { selection };
@@ -363,7 +363,7 @@ async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
     let reached = states.wait_for(|state| position <= state.position);
     match tokio::time::timeout(POSITION_TIMEOUT, reached).await {
         Ok(Ok(_)) => Ok(()),
-        Ok(Err(_)) => Err(crate::views::Stopped.into()),
+        Ok(Err(_)) => Err(crate::views::NodeStopped.into()),
         Err(_) => {
             let found = node.views.state().position;
             let detail =

@@ -18,11 +18,11 @@ use super::file;
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
 use super::indexer::{Indexer, LONGEST_PERIOD};
-use super::locations::Locations;
-use super::point_in_time::{self, Memos, Moment, Rewind};
+use super::locations::FileLocations;
+use super::point_in_time::{self, MetadataSource, RestorePoint, RestoreRewind};
 use super::reader::{PAGE, SqliteReader};
-use super::receipts::{self, StoredAnswer};
-use super::terms::{self, End};
+use super::receipts::{self, EncodedReceipt};
+use super::terms::{self, LogTail};
 use super::tombstones::Tombstones;
 use crate::log::{LogError, epoch_of_clock, new_term};
 use crate::platform::os::{create_folder_for_owner, for_owner, naming};
@@ -47,30 +47,30 @@ pub struct Restored {
 }
 
 /// The contents of a copy of a log.
-struct Contents {
+struct BackupContents {
     head: Position,
-    rewind: Rewind,
+    rewind: RestoreRewind,
     /// The moment that a start with the keys has yet to look up.
-    pending: Option<Moment>,
+    pending: Option<RestorePoint>,
     tombstones: Option<Tombstones>,
 }
 
-impl Contents {
+impl BackupContents {
     /// Returns all that a reader sees.
     fn whole(from: &SqliteReader) -> Result<Self, LogError> {
         // Before the answers are read, so that these have the module that the definitions name.
         let definitions = StoredDefinitions::of(&from.connection)?;
         Ok(Self {
             head: from.shared.head(),
-            rewind: Rewind { definitions, ..Rewind::default() },
-            pending: Moment::pending(&from.connection)?,
+            rewind: RestoreRewind { definitions, ..RestoreRewind::default() },
+            pending: RestorePoint::pending(&from.connection)?,
             tombstones: Tombstones::read(&from.connection)?,
         })
     }
 
     /// Returns what a log had at a moment, and all of its erasures. `keys` are its own.
     fn at(
-        moment: Option<Moment>,
+        moment: Option<RestorePoint>,
         from: &SqliteReader,
         keys: Option<&LogKeys>,
     ) -> Result<Self, LogError> {
@@ -78,9 +78,9 @@ impl Contents {
         let Self { head, mut rewind, mut pending, mut tombstones } = Self::whole(from)?;
         let moment = moment.or(pending.take());
         if keys.is_some() || file::seal_of(log)?.is_none() {
-            rewind = Rewind::to(moment, Memos { log, keys }, rewind.definitions)?;
+            rewind = RestoreRewind::to(moment, MetadataSource { log, keys }, rewind.definitions)?;
         } else {
-            let end = rewind.definitions.is_none().then(|| Moment::of_event(head.next()));
+            let end = rewind.definitions.is_none().then(|| RestorePoint::of_event(head.next()));
             pending = moment.or(end);
         }
         if tombstones.is_none() {
@@ -110,7 +110,7 @@ pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     if to.exists() {
         return Err(exists(to));
     }
-    let contents = Contents::whole(from)?;
+    let contents = BackupContents::whole(from)?;
     for_owner().write(true).create_new(true).open(&part).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => exists(&part),
         _ => naming(to)(error).into(),
@@ -134,7 +134,7 @@ pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
 pub fn restore(
     backup: &Path,
     folder: &Path,
-    moment: Option<Moment>,
+    moment: Option<RestorePoint>,
     may_replace: bool,
     keys: Option<&LogKeys>,
 ) -> Result<Restored, LogError> {
@@ -159,7 +159,7 @@ pub fn restore(
         file::check_seal(backup, known_seal, Some(keys.seal_of_log()))?;
     }
     let moment = moment.filter(|moment| moment.position <= from.shared.head());
-    let mut contents = Contents::at(moment, &from, own_keys)?;
+    let mut contents = BackupContents::at(moment, &from, own_keys)?;
     if known_seal.is_some() && contents.tombstones.is_none() && contents.head < from.shared.head() {
         crate::platform::logging::warn!(
             "the later erasures of this backup can be read only with --log-keys. Restore it with them, \
@@ -191,7 +191,7 @@ pub fn restore(
         Some(definitions) => definitions.install(folder)?,
         None if known_seal.is_none() || own_keys.is_some() => {
             let restored = file::open_to_read(&new_file)?;
-            point_in_time::drop_foreign_module(Memos { log: &restored, keys }, folder)?;
+            point_in_time::drop_foreign_module(MetadataSource { log: &restored, keys }, folder)?;
         }
         None => {}
     }
@@ -229,10 +229,10 @@ fn erasures_of_replaced(
 /// Copies all but the definitions to a new file. `keys` encrypt a log that is plain.
 fn copy(
     from: &SqliteReader,
-    contents: &Contents,
+    contents: &BackupContents,
     to: &Path,
     keys: Option<&LogKeys>,
-) -> Result<(History, End), LogError> {
+) -> Result<(History, LogTail), LogError> {
     let seal = file::seal_of(&from.connection)?.or(keys.map(LogKeys::seal_of_log));
     let head = contents.head;
     // Each gets the slot that its stream has in the copy, if any.
@@ -244,7 +244,7 @@ fn copy(
     to.pragma_update_and_check(None, "journal_mode", "off", |_| Ok(()))?;
     to.pragma_update(None, "synchronous", "off")?;
     let (recent, mut indexer, mut end) =
-        (RecentEntries::default(), Indexer::new(Position::START), End::default());
+        (RecentEntries::default(), Indexer::new(Position::START), LogTail::default());
     let mut slots = HashMap::new();
     while end.position < head {
         let left = head.get() - end.position.get();
@@ -269,7 +269,7 @@ fn copy(
     }
     let history = terms::copy(&history, end, &to)?;
     let transaction = to.unchecked_transaction()?;
-    let insert = |answer: &StoredAnswer| {
+    let insert = |answer: &EncodedReceipt| {
         if !contents.rewind.later.contains(&answer.key) {
             let sealed = keys.map(|keys| answer.sealed(keys)).transpose()?;
             sealed.as_ref().unwrap_or(answer).insert(&transaction)?;
@@ -283,7 +283,7 @@ fn copy(
             tombstones.insert(&transaction)?;
         }
         contents.pending.map(|moment| moment.defer(&transaction)).transpose()?;
-        Locations::read(&from.connection).map(|paths| paths.write(&transaction)).transpose()?;
+        FileLocations::read(&from.connection).map(|paths| paths.write(&transaction)).transpose()?;
     }
     transaction.commit()?;
     Ok((history, end))

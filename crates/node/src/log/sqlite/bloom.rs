@@ -22,7 +22,7 @@ const WAITING_PAGES: usize = 32;
 
 /// Tells of most halves of fingerprints that the file has no entry for them.
 #[derive(Default)]
-pub(super) struct Filter {
+pub(super) struct BloomFilter {
     /// Empty until it has an entry.
     words: Vec<u64>,
     /// The filter has all entries of the file up to this half.
@@ -38,7 +38,7 @@ struct HalvesPage {
     end: i64,
 }
 
-impl Filter {
+impl BloomFilter {
     /// Returns false if the file has no entry for a half.
     pub(super) fn may_have(&self, half: i64) -> bool {
         let (word, bits) = place(half);
@@ -155,7 +155,7 @@ mod tests {
         let create =
             "PRAGMA journal_mode = wal; PRAGMA synchronous = off; CREATE TABLE entries (half)";
         file.execute_batch(create).unwrap();
-        let mut filter = Filter::default();
+        let mut filter = BloomFilter::default();
         let mut rng = Rng::new(1);
         let mut halves = Vec::new();
         let mut next = vec![i64::MIN, i64::MAX, -1, 0, 0, 0, 0, 0, 0, 0, 0, 0];
@@ -189,7 +189,7 @@ mod tests {
              PRAGMA writable_schema = reset",
         )
         .unwrap();
-        let mut filter = Filter::default();
+        let mut filter = BloomFilter::default();
 
         assert!(matches!(filter.fill(|| Ok(file)), Err(LogError::Corrupt { .. })));
         assert!([1, 2, 3].into_iter().all(|half| filter.may_have(half)));

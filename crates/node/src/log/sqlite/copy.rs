@@ -11,12 +11,12 @@ use everview_cluster::History;
 use everview_core::Position;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
-use super::rows::Allot;
-use super::{End, GroupRows, Indexer, LogKeys, SqliteLog, erased, file};
+use super::rows::AllocateSlot;
+use super::{BatchRows, Indexer, LogKeys, LogTail, SqliteLog, erased, file};
 use crate::log::{Draft, LogError, Remembered};
 
 /// The name of a note, and its content.
-type Note<'a> = (&'a str, &'a [u8]);
+type CopyNote<'a> = (&'a str, &'a [u8]);
 
 impl SqliteLog {
     /// Opens or creates a copy. It does not wait for the disk, since a lost end is copied again.
@@ -34,20 +34,20 @@ impl SqliteLog {
     pub(crate) fn prepare(
         &mut self,
         (drafts, answers): (&[Draft], &[Remembered]),
-        allot: Allot<'_>,
-    ) -> Result<GroupRows, LogError> {
+        allot: AllocateSlot<'_>,
+    ) -> Result<BatchRows, LogError> {
         self.with_connection(|log, connection| {
             log.rows(&*connection.transaction()?, drafts, answers, allot)
         })
     }
 
     /// Writes rows and a note, both or neither.
-    pub(crate) fn insert(&mut self, rows: GroupRows, note: Note<'_>) -> Result<(), LogError> {
+    pub(crate) fn insert(&mut self, rows: BatchRows, note: CopyNote<'_>) -> Result<(), LogError> {
         self.write(|_, connection| write_note(connection, note).map(|()| rows))
     }
 
     /// Writes a note.
-    pub(crate) fn set_note(&mut self, note: Note<'_>) -> Result<(), LogError> {
+    pub(crate) fn set_note(&mut self, note: CopyNote<'_>) -> Result<(), LogError> {
         self.with_connection(|_, connection| write_note(connection, note))
     }
 
@@ -83,7 +83,8 @@ impl SqliteLog {
             Ok(transaction.commit()?)
         })?;
         (self.stored, self.history) = (History::default(), History::default());
-        (self.term, self.end, self.indexer) = (None, End::default(), Indexer::new(Position::START));
+        (self.term, self.end, self.indexer) =
+            (None, LogTail::default(), Indexer::new(Position::START));
         self.lookups.take();
         Ok(())
     }
@@ -99,7 +100,7 @@ pub(super) fn set_up(connection: &Connection) -> rusqlite::Result<()> {
     )
 }
 
-fn write_note(connection: &Connection, (name, content): Note<'_>) -> Result<(), LogError> {
+fn write_note(connection: &Connection, (name, content): CopyNote<'_>) -> Result<(), LogError> {
     let replace = "INSERT INTO notes VALUES (?1, ?2) ON CONFLICT DO UPDATE SET content = ?2";
     let mut replace = connection.prepare_cached(replace)?;
     replace.execute(params![name, content])?;

@@ -9,7 +9,7 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::encryption::LogKeys;
 use super::file;
-use super::fingerprint::{Fingerprint, Kind};
+use super::fingerprint::{Fingerprint, FingerprintKind};
 use crate::log::LogError;
 use crate::platform::os::{replace_for_owner, write_for_owner};
 
@@ -85,7 +85,7 @@ impl StoredDefinitions {
     }
 
     fn checksum(&self) -> Fingerprint {
-        Fingerprint::of(Kind::Definitions, &[&[self.are_chosen.into()], &self.bytes])
+        Fingerprint::of(FingerprintKind::Definitions, &[&[self.are_chosen.into()], &self.bytes])
     }
 
     /// Returns their bytes without encryption. Somebody may have written plain ones into the folder of

@@ -11,7 +11,7 @@ use everview_protocol::definitions;
 use everview_protocol::release::Release;
 
 use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
-use super::{LogKeys, Moment, file, receipts};
+use super::{LogKeys, RestorePoint, file, receipts};
 use crate::log::LogError;
 use crate::log::metadata::{last_release, memo_key, text_memo};
 use crate::platform::logging;
@@ -37,7 +37,7 @@ impl DefinitionsMismatch {
         // A copy of a shared log has no such file, and a restore may have yet to choose one.
         if file::seal_of(&connection)? != keys.map(LogKeys::seal_of_log)
             || connection.table_exists(None, "notes")?
-            || Moment::pending(&connection)?.is_some()
+            || RestorePoint::pending(&connection)?.is_some()
         {
             return Ok(None);
         }

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use everview_core::Position;
 use rusqlite::{Connection, ErrorCode};
 
-use super::reader::{Shared, SqliteReader};
+use super::reader::{SharedReadState, SqliteReader};
 use super::{LogKeys, ROOM, SqliteLog, copy, file, terms};
 use crate::log::{LogError, LogReader, Record};
 
@@ -97,7 +97,7 @@ impl SqliteLog {
 struct FullDiskReader {
     disk: FullDisk,
     file: PathBuf,
-    shared: Arc<Shared>,
+    shared: Arc<SharedReadState>,
     own: Option<SqliteReader>,
 }
 

@@ -22,7 +22,7 @@ use aws_lc_rs::aead::{
 use everview_cluster::{History, Lineage, Term};
 use everview_core::{NewEvent, Timestamp};
 
-use super::fingerprint::{Fingerprint, Kind};
+use super::fingerprint::{Fingerprint, FingerprintKind};
 use super::subject_secrets::SubjectSecrets;
 use crate::log::{LogError, erased_json};
 use crate::platform::os::{for_owner, naming};
@@ -54,7 +54,7 @@ struct FileKey {
 
 /// An encrypted text.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(super) struct Sealed {
+pub(super) struct Ciphertext {
     /// The number of the key, from 1.
     pub(super) key: u32,
     pub(super) nonce: [u8; NONCE_LEN],
@@ -190,17 +190,17 @@ impl LogKeys {
     }
 
     /// Encrypts a text. It can be read only with the same `place`, so nobody can exchange texts.
-    fn seal(&self, place: u64, text: &[u8]) -> Result<Sealed, LogError> {
+    fn seal(&self, place: u64, text: &[u8]) -> Result<Ciphertext, LogError> {
         let mut bytes = text.to_vec();
         let number = u32::try_from(self.count()).map_err(|_| not_encrypted())?;
         let key = &self.key(number).ok_or_else(not_encrypted)?.cipher;
         let nonce = key.seal_in_place_append_tag(Aad::from(place.to_le_bytes()), &mut bytes);
         let nonce = *nonce.map_err(|_| not_encrypted())?.as_ref();
-        Ok(Sealed { key: number, nonce, bytes })
+        Ok(Ciphertext { key: number, nonce, bytes })
     }
 
     /// Decrypts a text. Returns none if it was changed, or if its key is missing.
-    fn open(&self, place: u64, sealed: &Sealed) -> Option<Vec<u8>> {
+    fn open(&self, place: u64, sealed: &Ciphertext) -> Option<Vec<u8>> {
         let key = &self.key(sealed.key)?.cipher;
         let mut bytes = sealed.bytes.clone();
         let nonce = Nonce::from(&sealed.nonce);
@@ -226,7 +226,7 @@ impl LogKeys {
         place: (u64, u32),
         event: &NewEvent,
         json: &str,
-    ) -> Result<Sealed, LogError> {
+    ) -> Result<Ciphertext, LogError> {
         self.seal_with(self.subjects.get(place.1)?.ok_or(LogError::Erased)?, place, event, json)
     }
 
@@ -236,7 +236,7 @@ impl LogKeys {
         place: (u64, u32),
         event: &NewEvent,
         json: &str,
-    ) -> Result<Sealed, LogError> {
+    ) -> Result<Ciphertext, LogError> {
         self.seal_with(self.subjects.get(place.1)?.map_or_else(random, Ok)?, place, event, json)
     }
 
@@ -246,10 +246,10 @@ impl LogKeys {
         (position, slot): (u64, u32),
         event: &NewEvent,
         json: &str,
-    ) -> Result<Sealed, LogError> {
+    ) -> Result<Ciphertext, LogError> {
         let time = event.time.map_or(i64::MIN, Timestamp::micros).to_le_bytes();
         let outline = [&slot.to_le_bytes(), &time[..], event.event_type.as_bytes()].concat();
-        let Sealed { key, nonce, bytes: outline } = self.seal(position, &outline)?;
+        let Ciphertext { key, nonce, bytes: outline } = self.seal(position, &outline)?;
         let length = u32::try_from(outline.len()).map_err(|_| not_encrypted())?.to_le_bytes();
         let mut bytes = [&length[..], &outline, json.as_bytes()].concat();
         // The two parts have different keys, so they may share the nonce.
@@ -257,7 +257,7 @@ impl LogKeys {
         let (place, text) = (Aad::from(position.to_le_bytes()), length.len() + outline.len());
         let tag = cipher.seal_in_place_separate_tag(Nonce::from(&nonce), place, &mut bytes[text..]);
         bytes.extend_from_slice(tag.map_err(|_| not_encrypted())?.as_ref());
-        Ok(Sealed { key, nonce, bytes })
+        Ok(Ciphertext { key, nonce, bytes })
     }
 
     /// Returns the JSON of an event, or of its outline if its subject is erased. Returns none if
@@ -265,14 +265,15 @@ impl LogKeys {
     pub(super) fn open_event(
         &self,
         (position, slot): (u64, u32),
-        sealed: &Sealed,
+        sealed: &Ciphertext,
     ) -> Result<Option<String>, LogError> {
         let secret = self.subjects.get(slot)?;
         let open = || {
             let (length, rest) = sealed.bytes.split_first_chunk()?;
             let (outline, json) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
             let Some(secret) = secret else {
-                let outline = self.open(position, &Sealed { bytes: outline.into(), ..*sealed })?;
+                let outline =
+                    self.open(position, &Ciphertext { bytes: outline.into(), ..*sealed })?;
                 return erased_event(position, slot, &outline);
             };
             let (mut json, place) = (json.to_vec(), Aad::from(position.to_le_bytes()));
@@ -291,7 +292,9 @@ impl LogKeys {
     pub(super) fn after_erasures(&self, history: &History) -> History {
         let mask = match self.subjects.erased() as u64 {
             0 => 0,
-            count => self.hide(Fingerprint::of(Kind::Erasures, &[&count.to_le_bytes()])).number(),
+            count => self
+                .hide(Fingerprint::of(FingerprintKind::Erasures, &[&count.to_le_bytes()]))
+                .number(),
         };
         let masked =
             |term: &Term| Term { lineage: Lineage::new(term.lineage.get() ^ mask), ..*term };
@@ -300,7 +303,7 @@ impl LogKeys {
 
     /// Encrypts the content of a file, or of a single cell.
     pub(crate) fn seal_whole(&self, place: u64, text: &[u8]) -> Result<Vec<u8>, LogError> {
-        let Sealed { key, nonce, bytes } = self.seal(place, text)?;
+        let Ciphertext { key, nonce, bytes } = self.seal(place, text)?;
         Ok([&key.to_le_bytes(), &nonce[..], &bytes].concat())
     }
 
@@ -308,7 +311,8 @@ impl LogKeys {
     pub(crate) fn open_whole(&self, place: u64, bytes: &[u8]) -> Option<Vec<u8>> {
         let (key, rest) = bytes.split_first_chunk()?;
         let (nonce, bytes) = rest.split_first_chunk()?;
-        let sealed = Sealed { key: u32::from_le_bytes(*key), nonce: *nonce, bytes: bytes.to_vec() };
+        let sealed =
+            Ciphertext { key: u32::from_le_bytes(*key), nonce: *nonce, bytes: bytes.to_vec() };
         self.open(place, &sealed)
     }
 }

@@ -9,8 +9,8 @@ use rusqlite::Connection;
 use rusqlite::types::FromSql;
 
 use super::fingerprint::Fingerprint;
-use super::index::Column;
-use super::{GroupRows, SqliteLog};
+use super::index::IndexColumn;
+use super::{BatchRows, SqliteLog};
 use crate::log::LogError;
 
 /// Deletes all notes, except for one about each erased stream. It needs the events.
@@ -25,7 +25,7 @@ pub(crate) struct ErasedStreams(BTreeSet<Fingerprint>);
 
 impl ErasedStreams {
     /// Returns the slots that a group uses for these streams.
-    pub(crate) fn slots_in(&self, rows: &GroupRows) -> Vec<u32> {
+    pub(crate) fn slots_in(&self, rows: &BatchRows) -> Vec<u32> {
         let erased = rows.subjects().filter(|(stream, _)| self.0.contains(stream));
         erased.map(|(_, slot)| slot).collect()
     }
@@ -56,7 +56,7 @@ impl SqliteLog {
             let mut slots: BTreeSet<u32> = noted(connection, "slot")?;
             let streams: BTreeSet<Fingerprint> = noted(connection, "stream")?;
             for &stream in &streams {
-                let last = log.shared.recent.last(connection, Column::Stream, stream)?;
+                let last = log.shared.recent.last(connection, IndexColumn::Stream, stream)?;
                 slots.extend(last.and_then(|(_, end)| end.slot));
             }
             Ok((slots, ErasedStreams(streams)))

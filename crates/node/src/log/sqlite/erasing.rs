@@ -8,9 +8,9 @@ use std::collections::HashSet;
 use everview_core::Position;
 
 use super::fingerprint::Fingerprint;
-use super::index::Column;
-use super::locations::Locations;
-use super::owner::Ownership;
+use super::index::IndexColumn;
+use super::locations::FileLocations;
+use super::owner::SecretOwnership;
 use super::tombstones::Tombstones;
 use super::{LogKeys, SqliteLog, StreamEnd, event, salvage};
 use crate::log::{ERASED_STREAM, Erasure, LogError};
@@ -18,10 +18,10 @@ use crate::platform::logging;
 
 /// The state of an open log's erasures, besides their slots.
 #[derive(Debug, Default)]
-pub(super) struct Erasing {
+pub(super) struct ErasureState {
     /// False if the log is plain, or if a cluster has its secrets.
     has_secrets: bool,
-    ownership: Option<Ownership>,
+    ownership: Option<SecretOwnership>,
     /// The erased streams without events, as after a restore to before their first one.
     pub(super) without_events: HashSet<Fingerprint>,
     /// The tombstones that the file lacks, as while its disk is full.
@@ -156,15 +156,17 @@ impl SqliteLog {
 
     fn claim_secrets(&mut self) -> Result<(), LogError> {
         if let Some(keys) = self.keys().filter(|_| self.erasing.ownership.is_none()) {
-            let own = Locations::new(&self.file, &keys);
-            let ownership = self.with_connection(|_, file| Ownership::claim(file, &own))?;
+            let own = FileLocations::new(&self.file, &keys);
+            let ownership = self.with_connection(|_, file| SecretOwnership::claim(file, &own))?;
             self.erasing.ownership = Some(ownership);
         }
         Ok(())
     }
 
     fn last_of(&mut self, stream: Fingerprint) -> Result<(Position, StreamEnd), LogError> {
-        self.look_up(|log, file| Ok(log.last(file, Column::Stream, stream)?.unwrap_or_default()))
+        self.look_up(|log, file| {
+            Ok(log.last(file, IndexColumn::Stream, stream)?.unwrap_or_default())
+        })
     }
 
     /// Returns an error unless the secret in a stream's slot is its own, and not that of another log.

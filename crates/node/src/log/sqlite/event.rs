@@ -4,11 +4,11 @@ use everview_core::{Epoch, Position};
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, Row, Rows, Statement};
 
-use super::encryption::{LogKeys, Sealed};
-use super::fingerprint::{Fingerprint, Kind};
+use super::encryption::{Ciphertext, LogKeys};
+use super::fingerprint::{Fingerprint, FingerprintKind};
 use super::index::IndexEntry;
 use super::insert::{insert_rows, statements};
-use super::terms::End;
+use super::terms::LogTail;
 use crate::log::{LogError, PAGE_BYTES, Record, UNDECRYPTABLE};
 
 /// A row of the table.
@@ -23,17 +23,17 @@ pub(super) struct StoredEvent {
     /// Its JSON is empty if it is encrypted and the keys are missing.
     pub(super) record: Record,
     /// The slot of its subject, and its encrypted JSON.
-    sealed: Option<(u32, Sealed)>,
+    sealed: Option<(u32, Ciphertext)>,
 }
 
 /// Returns the fingerprint of a stream.
 pub(super) fn stream_of(name: &str) -> Fingerprint {
-    Fingerprint::of(Kind::Stream, &[name.as_bytes()])
+    Fingerprint::of(FingerprintKind::Stream, &[name.as_bytes()])
 }
 
 /// Returns the fingerprint of a source and an id.
 pub(super) fn identity_of(source: &str, id: &str) -> Fingerprint {
-    Fingerprint::of(Kind::Identity, &[source.as_bytes(), id.as_bytes()])
+    Fingerprint::of(FingerprintKind::Identity, &[source.as_bytes(), id.as_bytes()])
 }
 
 impl StoredEvent {
@@ -42,7 +42,7 @@ impl StoredEvent {
         record: Record,
         names: [Fingerprint; 2],
         previous: Fingerprint,
-        sealed: Option<(u32, Sealed)>,
+        sealed: Option<(u32, Ciphertext)>,
     ) -> Self {
         let numbers = [record.position.get(), record.epoch.get(), record.version];
         let [position, epoch, version] = numbers.map(u64::to_le_bytes);
@@ -56,7 +56,7 @@ impl StoredEvent {
             identity_bytes,
             sealed.as_ref().map_or(record.json.as_bytes(), |(_, sealed)| &sealed.bytes),
         ];
-        let checksum = Fingerprint::of(Kind::Event, &parts);
+        let checksum = Fingerprint::of(FingerprintKind::Event, &parts);
         let [stream, identity] = names;
         Self { stream, identity, checksum, record, sealed }
     }
@@ -75,8 +75,8 @@ impl StoredEvent {
     }
 
     /// Returns the end of a log whose last event this is.
-    pub(super) const fn end(&self) -> End {
-        End { position: self.record.position, checksum: self.checksum }
+    pub(super) const fn end(&self) -> LogTail {
+        LogTail { position: self.record.position, checksum: self.checksum }
     }
 
     /// Returns the slot of its subject, if it is encrypted.
@@ -105,7 +105,7 @@ impl StoredEvent {
         let Record { position, epoch, version, json } = &self.record;
         let number = |number: u64| ValueRef::Integer(number.cast_signed());
         let [content, key, nonce, slot] = match &self.sealed {
-            Some((slot, Sealed { key, nonce, bytes })) => [
+            Some((slot, Ciphertext { key, nonce, bytes })) => [
                 ValueRef::Blob(bytes),
                 number((*key).into()),
                 ValueRef::Blob(nonce),
@@ -143,7 +143,7 @@ impl StoredEvent {
         let sealed = match (row.get(7)?, row.get(8)?, row.get(9)?) {
             (None, None, None) => None,
             (Some(key), Some(nonce), Some(slot)) => {
-                Some((slot, Sealed { key, nonce, bytes: row.get(6)? }))
+                Some((slot, Ciphertext { key, nonce, bytes: row.get(6)? }))
             }
             _ => return Ok(None),
         };
@@ -210,13 +210,13 @@ pub(super) fn read(
         // The checksum of the next event includes that of the event before.
         _ => take(&mut rows, after, after.next(), |row| Ok(Some(row.get(1)?)))?,
     };
-    read_rows(rows, End { position: after, checksum }, head, most, keys)
+    read_rows(rows, LogTail { position: after, checksum }, head, most, keys)
 }
 
 /// Reads like [`read`] after an event whose checksum is known, so that its row may be damaged.
 pub(super) fn read_after(
     connection: &Connection,
-    after: End,
+    after: LogTail,
     head: Position,
     most: usize,
     keys: Option<&LogKeys>,
@@ -228,12 +228,12 @@ pub(super) fn read_after(
 
 fn read_rows(
     mut rows: Rows<'_>,
-    after: End,
+    after: LogTail,
     head: Position,
     most: usize,
     keys: Option<&LogKeys>,
 ) -> Result<Vec<StoredEvent>, LogError> {
-    let End { position: mut last, checksum: mut previous } = after;
+    let LogTail { position: mut last, checksum: mut previous } = after;
     let mut events: Vec<StoredEvent> = Vec::new();
     let mut bytes = 0;
     while last < head && events.len() < most {

@@ -25,7 +25,7 @@ pub(super) struct Fingerprint([u8; 16]);
 /// The source of a fingerprint. It is part of the hash, so different kinds never have the same
 /// fingerprint.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Kind {
+pub(super) enum FingerprintKind {
     /// The name of a stream.
     Stream = 1,
     /// The source and the id of an event.
@@ -48,7 +48,7 @@ pub(super) enum Kind {
 
 impl Fingerprint {
     /// Returns the fingerprint of some parts.
-    pub(super) fn of(kind: Kind, parts: &[&[u8]]) -> Self {
+    pub(super) fn of(kind: FingerprintKind, parts: &[&[u8]]) -> Self {
         // The length keeps different lists of parts from hashing the same bytes.
         let length = |part: &[u8]| (part.len() as u64).to_le_bytes();
         let total = parts.iter().fold(1, |total, part| total + 8 + part.len());
@@ -118,7 +118,7 @@ mod tests {
             let [two, length] = [2, length as u64].map(u64::to_le_bytes);
             let hash = blake3::hash(&[&[2], &two[..], b"ab", &length, &long].concat());
 
-            let found = Fingerprint::of(Kind::Identity, &[b"ab", &long]);
+            let found = Fingerprint::of(FingerprintKind::Identity, &[b"ab", &long]);
 
             assert_eq!(found.bytes(), &hash.as_bytes()[..16]);
         }

@@ -12,10 +12,10 @@ use everview_core::{NewEvent, Position};
 use rusqlite::Connection;
 
 use super::fingerprint::Fingerprint;
-use super::index::Column;
-use super::receipts::{self, StoredAnswer};
+use super::index::IndexColumn;
+use super::receipts::{self, EncodedReceipt};
 use super::rows::EventRow;
-use super::{GroupRows, LogKeys, SqliteLog, StreamEnd, Tombstones, event};
+use super::{BatchRows, LogKeys, SqliteLog, StreamEnd, Tombstones, event};
 use crate::log::LogError;
 use crate::log::metadata::memo_key;
 
@@ -42,7 +42,7 @@ pub struct MovedFrom {
 
 /// An answer or a memo on its way into a log.
 #[derive(Debug)]
-pub struct MovedAnswer {
+pub struct MovedReceipt {
     pub(super) name: Fingerprint,
     pub(super) hidings: usize,
     /// The last event of the log when it was given.
@@ -50,7 +50,7 @@ pub struct MovedAnswer {
     pub text: String,
 }
 
-impl MovedAnswer {
+impl MovedReceipt {
     /// Creates a memo for a log that ends at a position.
     pub fn memo(name: &str, text: String, position: Position) -> Self {
         Self { name: receipts::name_of(&memo_key(name), None), hidings: 0, position, text }
@@ -59,7 +59,7 @@ impl MovedAnswer {
 
 /// The outcome for an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Arrival {
+pub enum ImportOutcome {
     /// It has this position and version, and `is_new` unless the log had it before.
     Stored { position: Position, version: u64, is_new: bool },
     /// It is left out, since its stream is erased.
@@ -71,8 +71,8 @@ pub enum Arrival {
 /// The rows for some events.
 #[derive(Debug, Default)]
 pub struct MovedRows {
-    pub rows: GroupRows,
-    pub arrivals: Vec<Arrival>,
+    pub rows: BatchRows,
+    pub arrivals: Vec<ImportOutcome>,
     /// The streams to erase once the rows are written.
     pub erasures: Tombstones,
 }
@@ -177,7 +177,7 @@ impl SqliteLog {
                 let names = moved.names.map(|name| log.name_of(name, moved.hidings));
                 let StreamEnd { version, slot } = match streams.get(&names[0]) {
                     Some(&end) => end,
-                    None => log.last(&file, Column::Stream, names[0])?.unwrap_or_default().1,
+                    None => log.last(&file, IndexColumn::Stream, names[0])?.unwrap_or_default().1,
                 };
                 let is_erased = |slot: Option<u32>| {
                     keys.zip(slot).map_or(Ok(false), |(keys, slot)| keys.subjects.is_erased(slot))
@@ -185,7 +185,7 @@ impl SqliteLog {
                 let was_erased =
                     moved.is_erased() || log.erasing.without_events.contains(&names[0]);
                 if !is_whole && (was_erased || is_erased(slot)?) {
-                    made.arrivals.push(Arrival::Erased);
+                    made.arrivals.push(ImportOutcome::Erased);
                     continue;
                 }
                 if let Some(arrival) = log.find_moved(&file, moved, names[1])? {
@@ -193,7 +193,7 @@ impl SqliteLog {
                     continue;
                 }
                 if !identities.insert(names[1]) {
-                    made.arrivals.push(Arrival::Refused("it is there twice".into()));
+                    made.arrivals.push(ImportOutcome::Refused("it is there twice".into()));
                     continue;
                 }
                 let kept = moved.from.and_then(|from| from.slot).filter(|_| is_whole);
@@ -212,7 +212,7 @@ impl SqliteLog {
                 let json = if sealed.is_some() { String::new() } else { moved.json.clone() };
                 streams.insert(names[0], StreamEnd { version, slot });
                 made.rows.events.push(EventRow { names, version, json, sealed });
-                made.arrivals.push(Arrival::Stored { position, version, is_new: true });
+                made.arrivals.push(ImportOutcome::Stored { position, version, is_new: true });
             }
             Ok(made)
         })
@@ -224,15 +224,15 @@ impl SqliteLog {
         file: &Connection,
         moved: &MovedEvent,
         identity: Fingerprint,
-    ) -> Result<Option<Arrival>, LogError> {
-        let Some((position, end)) = self.last(file, Column::Identity, identity)? else {
+    ) -> Result<Option<ImportOutcome>, LogError> {
+        let Some((position, end)) = self.last(file, IndexColumn::Identity, identity)? else {
             return Ok(None);
         };
         let known = self.shared.read(file, position.previous(), 1)?.pop();
         Ok(Some(if known.is_some_and(|known| moved.is_same(&known.record.json)) {
-            Arrival::Stored { position, version: end.version, is_new: false }
+            ImportOutcome::Stored { position, version: end.version, is_new: false }
         } else {
-            Arrival::Refused(format!(
+            ImportOutcome::Refused(format!(
                 "event {position} of the log has the same source and id, but other content"
             ))
         }))
@@ -240,7 +240,7 @@ impl SqliteLog {
 
     /// Writes the rows of [`SqliteLog::prepare_events`].
     #[doc(hidden)]
-    pub fn write_events(&mut self, rows: GroupRows) -> Result<(), LogError> {
+    pub fn write_events(&mut self, rows: BatchRows) -> Result<(), LogError> {
         self.write(|_, _| Ok(rows))
     }
 
@@ -248,8 +248,8 @@ impl SqliteLog {
     #[doc(hidden)]
     pub fn lacking(
         &mut self,
-        answers: Vec<MovedAnswer>,
-    ) -> Result<(Vec<MovedAnswer>, u64), LogError> {
+        answers: Vec<MovedReceipt>,
+    ) -> Result<(Vec<MovedReceipt>, u64), LogError> {
         self.with_connection(|log, connection| {
             let (file, mut lacking, mut others) = (connection.transaction()?, Vec::new(), 0);
             for moved in answers {
@@ -263,14 +263,18 @@ impl SqliteLog {
         })
     }
 
-    fn answer_at(&self, moved: &MovedAnswer, position: Position) -> Result<StoredAnswer, LogError> {
+    fn answer_at(
+        &self,
+        moved: &MovedReceipt,
+        position: Position,
+    ) -> Result<EncodedReceipt, LogError> {
         let name = self.name_of(moved.name, moved.hidings);
-        StoredAnswer::hidden(name, position, &moved.text, self.shared.keys.as_deref())
+        EncodedReceipt::hidden(name, position, &moved.text, self.shared.keys.as_deref())
     }
 
     /// Returns a group for the shared log with answers. It gives them all the position of the head.
-    pub(crate) fn prepare_answers(&self, answers: &[MovedAnswer]) -> Result<GroupRows, LogError> {
-        let mut rows = GroupRows::default();
+    pub(crate) fn prepare_answers(&self, answers: &[MovedReceipt]) -> Result<BatchRows, LogError> {
+        let mut rows = BatchRows::default();
         for moved in answers {
             rows.answers.push(self.answer_at(moved, self.end.position)?.row());
         }
@@ -279,7 +283,7 @@ impl SqliteLog {
 
     /// Writes answers, each with its own position.
     #[doc(hidden)]
-    pub fn write_answers(&mut self, answers: &[MovedAnswer]) -> Result<(), LogError> {
+    pub fn write_answers(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
         self.check_whole()?;
         self.with_connection(|log, connection| {
             let transaction = connection.transaction()?;

@@ -46,7 +46,7 @@ pub(super) const fn part_of(half: i64, bits: u32) -> usize {
 
 /// The columns by which events are found.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Column {
+pub(super) enum IndexColumn {
     Stream,
     Identity,
 }
@@ -129,14 +129,14 @@ impl RecentEntries {
     pub(super) fn last(
         &self,
         connection: &Connection,
-        column: Column,
+        column: IndexColumn,
         name: Fingerprint,
     ) -> rusqlite::Result<Option<(Position, StreamEnd)>> {
         let select = match column {
-            Column::Stream => {
+            IndexColumn::Stream => {
                 "SELECT version, slot FROM events WHERE position = ?1 AND stream = ?2"
             }
-            Column::Identity => {
+            IndexColumn::Identity => {
                 "SELECT version, slot FROM events WHERE position = ?1 AND identity = ?2"
             }
         };

@@ -9,7 +9,7 @@ use rusqlite::{Connection, params};
 
 use super::index::{IndexEntry, RecentEntries};
 use super::insert::{insert_rows, statements};
-use super::terms::End;
+use super::terms::LogTail;
 
 /// The events from one sweep to the next: the length of the log divided by the last number, but
 /// within these bounds. The more pages there are, the more entries must be written together for a
@@ -38,22 +38,22 @@ pub(super) struct Indexer {
     pub(super) indexed: Position,
     /// The bytes of the events after that position.
     lag_bytes: u64,
-    sweep: Option<Sweep>,
+    sweep: Option<IndexSweep>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Sweep {
+struct IndexSweep {
     /// The first bucket that the sweep has not emptied.
     bucket: usize,
     /// The end of the log when the sweep began.
-    end: End,
+    end: LogTail,
     /// The bytes of the events up to there that the file's index lacked.
     lag_bytes: u64,
 }
 
 /// The part of a sweep that one transaction writes.
 #[derive(Debug, Default)]
-pub(super) struct Step {
+pub(super) struct SweepStep {
     pub(super) entries: Vec<IndexEntry>,
     /// The bucket at which the next step begins, unless this is the last one.
     next: Option<usize>,
@@ -70,19 +70,19 @@ impl Indexer {
         self.lag_bytes += bytes;
     }
 
-    fn period_bytes(&self, end: End) -> u64 {
+    fn period_bytes(&self, end: LogTail) -> u64 {
         let whole_index = end.position.get() * INDEX_BYTES_PER_EVENT;
         PERIOD_BYTES.max(whole_index.min(2 * self.lag(end) * PAGE_BYTES))
     }
 
     /// Returns the number of events whose entries a start would have to build.
-    pub(super) const fn lag(&self, end: End) -> u64 {
+    pub(super) const fn lag(&self, end: LogTail) -> u64 {
         end.position.get() - self.indexed.get()
     }
 
     /// Returns the number of entries to write with so many events of so many bytes. A restart begins its
     /// sweep anew, so a sweep that is late gets quicker. Otherwise frequent restarts would let none end.
-    pub(super) fn pace(&self, events: usize, bytes: u64, end: End) -> usize {
+    pub(super) fn pace(&self, events: usize, bytes: u64, end: LogTail) -> usize {
         let period_bytes = self.period_bytes(end);
         // Large events count as the share of a period that their bytes are.
         let by_bytes = bytes.saturating_mul(self.lag(end)) / period_bytes;
@@ -100,8 +100,10 @@ impl Indexer {
         connection: &Connection,
         recent: &RecentEntries,
         most: usize,
-    ) -> rusqlite::Result<Step> {
-        let Some(Sweep { bucket, end, .. }) = self.sweep else { return Ok(Step::default()) };
+    ) -> rusqlite::Result<SweepStep> {
+        let Some(IndexSweep { bucket, end, .. }) = self.sweep else {
+            return Ok(SweepStep::default());
+        };
         let (entries, next) = recent.first_from(bucket, most);
         // The file may have some of them since an earlier start.
         let insert = statements!("INSERT OR IGNORE INTO entries", "(?,?)");
@@ -114,14 +116,14 @@ impl Indexer {
                 "INSERT OR REPLACE INTO indexed (rowid, position, checksum) VALUES (1, ?1, ?2)";
             connection.execute(replace, params![end.position.get().cast_signed(), end.checksum])?;
         }
-        Ok(Step { entries, next })
+        Ok(SweepStep { entries, next })
     }
 
     /// Removes the entries of a step from memory, after its transaction and before others are added.
-    pub(super) fn wrote(&mut self, step: &Step, recent: &RecentEntries) {
+    pub(super) fn wrote(&mut self, step: &SweepStep, recent: &RecentEntries) {
         let Some(sweep) = self.sweep else { return };
         recent.remove_first(&step.entries);
-        self.sweep = step.next.map(|bucket| Sweep { bucket, ..sweep });
+        self.sweep = step.next.map(|bucket| IndexSweep { bucket, ..sweep });
         if self.sweep.is_none() {
             self.indexed = sweep.end.position;
             self.lag_bytes -= sweep.lag_bytes;
@@ -129,10 +131,10 @@ impl Indexer {
     }
 
     /// Begins a sweep if one is due. Memory must have the entries of the events up to `end`.
-    pub(super) fn begin_if_due(&mut self, end: End) {
+    pub(super) fn begin_if_due(&mut self, end: LogTail) {
         let period = (end.position.get() / PERIOD_DIVISOR).min(LONGEST_PERIOD).max(self.fewest);
         if period <= self.lag(end) || self.period_bytes(end) <= self.lag_bytes {
-            self.sweep.get_or_insert(Sweep { bucket: 0, end, lag_bytes: self.lag_bytes });
+            self.sweep.get_or_insert(IndexSweep { bucket: 0, end, lag_bytes: self.lag_bytes });
         }
     }
 
@@ -141,9 +143,9 @@ impl Indexer {
         &mut self,
         connection: &Connection,
         recent: &RecentEntries,
-        end: End,
+        end: LogTail,
     ) -> rusqlite::Result<()> {
-        self.sweep = Some(Sweep { bucket: 0, end, lag_bytes: self.lag_bytes });
+        self.sweep = Some(IndexSweep { bucket: 0, end, lag_bytes: self.lag_bytes });
         let step = self.write(connection, recent, usize::MAX)?;
         self.wrote(&step, recent);
         Ok(())

@@ -10,14 +10,14 @@ use crate::log::SECRETS;
 
 /// The absolute paths of a log's file, of its keys and of its secrets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Locations {
+pub struct FileLocations {
     pub(super) log: String,
     /// None for the copy of a shared log.
     pub keys: Option<String>,
     pub secrets: String,
 }
 
-impl Locations {
+impl FileLocations {
     pub(super) fn new(log: &Path, keys: &LogKeys) -> Self {
         let secrets = resolved(keys.subjects.file());
         Self { log: resolved(log), keys: Some(resolved(keys.file())), secrets }

@@ -8,11 +8,11 @@ use everview_core::Position;
 use rusqlite::Connection;
 
 use super::StreamEnd;
-use super::bloom::Filter;
+use super::bloom::BloomFilter;
 use super::event::StoredEvent;
 use super::file::open_to_read;
 use super::fingerprint::Fingerprint;
-use super::index::{Column, IndexEntry, RecentEntries};
+use super::index::{IndexColumn, IndexEntry, RecentEntries};
 use crate::log::LogError;
 
 /// The most results that are kept. They take 2 MB.
@@ -22,30 +22,30 @@ const MOST_KEPT: usize = 28_000;
 const LARGE_GROUP: usize = 64;
 
 /// The position of the last event with a fingerprint, and its stream as of then.
-type Last = Option<(Position, StreamEnd)>;
+type LastEvent = Option<(Position, StreamEnd)>;
 
 /// The writer's knowledge of the file. It stays true because nobody else writes.
 #[derive(Default)]
-pub(super) struct Lookups {
+pub(super) struct LookupCache {
     /// Recent results. A name is looked up to decide a request, and again to check its group.
-    kept: HashMap<Fingerprint, Last>,
-    filter: Filter,
+    kept: HashMap<Fingerprint, LastEvent>,
+    filter: BloomFilter,
 }
 
-impl fmt::Debug for Lookups {
+impl fmt::Debug for LookupCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Lookups").finish_non_exhaustive()
     }
 }
 
-impl Lookups {
+impl LookupCache {
     /// Returns the last event with a fingerprint.
     pub(super) fn last(
         &mut self,
         (connection, recent): (&Connection, &RecentEntries),
-        column: Column,
+        column: IndexColumn,
         name: Fingerprint,
-    ) -> rusqlite::Result<Last> {
+    ) -> rusqlite::Result<LastEvent> {
         if let Some(last) = self.kept.get(&name) {
             return Ok(*last);
         }
@@ -61,7 +61,7 @@ impl Lookups {
         Ok(last)
     }
 
-    fn keep(&mut self, name: Fingerprint, last: Last) {
+    fn keep(&mut self, name: Fingerprint, last: LastEvent) {
         if MOST_KEPT <= self.kept.len() {
             self.kept.clear();
         }

@@ -12,20 +12,20 @@ use std::path::Path;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use super::file;
-use super::locations::Locations;
+use super::locations::FileLocations;
 use crate::log::LogError;
 use crate::platform::os::{FileLock, for_owner};
 
 /// The right to destroy the secrets of a log.
 #[derive(Debug)]
-pub(super) struct Ownership {
+pub(super) struct SecretOwnership {
     /// None if the folder of the secrets takes no other file.
     _lock: Option<FileLock>,
 }
 
-impl Ownership {
+impl SecretOwnership {
     /// Makes a log that has events the owner, or returns [`LogError::NotOwner`].
-    pub(super) fn claim(log: &Connection, own: &Locations) -> Result<Self, LogError> {
+    pub(super) fn claim(log: &Connection, own: &FileLocations) -> Result<Self, LogError> {
         let slot = first_slot(log)?;
         let path = format!("{}.owner-{}", own.secrets, slot.unwrap_or_default());
         // Secrets on a read-only volume must not keep a node from starting.
@@ -38,9 +38,9 @@ impl Ownership {
         let lock = FileLock::guarding(Path::new(&path)).inspect_err(warn).ok();
         let acquired = lock.as_ref().map(|lock| lock.try_acquire().inspect_err(warn));
         let is_running = matches!(acquired, Some(Ok(false)));
-        let named: Option<Locations> =
+        let named: Option<FileLocations> =
             fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        let noted = Locations::read(log);
+        let noted = FileLocations::read(log);
         // A file that was copied along with the secrets is about the original ones.
         let mut others = named.iter().chain(&noted).filter(|other| other.secrets == own.secrets);
         let owner = others.next().filter(|other| other.log != own.log && is_there(other, slot));
@@ -64,7 +64,7 @@ impl Ownership {
 }
 
 /// Overwrites the file in its place, since a new file would not have the lock.
-fn write(path: &Path, own: &Locations) -> io::Result<()> {
+fn write(path: &Path, own: &FileLocations) -> io::Result<()> {
     let mut written = for_owner().write(true).create(true).truncate(true).open(path)?;
     written.write_all(own.to_json().as_bytes())?;
     written.sync_all()?;
@@ -77,11 +77,11 @@ fn first_slot(log: &Connection) -> Result<Option<u32>, LogError> {
 }
 
 /// Returns true if the owner still needs the secrets. One that cannot be read may be repaired.
-fn is_there(owner: &Locations, slot: Option<u32>) -> bool {
+fn is_there(owner: &FileLocations, slot: Option<u32>) -> bool {
     let path = Path::new(&owner.log);
     let needs_them = || {
         let log = file::open_to_read(path)?;
-        let has_others = Locations::read(&log)
+        let has_others = FileLocations::read(&log)
             .is_some_and(|noted| noted.log == owner.log && noted.secrets != owner.secrets);
         Ok::<_, LogError>(first_slot(&log)? == slot && !has_others)
     };

@@ -18,21 +18,21 @@ use serde_json::Value;
 use super::definitions::StoredDefinitions;
 use super::encryption::LogKeys;
 use super::fingerprint::Fingerprint;
-use super::receipts::{self, StoredAnswer};
+use super::receipts::{self, EncodedReceipt};
 use crate::log::LogError;
 use crate::log::metadata::{
-    BOARDS, NumberedMemos, VERSIONS, head_memo, memo_key, module_of, text_memo,
+    BOARDS, MetadataSeries, VERSIONS, head_memo, memo_key, module_of, text_memo,
 };
 use crate::platform::logging;
 
 /// The moment at which an event was accepted, or a time between that and the next event.
 #[derive(Debug, Clone, Copy)]
-pub struct Moment {
+pub struct RestorePoint {
     pub position: Position,
     time: Option<Timestamp>,
 }
 
-impl Moment {
+impl RestorePoint {
     pub const fn of_event(position: Position) -> Self {
         Self { position, time: None }
     }
@@ -52,14 +52,14 @@ impl Moment {
         log.execute("INSERT INTO moment VALUES (?1)", [self.position.get().cast_signed()]).map(drop)
     }
 
-    fn is_after(self, save: &Save) -> bool {
+    fn is_after(self, save: &SavedVersion) -> bool {
         let is_in_time = save.time.zip(self.time).is_some_and(|(saved, time)| saved <= time);
         save.position < self.position || save.position == self.position && is_in_time
     }
 }
 
 /// A version of the definitions or of the boards.
-struct Save {
+struct SavedVersion {
     memo: String,
     /// The last event before it.
     position: Position,
@@ -68,17 +68,17 @@ struct Save {
 
 /// The memos of a log, with its keys if it is encrypted.
 #[derive(Clone, Copy)]
-pub(super) struct Memos<'a> {
+pub(super) struct MetadataSource<'a> {
     pub(super) log: &'a Connection,
     pub(super) keys: Option<&'a LogKeys>,
 }
 
-impl Memos<'_> {
+impl MetadataSource<'_> {
     fn key(self, name: &str) -> Fingerprint {
         receipts::name_of(&memo_key(name), self.keys)
     }
 
-    fn row(self, name: &str) -> Result<Option<StoredAnswer>, LogError> {
+    fn row(self, name: &str) -> Result<Option<EncodedReceipt>, LogError> {
         receipts::find_row(self.log, self.key(name))
     }
 
@@ -94,7 +94,7 @@ impl Memos<'_> {
     }
 
     /// Returns the versions of the definitions or of the boards, from the first on.
-    fn saves(self, numbered: NumberedMemos) -> Result<Vec<Save>, LogError> {
+    fn saves(self, numbered: MetadataSeries) -> Result<Vec<SavedVersion>, LogError> {
         let mut saves = Vec::new();
         loop {
             let memo = numbered.name(saves.len() as u64 + 1);
@@ -104,7 +104,7 @@ impl Memos<'_> {
             let position = content["position"].as_u64().map_or(row.position, Position::new);
             let time = content["time"].as_str().and_then(|time| time.parse().ok());
             let time = time.or_else(|| content["time_ms"].as_i64().map(Timestamp::from_millis));
-            saves.push(Save { memo, position, time });
+            saves.push(SavedVersion { memo, position, time });
         }
     }
 
@@ -126,29 +126,29 @@ impl Memos<'_> {
 
 /// How a log at a moment differs from its rows up to that position.
 #[derive(Debug, Default)]
-pub(super) struct Rewind {
+pub(super) struct RestoreRewind {
     /// None if the log does not tell them.
     pub(super) definitions: Option<StoredDefinitions>,
     /// The memos that were written after the moment, though maybe before the next event.
     pub(super) later: BTreeSet<Fingerprint>,
     /// The memos that belong to the moment, though they were written after the next event.
-    pub(super) needed: Vec<StoredAnswer>,
+    pub(super) needed: Vec<EncodedReceipt>,
 }
 
-impl Rewind {
+impl RestoreRewind {
     /// Looks up a moment, or else the end of the log. `latest` are the definitions stored with it.
     pub(super) fn to(
-        moment: Option<Moment>,
-        memos: Memos<'_>,
+        moment: Option<RestorePoint>,
+        memos: MetadataSource<'_>,
         latest: Option<StoredDefinitions>,
     ) -> Result<Self, LogError> {
         if moment.is_none() && latest.is_some() {
             return Ok(Self { definitions: latest, ..Self::default() });
         }
-        let moment = moment.unwrap_or(Moment::of_event(Position::new(u64::MAX)));
+        let moment = moment.unwrap_or(RestorePoint::of_event(Position::new(u64::MAX)));
         let versions = memos.saves(VERSIONS)?;
         let boards = memos.saves(BOARDS)?;
-        let count = |saves: &[Save]| {
+        let count = |saves: &[SavedVersion]| {
             saves.iter().rposition(|save| moment.is_after(save)).map_or(0, |last| last + 1)
         };
         // Unless the first version replaced a proposal, the log began with it.
@@ -172,7 +172,7 @@ impl Rewind {
         for name in names {
             if let Some(row) = memos.row(&name)?.filter(|row| moment.position < row.position) {
                 let text = row.text(memos.keys)?;
-                needed.push(StoredAnswer::hidden(row.key, moment.position, &text, memos.keys)?);
+                needed.push(EncodedReceipt::hidden(row.key, moment.position, &text, memos.keys)?);
             }
         }
         Ok(Self { definitions, later, needed })
@@ -182,7 +182,7 @@ impl Rewind {
 /// Returns the definitions of a version. Version 0 is the proposal of the node.
 fn definitions_of(
     version: u64,
-    memos: Memos<'_>,
+    memos: MetadataSource<'_>,
     latest: Option<StoredDefinitions>,
 ) -> Result<Option<StoredDefinitions>, LogError> {
     let latest_text = latest.as_ref().map(|latest| latest.text(memos.keys).unwrap_or_default());
@@ -208,7 +208,7 @@ fn definitions_of(
 /// Returns proposed definitions to replace a text, if that names a module which the log lacks.
 fn proposal_unless_runnable(
     text: &str,
-    memos: Memos<'_>,
+    memos: MetadataSource<'_>,
 ) -> Result<Option<StoredDefinitions>, LogError> {
     match module_of(text) {
         Some(hash) if memos.row(&head_memo(&hash))?.is_none() => {
@@ -220,16 +220,19 @@ fn proposal_unless_runnable(
 }
 
 /// Replaces the definitions in a folder if they name a module that a restored log lacks.
-pub(super) fn drop_foreign_module(memos: Memos<'_>, folder: &Path) -> Result<(), LogError> {
+pub(super) fn drop_foreign_module(
+    memos: MetadataSource<'_>,
+    folder: &Path,
+) -> Result<(), LogError> {
     let text = StoredDefinitions::in_folder(folder)?.and_then(|own| own.text(memos.keys).ok());
     let proposal = proposal_unless_runnable(&text.unwrap_or_default(), memos)?;
     proposal.map_or(Ok(()), |proposal| proposal.replace_in(folder))
 }
 
 /// Gives a log that was restored without its keys the definitions and boards of its moment.
-pub(super) fn complete_restore(memos: Memos<'_>, folder: &Path) -> Result<(), LogError> {
-    let Some(moment) = Moment::pending(memos.log)? else { return Ok(()) };
-    let rewind = Rewind::to(Some(moment), memos, StoredDefinitions::in_folder(folder)?)?;
+pub(super) fn complete_restore(memos: MetadataSource<'_>, folder: &Path) -> Result<(), LogError> {
+    let Some(moment) = RestorePoint::pending(memos.log)? else { return Ok(()) };
+    let rewind = RestoreRewind::to(Some(moment), memos, StoredDefinitions::in_folder(folder)?)?;
     if let Some(definitions) = rewind.definitions {
         definitions.replace_in(folder)?;
     }

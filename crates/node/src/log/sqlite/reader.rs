@@ -21,7 +21,7 @@ pub(super) const PAGE: usize = 1_000;
 
 /// The state that the writer shares with its readers.
 #[derive(Debug)]
-pub(super) struct Shared {
+pub(super) struct SharedReadState {
     head: AtomicU64,
     /// The position of the first event that is known to be damaged, or `u64::MAX`.
     damaged: AtomicU64,
@@ -30,7 +30,7 @@ pub(super) struct Shared {
     pub(super) keys: Option<Arc<LogKeys>>,
 }
 
-impl Shared {
+impl SharedReadState {
     /// Creates the state of a log that ends at `head`.
     pub(super) fn new(head: Position, keys: Option<Arc<LogKeys>>) -> Self {
         Self {
@@ -98,7 +98,7 @@ impl Shared {
 #[derive(Debug)]
 pub(super) struct SqliteReader {
     pub(super) connection: Connection,
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<SharedReadState>,
 }
 
 impl SqliteReader {
@@ -106,7 +106,7 @@ impl SqliteReader {
     pub(super) fn open(file: &Path) -> Result<Self, LogError> {
         let connection = file::open_to_read(file)?;
         let (_, end) = terms::read(&connection)?;
-        let shared = Shared::new(end.position, None);
+        let shared = SharedReadState::new(end.position, None);
         recovery::read_latest((file, &connection), &shared)?;
         Ok(Self { connection, shared: Arc::new(shared) })
     }

@@ -6,13 +6,13 @@ use rusqlite::{Connection, OptionalExtension as _, Row, params};
 use serde::{Deserialize, Serialize};
 
 use super::encryption::LogKeys;
-use super::fingerprint::{Fingerprint, Kind};
+use super::fingerprint::{Fingerprint, FingerprintKind};
 use super::reader::PAGE;
 use crate::log::{LogError, Remembered};
 
 /// A row of the table.
 #[derive(Debug)]
-pub(super) struct StoredAnswer {
+pub(super) struct EncodedReceipt {
     pub(super) key: Fingerprint,
     /// The last event of the log when the answer was given.
     pub(super) position: Position,
@@ -22,27 +22,27 @@ pub(super) struct StoredAnswer {
 
 /// An answer of a group, with the fingerprint of its key.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum AnswerRow {
+pub(super) enum ReceiptRow {
     Plain(Fingerprint, String),
     Sealed(Fingerprint, Vec<u8>),
 }
 
-impl AnswerRow {
+impl ReceiptRow {
     /// Returns the row for a group that ends at a position.
-    pub(super) fn at(self, position: Position) -> StoredAnswer {
+    pub(super) fn at(self, position: Position) -> EncodedReceipt {
         match self {
-            Self::Plain(key, text) => StoredAnswer { key, position, answer: text.into() },
-            Self::Sealed(key, bytes) => StoredAnswer { key, position, answer: bytes.into() },
+            Self::Plain(key, text) => EncodedReceipt { key, position, answer: text.into() },
+            Self::Sealed(key, bytes) => EncodedReceipt { key, position, answer: bytes.into() },
         }
     }
 }
 
-impl StoredAnswer {
+impl EncodedReceipt {
     /// Returns the answer without its position.
-    pub(super) fn row(&self) -> AnswerRow {
+    pub(super) fn row(&self) -> ReceiptRow {
         match &self.answer {
-            SqlValue::Text(text) => AnswerRow::Plain(self.key, text.clone()),
-            _ => AnswerRow::Sealed(self.key, self.bytes().into()),
+            SqlValue::Text(text) => ReceiptRow::Plain(self.key, text.clone()),
+            _ => ReceiptRow::Sealed(self.key, self.bytes().into()),
         }
     }
 
@@ -56,7 +56,7 @@ impl StoredAnswer {
         Self::hidden(name_of(&remembered.key, keys), position, &remembered.answer, keys)
     }
 
-    /// Creates the row like [`StoredAnswer::new`], from the fingerprint that the log has for its key.
+    /// Creates the row like [`EncodedReceipt::new`], from the fingerprint that the log has for its key.
     pub(super) fn hidden(
         key: Fingerprint,
         position: Position,
@@ -114,7 +114,7 @@ impl StoredAnswer {
 
     pub(super) fn checksum(&self) -> Fingerprint {
         let position = self.position.get().to_le_bytes();
-        Fingerprint::of(Kind::Answer, &[self.key.bytes(), &position, self.bytes()])
+        Fingerprint::of(FingerprintKind::Answer, &[self.key.bytes(), &position, self.bytes()])
     }
 
     /// Reads a row and its checksum.
@@ -134,7 +134,7 @@ impl StoredAnswer {
 
 /// Returns the fingerprint that a log has for a key.
 pub(super) fn name_of(key: &str, keys: Option<&LogKeys>) -> Fingerprint {
-    let name = Fingerprint::of(Kind::Key, &[key.as_bytes()]);
+    let name = Fingerprint::of(FingerprintKind::Key, &[key.as_bytes()]);
     keys.map_or(name, |keys| keys.hide(name))
 }
 
@@ -160,7 +160,7 @@ pub(super) fn find_hidden(
 pub(super) fn find_row(
     connection: &Connection,
     name: Fingerprint,
-) -> Result<Option<StoredAnswer>, LogError> {
+) -> Result<Option<EncodedReceipt>, LogError> {
     // A search that a damaged key misleads ends beside that key. So there is no such answer only if
     // both neighbours are whole.
     for select in [
@@ -168,8 +168,8 @@ pub(super) fn find_row(
         "SELECT key, position, checksum, answer FROM answers WHERE key < ?1 ORDER BY key DESC LIMIT 1",
     ] {
         let mut statement = connection.prepare_cached(select)?;
-        let found = statement.query_row([name], StoredAnswer::from_row).optional()?;
-        if let Some(answer) = found.map(StoredAnswer::checked).transpose()?
+        let found = statement.query_row([name], EncodedReceipt::from_row).optional()?;
+        if let Some(answer) = found.map(EncodedReceipt::checked).transpose()?
             && answer.key == name
         {
             return Ok(Some(answer));
@@ -182,7 +182,7 @@ pub(super) fn find_row(
 pub(super) fn for_each(
     connection: &Connection,
     head: Position,
-    mut take: impl FnMut(&StoredAnswer) -> Result<(), LogError>,
+    mut take: impl FnMut(&EncodedReceipt) -> Result<(), LogError>,
 ) -> Result<(), LogError> {
     let select = "SELECT key, position, checksum, answer FROM answers \
                   WHERE ?1 < key AND position <= ?2 ORDER BY key LIMIT ?3";
@@ -192,12 +192,12 @@ pub(super) fn for_each(
         // In pages, since a long read keeps SQLite from reusing space in its write-ahead log.
         let page = statement.query_map(
             params![last, head, i64::try_from(PAGE).unwrap_or(i64::MAX)],
-            StoredAnswer::from_row,
+            EncodedReceipt::from_row,
         )?;
         let page: Vec<_> = page.collect::<rusqlite::Result<_>>()?;
         let is_last = page.len() < PAGE;
         for answer in page {
-            let answer = StoredAnswer::checked(answer)?;
+            let answer = EncodedReceipt::checked(answer)?;
             take(&answer)?;
             last = answer.key;
         }

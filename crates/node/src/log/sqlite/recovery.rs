@@ -9,7 +9,7 @@ use rusqlite::Connection;
 
 use super::index::{self, IndexEntry};
 use super::indexer::Indexer;
-use super::reader::{PAGE, Shared};
+use super::reader::{PAGE, SharedReadState};
 use super::{event, file, salvage};
 use crate::log::LogError;
 
@@ -56,7 +56,7 @@ fn sizes(
 /// Reads the last events, and returns the state of the file's index.
 pub(super) fn read_latest(
     (file, connection): (&Path, &Connection),
-    shared: &Shared,
+    shared: &SharedReadState,
 ) -> Result<Indexer, LogError> {
     // The event at which the index ends may be damaged. Then all entries are built anew.
     let index_end = salvage::unless_damaged(index::indexed(connection).map_err(LogError::from))?;
@@ -105,7 +105,7 @@ pub(super) fn check_answers(connection: &Connection) -> Result<(), LogError> {
 /// Checks that the file's index, which ends at `indexed`, finds the last events. It has no checksums.
 pub(super) fn check_index(
     connection: &Connection,
-    shared: &Shared,
+    shared: &SharedReadState,
     indexed: Position,
 ) -> Result<(), LogError> {
     let checked = checked_after(connection, shared.head());
@@ -122,7 +122,7 @@ pub(super) fn check_index(
 /// Checks the events after a position up to another, and returns the entries and the bytes of each.
 fn entries(
     connection: &Connection,
-    shared: &Shared,
+    shared: &SharedReadState,
     (mut after, until): (Position, Position),
     decrypts: bool,
 ) -> Result<Vec<([IndexEntry; 2], u64)>, LogError> {

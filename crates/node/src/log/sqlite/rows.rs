@@ -7,23 +7,23 @@ use everview_core::{EventParser, NewEvent, Position};
 use rusqlite::{Connection, TransactionBehavior};
 use serde::{Deserialize, Serialize};
 
-use super::encryption::{LogKeys, Sealed};
+use super::encryption::{Ciphertext, LogKeys};
 use super::event::{self, StoredEvent};
 use super::fingerprint::Fingerprint;
-use super::index::Column;
-use super::indexer::Step;
-use super::receipts::{AnswerRow, StoredAnswer};
-use super::{End, SqliteLog, StreamEnd, terms};
+use super::index::IndexColumn;
+use super::indexer::SweepStep;
+use super::receipts::{EncodedReceipt, ReceiptRow};
+use super::{LogTail, SqliteLog, StreamEnd, terms};
 use crate::log::{Draft, LogError, Record, Remembered};
 
 /// A group as it is stored. This is part of the format of the shared log.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct GroupRows {
+pub struct BatchRows {
     pub(super) events: Vec<EventRow>,
-    pub(super) answers: Vec<AnswerRow>,
+    pub(super) answers: Vec<ReceiptRow>,
     /// The answers of appended groups, each with the number of events up to the end of its group.
     #[serde(skip)]
-    appended: Vec<(u64, AnswerRow)>,
+    appended: Vec<(u64, ReceiptRow)>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,22 +34,22 @@ pub(super) struct EventRow {
     /// Empty if it is encrypted.
     pub(super) json: String,
     /// The slot of its subject, and its encrypted JSON.
-    pub(super) sealed: Option<(u32, Sealed)>,
+    pub(super) sealed: Option<(u32, Ciphertext)>,
 }
 
 /// The result of writing a group.
-pub(super) struct Written {
+pub(super) struct WrittenBatch {
     events: Vec<StoredEvent>,
-    end: End,
-    step: Step,
+    end: LogTail,
+    step: SweepStep,
     /// The key of its last answer.
     answer: Option<Fingerprint>,
 }
 
 /// Returns the slot for the secret of a new subject.
-pub(super) type Allot<'a> = &'a mut dyn FnMut(&LogKeys) -> Result<u32, LogError>;
+pub(super) type AllocateSlot<'a> = &'a mut dyn FnMut(&LogKeys) -> Result<u32, LogError>;
 
-impl GroupRows {
+impl BatchRows {
     /// Returns the number of events.
     pub const fn count(&self) -> u64 {
         self.events.len() as u64
@@ -85,8 +85,8 @@ impl SqliteLog {
         connection: &Connection,
         drafts: &[Draft],
         answers: &[Remembered],
-        allot: Allot<'_>,
-    ) -> Result<GroupRows, LogError> {
+        allot: AllocateSlot<'_>,
+    ) -> Result<BatchRows, LogError> {
         let (mut position, keys) = (self.end.position, self.shared.keys.as_deref());
         let mut events = Vec::with_capacity(drafts.len());
         let mut streams = HashMap::with_capacity(drafts.len());
@@ -96,7 +96,7 @@ impl SqliteLog {
             let NewEvent { source, id, subject, .. } = &draft.event;
             let stream = self.shared.hide(event::stream_of(subject));
             let identity = self.shared.hide(event::identity_of(source, id));
-            let known = self.last(connection, Column::Identity, identity)?;
+            let known = self.last(connection, IndexColumn::Identity, identity)?;
             if !identities.insert(identity) || known.is_some() {
                 return Err(LogError::Duplicate { source_name: source.clone(), id: id.clone() });
             }
@@ -121,20 +121,20 @@ impl SqliteLog {
             let json = if sealed.is_some() { String::new() } else { draft.json.clone() };
             events.push(EventRow { names: [stream, identity], version, json, sealed });
         }
-        let row = |answer| StoredAnswer::new(answer, position, keys).map(|answer| answer.row());
+        let row = |answer| EncodedReceipt::new(answer, position, keys).map(|answer| answer.row());
         let answers = answers.iter().map(row).collect::<Result<_, _>>()?;
-        Ok(GroupRows { events, answers, appended: Vec::new() })
+        Ok(BatchRows { events, answers, appended: Vec::new() })
     }
 
     /// Inserts the rows that `make` returns, in one transaction with it.
     pub(super) fn write(
         &mut self,
-        make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
+        make: impl FnOnce(&Self, &Connection) -> Result<BatchRows, LogError>,
     ) -> Result<(), LogError> {
         self.check_whole()?;
         let before = self.end.position;
         self.resume_writing()?;
-        let Written { events, end, step, answer } =
+        let WrittenBatch { events, end, step, answer } =
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;
         self.advance_watermark(answer);
@@ -161,8 +161,8 @@ impl SqliteLog {
     pub(super) fn commit(
         &self,
         connection: &mut Connection,
-        make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
-    ) -> Result<Written, LogError> {
+        make: impl FnOnce(&Self, &Connection) -> Result<BatchRows, LogError>,
+    ) -> Result<WrittenBatch, LogError> {
         let term = self.term.ok_or_else(|| LogError::Other("no term has begun".into()))?;
         let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         let rows = make(self, &transaction)?;
@@ -189,11 +189,11 @@ impl SqliteLog {
         let most = self.indexer.pace(events.len(), bytes_of(&events), end);
         let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
         transaction.commit()?;
-        Ok(Written { events, end, step, answer: last_answer })
+        Ok(WrittenBatch { events, end, step, answer: last_answer })
     }
 
     /// Returns the events of rows that follow the head, decrypted.
-    pub(crate) fn drafts(&self, rows: &GroupRows) -> Result<Vec<Draft>, LogError> {
+    pub(crate) fn drafts(&self, rows: &BatchRows) -> Result<Vec<Draft>, LogError> {
         let (mut position, mut parser) = (self.end.position, EventParser::default());
         let draft = |row: &EventRow| {
             position = position.next();

@@ -7,7 +7,7 @@ use super::encryption::LogKeys;
 use super::event::{self, StoredEvent};
 use super::fingerprint::Fingerprint;
 use super::reader::PAGE;
-use super::receipts::StoredAnswer;
+use super::receipts::EncodedReceipt;
 use super::terms;
 use crate::log::LogError;
 
@@ -20,10 +20,10 @@ pub(super) struct SubjectRow {
 }
 
 /// A part of the table of answers.
-pub(super) enum Salvaged {
-    Whole(StoredAnswer),
+pub(super) enum SalvagedPart {
+    Whole(EncodedReceipt),
     /// A row whose checksum does not match.
-    Damaged(StoredAnswer),
+    Damaged(EncodedReceipt),
     /// An unknown number of rows.
     Unreadable,
 }
@@ -78,16 +78,16 @@ pub(super) fn for_each_subject(
 /// Passes all parts of the table of answers to `take`.
 pub(super) fn for_each_answer(
     log: &Connection,
-    mut take: impl FnMut(Salvaged) -> Result<(), LogError>,
+    mut take: impl FnMut(SalvagedPart) -> Result<(), LogError>,
 ) -> Result<(), LogError> {
     let mut after = 0;
     loop {
         let page = answers_after(log, after, PAGE)?;
-        let is_last = page.len() < PAGE && !matches!(page.last(), Some(Salvaged::Unreadable));
+        let is_last = page.len() < PAGE && !matches!(page.last(), Some(SalvagedPart::Unreadable));
         let before = after;
         for part in page {
             // A damaged key could lead past whole rows.
-            if let Salvaged::Whole(answer) = &part {
+            if let SalvagedPart::Whole(answer) = &part {
                 after = after.max(answer.key.number());
             }
             take(part)?;
@@ -96,22 +96,24 @@ pub(super) fn for_each_answer(
             return Ok(());
         }
         if after == before {
-            take(Salvaged::Unreadable)?;
+            take(SalvagedPart::Unreadable)?;
             let Some(end) = end_of_damage(log, after)? else { return Ok(()) };
             after = end;
         }
     }
 }
 
-fn answers_after(log: &Connection, key: u128, most: usize) -> Result<Vec<Salvaged>, LogError> {
+fn answers_after(log: &Connection, key: u128, most: usize) -> Result<Vec<SalvagedPart>, LogError> {
     let select = "SELECT key, position, checksum, answer FROM answers WHERE ?1 < key ORDER BY key";
     let mut select = log.prepare_cached(select)?;
     let mut page = Vec::new();
-    for row in select.query_map([key.to_be_bytes()], StoredAnswer::from_row)?.take(most) {
+    for row in select.query_map([key.to_be_bytes()], EncodedReceipt::from_row)?.take(most) {
         page.push(match unless_damaged(row.map_err(LogError::from))? {
-            Some((answer, checksum)) if answer.checksum() == checksum => Salvaged::Whole(answer),
-            Some((answer, _)) => Salvaged::Damaged(answer),
-            None => Salvaged::Unreadable,
+            Some((answer, checksum)) if answer.checksum() == checksum => {
+                SalvagedPart::Whole(answer)
+            }
+            Some((answer, _)) => SalvagedPart::Damaged(answer),
+            None => SalvagedPart::Unreadable,
         });
     }
     Ok(page)
@@ -122,7 +124,8 @@ fn answers_after(log: &Connection, key: u128, most: usize) -> Result<Vec<Salvage
 fn end_of_damage(log: &Connection, mut damaged: u128) -> Result<Option<u128>, LogError> {
     let is_readable = |key| {
         let next = answers_after(log, key, 1)?.pop();
-        let is_whole = |next| matches!(next, Salvaged::Whole(answer) if key < answer.key.number());
+        let is_whole =
+            |next| matches!(next, SalvagedPart::Whole(answer) if key < answer.key.number());
         Ok::<_, LogError>(next.is_none_or(is_whole))
     };
     let mut step = 1_u128;

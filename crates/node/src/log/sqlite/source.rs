@@ -11,13 +11,13 @@ use everview_core::{EventParser, Position};
 use super::definitions::StoredDefinitions;
 use super::encryption::LogKeys;
 use super::event::{self, StoredEvent};
-use super::import::{MovedAnswer, MovedEvent, MovedFrom};
-use super::point_in_time::{Memos, Moment, Rewind};
+use super::import::{MovedEvent, MovedFrom, MovedReceipt};
+use super::point_in_time::{MetadataSource, RestorePoint, RestoreRewind};
 use super::reader::{PAGE, SqliteReader};
-use super::receipts::{self, StoredAnswer};
-use super::salvage::{self, Salvaged, unless_damaged};
-use super::terms::{self, End};
-use super::{Locations, SqliteLog, Tombstones, file};
+use super::receipts::{self, EncodedReceipt};
+use super::salvage::{self, SalvagedPart, unless_damaged};
+use super::terms::{self, LogTail};
+use super::{FileLocations, SqliteLog, Tombstones, file};
 use crate::log::LogError;
 
 /// The first bytes of every SQLite file.
@@ -37,16 +37,16 @@ pub struct SourceLog {
     reader: SqliteReader,
     tombstones: Tombstones,
     /// None until [`SourceLog::rewind`].
-    rewind: Option<Rewind>,
+    rewind: Option<RestoreRewind>,
     /// The last damaged event that was skipped, as another log has it.
-    skipped: Cell<Option<End>>,
+    skipped: Cell<Option<LogTail>>,
 }
 
 /// The damage that was met among the answers and memos of a log.
 #[derive(Debug, Default)]
-pub struct Salvage {
+pub struct SalvageReport {
     /// The damaged rows, without their texts.
-    pub damaged: Vec<MovedAnswer>,
+    pub damaged: Vec<MovedReceipt>,
     /// True if not even the names of some rows can be read.
     pub has_gaps: bool,
 }
@@ -99,11 +99,11 @@ impl SourceLog {
     }
 
     /// Leaves out all that is after a moment. An encrypted log has to be unlocked.
-    pub fn rewind(&mut self, moment: Option<Moment>) -> Result<(), LogError> {
+    pub fn rewind(&mut self, moment: Option<RestorePoint>) -> Result<(), LogError> {
         let moment = moment.filter(|moment| moment.position <= self.head);
         self.head = moment.map_or(self.head, |moment| moment.position);
-        let moment = moment.or(Moment::pending(&self.reader.connection)?);
-        let rewind = Rewind::to(moment, self.memos(), self.definitions()?);
+        let moment = moment.or(RestorePoint::pending(&self.reader.connection)?);
+        let rewind = RestoreRewind::to(moment, self.memos(), self.definitions()?);
         // Damaged memos must not hold the events back. They are reported after those.
         self.rewind = if moment.is_some() { Some(rewind?) } else { unless_damaged(rewind)? };
         Ok(())
@@ -113,13 +113,13 @@ impl SourceLog {
         self.memos().text(name)
     }
 
-    pub(super) const fn memos(&self) -> Memos<'_> {
-        Memos { log: &self.reader.connection, keys: self.keys.as_ref() }
+    pub(super) const fn memos(&self) -> MetadataSource<'_> {
+        MetadataSource { log: &self.reader.connection, keys: self.keys.as_ref() }
     }
 
     /// Returns where its keys and secrets were, if it has noted that.
-    pub fn locations(&self) -> Option<Locations> {
-        Locations::read(&self.reader.connection)
+    pub fn locations(&self) -> Option<FileLocations> {
+        FileLocations::read(&self.reader.connection)
     }
 
     /// Skips an event that cannot be read, if a target has it from the same term. Returns none if
@@ -218,27 +218,29 @@ impl SourceLog {
     /// Passes each whole answer and memo to `take`, decrypted.
     pub fn answers(
         &self,
-        mut take: impl FnMut(MovedAnswer) -> Result<(), LogError>,
-    ) -> Result<Salvage, LogError> {
+        mut take: impl FnMut(MovedReceipt) -> Result<(), LogError>,
+    ) -> Result<SalvageReport, LogError> {
         let keys = self.keys.as_ref();
         let hidings = keys.map_or(0, LogKeys::hidings);
-        let moved = |answer: &StoredAnswer, text| MovedAnswer {
+        let moved = |answer: &EncodedReceipt, text| MovedReceipt {
             name: answer.key,
             hidings,
             position: answer.position,
             text,
         };
-        let is_later = |answer: &StoredAnswer| {
+        let is_later = |answer: &EncodedReceipt| {
             self.head < answer.position
                 || self.rewind.as_ref().is_some_and(|rewind| rewind.later.contains(&answer.key))
         };
-        let mut salvage = Salvage::default();
+        let mut salvage = SalvageReport::default();
         salvage::for_each_answer(&self.reader.connection, |part| {
             match part {
-                Salvaged::Whole(answer) if is_later(&answer) => {}
-                Salvaged::Whole(answer) => take(moved(&answer, answer.text(keys)?))?,
-                Salvaged::Damaged(answer) => salvage.damaged.push(moved(&answer, String::new())),
-                Salvaged::Unreadable => salvage.has_gaps = true,
+                SalvagedPart::Whole(answer) if is_later(&answer) => {}
+                SalvagedPart::Whole(answer) => take(moved(&answer, answer.text(keys)?))?,
+                SalvagedPart::Damaged(answer) => {
+                    salvage.damaged.push(moved(&answer, String::new()))
+                }
+                SalvagedPart::Unreadable => salvage.has_gaps = true,
             }
             Ok(())
         })?;

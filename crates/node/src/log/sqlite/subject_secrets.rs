@@ -30,16 +30,16 @@ const LARGEST_BLOCK: usize = 16_384;
 const PAGE_SLOTS: usize = 128;
 const PAGES: usize = if cfg!(test) { 2 } else { 1_024 };
 
-type Secret = [u8; SLOT_BYTES];
+type SubjectSecret = [u8; SLOT_BYTES];
 
 /// The secrets of all subjects.
 #[expect(missing_debug_implementations, reason = "it holds secrets")]
 pub struct SubjectSecrets {
     file: PathBuf,
-    slots: Mutex<Slots>,
+    slots: Mutex<SecretSlots>,
 }
 
-struct Slots {
+struct SecretSlots {
     /// None while there is no file.
     file: Option<File>,
     /// The numbers of all slots in the file, and of the erased ones.
@@ -48,15 +48,15 @@ struct Slots {
     /// The slots that the log records as erased, whatever the file has.
     hidden: HashSet<u32>,
     /// Pages with their numbers. Each has one place, which it shares with others.
-    pages: Vec<(usize, Vec<Secret>)>,
+    pages: Vec<(usize, Vec<SubjectSecret>)>,
     /// The slots that no subject has yet, and the size of the next block.
     free: Range<usize>,
     block: usize,
     /// All secrets of a cluster, which keeps them in its store instead of the file.
-    of_cluster: Option<Vec<Secret>>,
+    of_cluster: Option<Vec<SubjectSecret>>,
 }
 
-impl Slots {
+impl SecretSlots {
     /// Counts the slots of a file that follow the known ones.
     fn count_added(&mut self, mut file: File) -> io::Result<()> {
         file.seek(SeekFrom::Start(offset(self.count)))?;
@@ -79,7 +79,7 @@ impl Slots {
     }
 
     /// Returns the content of a slot, if there is such a slot.
-    fn get(&mut self, slot: usize) -> io::Result<Option<Secret>> {
+    fn get(&mut self, slot: usize) -> io::Result<Option<SubjectSecret>> {
         if let Some(secrets) = &self.of_cluster {
             return Ok(secrets.get(slot).copied());
         }
@@ -108,7 +108,7 @@ impl SubjectSecrets {
 
     /// Opens the secrets in a file, which need not exist yet.
     pub(super) fn at(file: PathBuf) -> Result<Self, LogError> {
-        let slots = Slots {
+        let slots = SecretSlots {
             file: None,
             count: 0,
             erased: 0,
@@ -129,12 +129,12 @@ impl SubjectSecrets {
         &self.file
     }
 
-    fn slots(&self) -> MutexGuard<'_, Slots> {
+    fn slots(&self) -> MutexGuard<'_, SecretSlots> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the secret in a slot, or none if it is erased.
-    pub(crate) fn get(&self, slot: u32) -> Result<Option<Secret>, LogError> {
+    pub(crate) fn get(&self, slot: u32) -> Result<Option<SubjectSecret>, LogError> {
         let mut slots = self.slots();
         let secret = slots.get(slot as usize).map_err(|error| self.failed(error))?;
         let secret = secret.ok_or_else(|| {
@@ -170,7 +170,7 @@ impl SubjectSecrets {
         }
         let added = (own..all).map(|slot| Ok(other.get(slot)?.unwrap_or(*ERASED_SECRET)));
         let added = added.collect::<Result<Vec<_>, LogError>>()?;
-        let append = |slots: &mut Slots| {
+        let append = |slots: &mut SecretSlots| {
             let (mut file, _lock) = self.open(slots)?;
             // Another log with the same keys may have added slots, or a crash a part of one.
             if file.seek(SeekFrom::End(0))? != offset(slots.count) {
@@ -186,7 +186,7 @@ impl SubjectSecrets {
 
     /// Changes the secrets of a cluster, which are in memory only. From then on the file is not read.
     #[doc(hidden)]
-    pub fn change<T>(&self, change: impl FnOnce(&mut Vec<Secret>) -> T) -> T {
+    pub fn change<T>(&self, change: impl FnOnce(&mut Vec<SubjectSecret>) -> T) -> T {
         change(self.slots().of_cluster.get_or_insert_default())
     }
 
@@ -208,7 +208,7 @@ impl SubjectSecrets {
     }
 
     /// Adds a block of free slots to the end of the file.
-    fn grow(&self, slots: &mut Slots) -> io::Result<()> {
+    fn grow(&self, slots: &mut SecretSlots) -> io::Result<()> {
         let (mut file, _lock) = self.open(slots)?;
         // Another log with the same keys may have added slots, or a crash a part of one.
         let found = usize::try_from(file.seek(SeekFrom::End(0))?).map_err(io::Error::other)?;
@@ -243,7 +243,7 @@ impl SubjectSecrets {
     }
 
     /// Opens and locks the file for a change.
-    fn open(&self, slots: &Slots) -> io::Result<(File, FileLock)> {
+    fn open(&self, slots: &SecretSlots) -> io::Result<(File, FileLock)> {
         let lock = FileLock::guarding(&self.file)?;
         lock.acquire()?;
         let file = for_owner().read(true).write(true).create(true).open(&self.file)?;
@@ -303,7 +303,7 @@ const fn offset(slot: usize) -> u64 {
     slot as u64 * SLOT_BYTES as u64
 }
 
-fn count_erased(secrets: &[Secret]) -> usize {
+fn count_erased(secrets: &[SubjectSecret]) -> usize {
     secrets.iter().filter(|secret| *secret == ERASED_SECRET).count()
 }
 

@@ -4,12 +4,12 @@ use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, Position};
 use rusqlite::{Connection, OptionalExtension as _, Row, params};
 
-use super::fingerprint::{Fingerprint, Kind};
+use super::fingerprint::{Fingerprint, FingerprintKind};
 use crate::log::LogError;
 
 /// The end of a log: its last event, and the checksum of all events.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct End {
+pub(super) struct LogTail {
     pub(super) position: Position,
     pub(super) checksum: Fingerprint,
 }
@@ -19,13 +19,13 @@ pub(super) struct End {
 /// # Errors
 ///
 /// When a term is damaged, or the file cannot be read.
-pub(super) fn read(connection: &Connection) -> Result<(History, End), LogError> {
+pub(super) fn read(connection: &Connection) -> Result<(History, LogTail), LogError> {
     // A transaction reads both tables in the same state, even if another process writes.
     let _transaction = connection.unchecked_transaction()?;
     let select = "SELECT epoch, lineage, first, last, end, checksum FROM terms ORDER BY epoch";
     let mut statement = connection.prepare(select)?;
     let mut rows = statement.query([])?;
-    let (mut terms, mut end) = (Vec::new(), End::default());
+    let (mut terms, mut end) = (Vec::new(), LogTail::default());
     while let Some(row) = rows.next()? {
         let (term, its_end) = from_row(row)?;
         if row.get::<_, Fingerprint>(5)? != checksum(term, its_end)
@@ -47,14 +47,14 @@ pub(super) fn read(connection: &Connection) -> Result<(History, End), LogError> 
     Ok((terms.into_iter().collect(), end))
 }
 
-fn from_row(row: &Row<'_>) -> rusqlite::Result<(Term, End)> {
+fn from_row(row: &Row<'_>) -> rusqlite::Result<(Term, LogTail)> {
     let number = |column| row.get(column).map(i64::cast_unsigned);
     let term = Term {
         lineage: Lineage::new(u128::from_be_bytes(row.get(1)?)),
         epoch: Epoch::new(number(0)?),
         first: Position::new(number(2)?),
     };
-    Ok((term, End { position: Position::new(number(3)?), checksum: row.get(4)? }))
+    Ok((term, LogTail { position: Position::new(number(3)?), checksum: row.get(4)? }))
 }
 
 /// Writes a new term at the end of the log, and returns the history with it. It replaces a last
@@ -63,7 +63,7 @@ pub(super) fn begin(
     connection: &Connection,
     history: &History,
     term: Term,
-    end: End,
+    end: LogTail,
 ) -> rusqlite::Result<History> {
     let first = term.first.get().cast_signed();
     connection.execute("DELETE FROM terms WHERE first = ?1", [first])?;
@@ -78,7 +78,7 @@ pub(super) fn followed_by(history: &History, term: Term) -> History {
 }
 
 /// Writes a term and the current end of the log.
-pub(super) fn write(connection: &Connection, term: Term, end: End) -> rusqlite::Result<()> {
+pub(super) fn write(connection: &Connection, term: Term, end: LogTail) -> rusqlite::Result<()> {
     let insert = "INSERT OR REPLACE INTO terms (epoch, lineage, first, last, end, checksum) \
                   VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
     connection.prepare_cached(insert)?.execute(params![
@@ -96,7 +96,7 @@ pub(super) fn write(connection: &Connection, term: Term, end: End) -> rusqlite::
 pub(super) fn cut(
     connection: &mut Connection,
     history: &History,
-    end: End,
+    end: LogTail,
 ) -> rusqlite::Result<()> {
     let transaction = connection.transaction()?;
     for delete in
@@ -110,23 +110,23 @@ pub(super) fn cut(
     transaction.commit()
 }
 
-fn checksum(term: Term, end: End) -> Fingerprint {
+fn checksum(term: Term, end: LogTail) -> Fingerprint {
     let numbers = [term.epoch.get(), term.first.get(), end.position.get()];
     let [epoch, first, last] = numbers.map(u64::to_le_bytes);
     let lineage = term.lineage.get().to_le_bytes();
-    Fingerprint::of(Kind::Term, &[&lineage, &epoch, &first, &last, end.checksum.bytes()])
+    Fingerprint::of(FingerprintKind::Term, &[&lineage, &epoch, &first, &last, end.checksum.bytes()])
 }
 
 /// Writes the terms of a copy that ends at `end`, and returns them. Terms without events are left
 /// out.
-pub(super) fn copy(history: &History, end: End, to: &Connection) -> rusqlite::Result<History> {
+pub(super) fn copy(history: &History, end: LogTail, to: &Connection) -> rusqlite::Result<History> {
     let terms = history.terms().iter().copied();
     let terms: Vec<_> = terms.take_while(|term| term.first <= end.position).collect();
     for (number, term) in terms.iter().enumerate() {
         let last = terms.get(number + 1).map_or(end.position, |next| next.first.previous());
         let select = "SELECT checksum FROM events WHERE position = ?1";
         let checksum = to.query_row(select, [last.get().cast_signed()], |row| row.get(0))?;
-        write(to, *term, End { position: last, checksum })?;
+        write(to, *term, LogTail { position: last, checksum })?;
     }
     Ok(terms.into_iter().collect())
 }

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rusqlite::{Connection, params};
 
 use super::encryption::LogKeys;
-use super::fingerprint::{Fingerprint, Kind};
-use super::reader::Shared;
+use super::fingerprint::{Fingerprint, FingerprintKind};
+use super::reader::SharedReadState;
 use super::{erased, salvage};
 use crate::log::LogError;
 
@@ -49,7 +49,7 @@ impl Tombstones {
     /// Reads them like [`Tombstones::read`]. With keys, it derives those of an earlier release.
     pub(super) fn read_or_derive(
         log: &Connection,
-        shared: &Shared,
+        shared: &SharedReadState,
         keys: Option<&LogKeys>,
     ) -> Result<Option<Self>, LogError> {
         match (Self::read(log)?, keys.filter(|keys| 0 < keys.subjects.count())) {
@@ -97,5 +97,5 @@ impl Tombstones {
 
 fn checksum(stream: Fingerprint, slot: Option<u32>) -> Fingerprint {
     let slot = slot.map_or(u64::MAX, u64::from).to_le_bytes();
-    Fingerprint::of(Kind::Tombstone, &[stream.bytes(), &slot])
+    Fingerprint::of(FingerprintKind::Tombstone, &[stream.bytes(), &slot])
 }

@@ -15,7 +15,7 @@ use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 
 use super::fingerprint::Fingerprint;
-use super::terms::{self, End};
+use super::terms::{self, LogTail};
 use super::{file, torn_write};
 use crate::log::LogError;
 use crate::platform::os::for_owner;
@@ -35,7 +35,7 @@ const READS: usize = 3;
 /// The latest write of a log. The write-ahead log only loses its end, so a log with this write has
 /// all earlier ones.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-pub(super) struct Reached {
+pub(super) struct LatestWrite {
     #[serde(with = "postcard::fixint::le")]
     epoch: u64,
     #[serde(with = "postcard::fixint::le")]
@@ -51,7 +51,7 @@ pub(super) struct Watermark {
     path: PathBuf,
     /// None until the first write.
     file: Option<File>,
-    reached: Reached,
+    reached: LatestWrite,
     has_failed: bool,
 }
 
@@ -68,8 +68,8 @@ impl Watermark {
     }
 
     /// Records a write that is on disk. That write stands, so a failure is only printed.
-    pub(super) fn advance(&mut self, epoch: Epoch, end: End, answer: Option<Fingerprint>) {
-        self.reached = Reached {
+    pub(super) fn advance(&mut self, epoch: Epoch, end: LogTail, answer: Option<Fingerprint>) {
+        self.reached = LatestWrite {
             epoch: epoch.get(),
             head: end.position.get(),
             checksum: end.checksum,
@@ -130,7 +130,7 @@ pub(super) fn reset(folder: &Path) -> io::Result<()> {
 /// # Errors
 ///
 /// [`LogError::Incomplete`] when the log has less than it had.
-pub(super) fn check(folder: &Path) -> Result<Option<Reached>, LogError> {
+pub(super) fn check(folder: &Path) -> Result<Option<LatestWrite>, LogError> {
     // The next start completes this restore.
     if !folder.join(file::FOLDER).exists() && folder.join(file::RESTORED).exists() {
         return Ok(None);
@@ -162,9 +162,9 @@ pub(super) fn check(folder: &Path) -> Result<Option<Reached>, LogError> {
     reached.loss(&connection, end)?.map_or(Ok(Some(reached)), |loss| Err(shorter(folder, &loss)))
 }
 
-impl Reached {
+impl LatestWrite {
     /// Returns what a log with this end lacks.
-    fn loss(self, connection: &Connection, end: End) -> rusqlite::Result<Option<String>> {
+    fn loss(self, connection: &Connection, end: LogTail) -> rusqlite::Result<Option<String>> {
         let head = self.head;
         if end.position < Position::new(head) {
             return Ok(Some(format!("expected {head} events, found {}", end.position.get())));
@@ -185,7 +185,7 @@ impl Reached {
     }
 }
 
-fn read(path: &Path) -> Result<Option<Reached>, LogError> {
+fn read(path: &Path) -> Result<Option<LatestWrite>, LogError> {
     for _ in 0..READS {
         let mut bytes = Vec::new();
         let most = (CONTENT_BYTES + blake3::OUT_LEN) as u64;
@@ -195,7 +195,7 @@ fn read(path: &Path) -> Result<Option<Reached>, LogError> {
         };
         if let Some((content, hash)) = bytes.split_at_checked(CONTENT_BYTES)
             && blake3::hash(content) == *hash
-            && let Ok((MAGIC, reached)) = postcard::from_bytes::<([u8; 8], Reached)>(content)
+            && let Ok((MAGIC, reached)) = postcard::from_bytes::<([u8; 8], LatestWrite)>(content)
         {
             return Ok(Some(reached));
         }
@@ -212,7 +212,7 @@ fn unreadable(path: &Path, state: &str) -> LogError {
 }
 
 /// Returns the error for a log of which nothing is left.
-fn gone(folder: &Path, reached: Option<Reached>, found: &str) -> LogError {
+fn gone(folder: &Path, reached: Option<LatestWrite>, found: &str) -> LogError {
     let events = reached.map(|it| format!(" with {} events", it.head)).unwrap_or_default();
     let loss = format!("expected a log{events}, found {found}");
     lost(folder, &loss, "begin an empty log, move the data folder away")

@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, ErasureTicket};
 use crate::log::{ERASED_STREAM, LogError};
 use crate::node::Node;
 use crate::platform::logging;
-use crate::views::{ErasurePlan, Preparation};
+use crate::views::{ErasurePlan, ErasurePreparation};
 use crate::writer::{ClusterJob, WriteError};
 
 /// The pause between two looks at the heartbeats of the other nodes.
@@ -120,7 +120,7 @@ impl Node {
     async fn prepare_announced(
         &self,
         ticket: ErasureTicket,
-    ) -> Result<Option<Preparation>, WriteError> {
+    ) -> Result<Option<ErasurePreparation>, WriteError> {
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
         let memo = self.writer.memos(vec![memo_name(ticket.id)]).await?.pop().flatten();
         let positions = memo.and_then(|text| serde_json::from_str::<Vec<u64>>(&text).ok());

@@ -22,7 +22,7 @@ const WAITING_LINES: usize = 4_096;
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The lines on their way, and the number of those that found no room.
-static QUEUE: OnceLock<SyncSender<Queued>> = OnceLock::new();
+static QUEUE: OnceLock<SyncSender<QueuedLine>> = OnceLock::new();
 static DROPPED: AtomicU64 = AtomicU64::new(0);
 
 /// The form of the lines.
@@ -43,7 +43,7 @@ pub enum LineLevel {
     Debug,
 }
 
-enum Queued {
+enum QueuedLine {
     Line(Vec<u8>),
     /// Dropped when the lines before it are written.
     Mark(SyncSender<()>),
@@ -61,7 +61,7 @@ impl Write for QueueWriter {
             }
             LineFormat::Json => bytes.into(),
         };
-        if QUEUE.get().is_none_or(|queue| queue.try_send(Queued::Line(line)).is_err()) {
+        if QUEUE.get().is_none_or(|queue| queue.try_send(QueuedLine::Line(line)).is_err()) {
             DROPPED.fetch_add(1, Ordering::Relaxed);
         }
         Ok(bytes.len())
@@ -74,12 +74,12 @@ impl Write for QueueWriter {
 
 /// The subscriber of `everview serve`. Dropping this writes the lines that wait.
 #[derive(Debug)]
-pub struct Lines {
+pub struct StderrLogger {
     format: LineFormat,
     level: Arc<AtomicU8>,
 }
 
-impl Lines {
+impl StderrLogger {
     /// Installs the subscriber, unless the program has one.
     pub fn install(format: LineFormat, level: LineLevel) -> io::Result<Self> {
         let (queue, waiting) = sync_channel(WAITING_LINES);
@@ -87,8 +87,8 @@ impl Lines {
             for queued in waiting {
                 match queued {
                     // Standard error may be closed.
-                    Queued::Line(line) => drop(io::stderr().write_all(&line)),
-                    Queued::Mark(mark) => drop(mark),
+                    QueuedLine::Line(line) => drop(io::stderr().write_all(&line)),
+                    QueuedLine::Mark(mark) => drop(mark),
                 }
                 if let count @ 1.. = DROPPED.swap(0, Ordering::Relaxed) {
                     super::warn!(count, "lines were dropped, since standard error was not read");
@@ -137,7 +137,7 @@ impl Lines {
     }
 }
 
-impl Drop for Lines {
+impl Drop for StderrLogger {
     fn drop(&mut self) {
         flush();
     }
@@ -145,7 +145,7 @@ impl Drop for Lines {
 
 fn flush() {
     let (mark, written) = sync_channel(0);
-    if QUEUE.get().is_some_and(|queue| queue.try_send(Queued::Mark(mark)).is_ok()) {
+    if QUEUE.get().is_some_and(|queue| queue.try_send(QueuedLine::Mark(mark)).is_ok()) {
         let _ = written.recv_timeout(PATIENCE);
     }
 }

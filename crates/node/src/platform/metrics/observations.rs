@@ -58,12 +58,12 @@ pub(crate) enum Fact {
 
 /// A closed interval in milliseconds since 1970. It may be a single moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Interval {
+pub(crate) struct TimeInterval {
     pub(crate) from_ms: u64,
     pub(crate) to_ms: u64,
 }
 
-impl Interval {
+impl TimeInterval {
     pub(crate) const fn new(from_ms: u64, to_ms: u64) -> Self {
         Self { from_ms, to_ms }
     }
@@ -87,33 +87,33 @@ impl Interval {
 
 /// Intervals in order, of which no two touch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct IntervalSet(Vec<Interval>);
+pub(crate) struct IntervalSet(Vec<TimeInterval>);
 
 impl IntervalSet {
-    pub(crate) fn add(&mut self, mut new: Interval) {
+    pub(crate) fn add(&mut self, mut new: TimeInterval) {
         let first = self.0.partition_point(|other| other.to_ms < new.from_ms);
         let end = self.0.partition_point(|other| other.from_ms <= new.to_ms);
         for other in self.0.drain(first..end) {
-            new = Interval::new(new.from_ms.min(other.from_ms), new.to_ms.max(other.to_ms));
+            new = TimeInterval::new(new.from_ms.min(other.from_ms), new.to_ms.max(other.to_ms));
         }
         self.0.insert(first, new);
     }
 
-    pub(crate) fn all(&self) -> &[Interval] {
+    pub(crate) fn all(&self) -> &[TimeInterval] {
         &self.0
     }
 
-    pub(crate) fn overlapping(&self, window: Interval) -> &[Interval] {
+    pub(crate) fn overlapping(&self, window: TimeInterval) -> &[TimeInterval] {
         let first = self.0.partition_point(|other| other.to_ms < window.from_ms);
         let end = self.0.partition_point(|other| other.from_ms <= window.to_ms);
         self.0.get(first..end).unwrap_or_default()
     }
 
-    pub(crate) fn overlaps(&self, window: Interval) -> bool {
+    pub(crate) fn overlaps(&self, window: TimeInterval) -> bool {
         !self.overlapping(window).is_empty()
     }
 
-    pub(crate) fn covers(&self, window: Interval) -> bool {
+    pub(crate) fn covers(&self, window: TimeInterval) -> bool {
         let first = self.overlapping(window).first();
         first.is_some_and(|first| first.contains(window.from_ms) && first.contains(window.to_ms))
     }
@@ -123,15 +123,15 @@ impl IntervalSet {
     }
 
     /// Returns the parts of these intervals that lie in none of the others.
-    pub(crate) fn without(&self, others: &Self) -> Vec<Interval> {
+    pub(crate) fn without(&self, others: &Self) -> Vec<TimeInterval> {
         let mut rest = Vec::new();
         for interval in &self.0 {
             let mut from_ms = interval.from_ms;
             for other in others.overlapping(*interval) {
-                rest.push(Interval::new(from_ms, other.from_ms));
+                rest.push(TimeInterval::new(from_ms, other.from_ms));
                 from_ms = other.to_ms;
             }
-            rest.push(Interval::new(from_ms, interval.to_ms));
+            rest.push(TimeInterval::new(from_ms, interval.to_ms));
         }
         rest.retain(|interval| 0 < interval.length_ms());
         rest
@@ -144,14 +144,14 @@ pub(crate) struct Observation {
     #[serde(flatten)]
     pub(crate) fact: Fact,
     #[serde(flatten)]
-    pub(crate) interval: Interval,
+    pub(crate) interval: TimeInterval,
 }
 
 /// Observations as they are stored and sent. Earlier releases read and write only `up` and `down`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct UptimeRecord {
-    up: Vec<Interval>,
+    up: Vec<TimeInterval>,
     down: Vec<Period>,
     facts: Vec<Observation>,
 }
@@ -161,7 +161,7 @@ impl UptimeRecord {
         let up = self.up.iter().map(|&interval| Observation { fact: Fact::Up, interval });
         let down = self.down.iter().map(|period| Observation {
             fact: Fact::Down { cause: period.cause.clone() },
-            interval: Interval::new(period.from_ms, period.to_ms),
+            interval: TimeInterval::new(period.from_ms, period.to_ms),
         });
         up.chain(down).chain(self.facts.iter().cloned())
     }
@@ -176,7 +176,7 @@ impl FromIterator<Observation> for UptimeRecord {
     fn from_iter<I: IntoIterator<Item = Observation>>(observations: I) -> Self {
         let mut record = Self::default();
         for observation in observations {
-            let Interval { from_ms, to_ms } = observation.interval;
+            let TimeInterval { from_ms, to_ms } = observation.interval;
             match observation.fact {
                 Fact::Up => record.up.push(observation.interval),
                 Fact::Down { cause } => record.down.push(Period { from_ms, to_ms, cause }),
@@ -197,17 +197,17 @@ pub(crate) struct Observations {
 }
 
 impl Observations {
-    pub(crate) fn add(&mut self, fact: Fact, interval: Interval) {
+    pub(crate) fn add(&mut self, fact: Fact, interval: TimeInterval) {
         let from_ms = interval.from_ms.max(self.horizon_ms);
         if from_ms <= interval.to_ms && fact != Fact::Unknown {
-            self.facts.entry(fact).or_default().add(Interval { from_ms, ..interval });
+            self.facts.entry(fact).or_default().add(TimeInterval { from_ms, ..interval });
         }
     }
 
     /// Adds the observations of another node or of an earlier run, as far as they are past.
     pub(crate) fn merge(&mut self, record: &UptimeRecord, now_ms: u64) {
         for Observation { fact, interval } in record.observations() {
-            self.add(fact, Interval::new(interval.from_ms, interval.to_ms.min(now_ms)));
+            self.add(fact, TimeInterval::new(interval.from_ms, interval.to_ms.min(now_ms)));
         }
     }
 
@@ -222,7 +222,7 @@ impl Observations {
     }
 
     /// Returns the facts that held at any time of a window.
-    pub(crate) fn during(&self, window: Interval) -> impl Iterator<Item = &Fact> {
+    pub(crate) fn during(&self, window: TimeInterval) -> impl Iterator<Item = &Fact> {
         self.facts().filter(move |(_, held)| held.overlaps(window)).map(|(fact, _)| fact)
     }
 

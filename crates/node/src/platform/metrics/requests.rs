@@ -12,7 +12,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
 
-use crate::platform::logging::{self, Pace};
+use crate::platform::logging::{self, LogRateLimiter};
 
 /// A request is slow if its answer takes longer to begin.
 const SLOW: Duration = Duration::from_secs(1);
@@ -25,7 +25,7 @@ const STATUSES: [u16; 14] = [400, 401, 403, 404, 409, 412, 413, 421, 422, 429, 5
 
 /// A request whose answer has begun.
 #[derive(Debug)]
-pub(crate) struct Answered<'a> {
+pub(crate) struct ServedRequest<'a> {
     pub(crate) method: &'a Method,
     pub(crate) route: &'a str,
     pub(crate) status: StatusCode,
@@ -38,17 +38,20 @@ pub(crate) struct Answered<'a> {
 type FailureKind = (u16, Option<&'static str>);
 
 #[derive(Debug, Default)]
-pub(crate) struct Requests {
+pub(crate) struct RequestMetrics {
     all: Counter,
     slow: Counter,
     stale: Counter,
     failed: Family<[(&'static str, u16); 1], Counter>,
     /// Each kind has its own, so that a flood of one hides no other.
-    paces: Mutex<BTreeMap<FailureKind, Pace>>,
+    paces: Mutex<BTreeMap<FailureKind, LogRateLimiter>>,
 }
 
-impl Requests {
-    pub(crate) fn record(&self, &Answered { method, route, status, code, took }: &Answered<'_>) {
+impl RequestMetrics {
+    pub(crate) fn record(
+        &self,
+        &ServedRequest { method, route, status, code, took }: &ServedRequest<'_>,
+    ) {
         let (status, ms) = (status.as_u16(), u64::try_from(took.as_millis()).unwrap_or(u64::MAX));
         // A client may make up a method.
         let method =
@@ -70,7 +73,7 @@ impl Requests {
             return;
         }
         let mut paces = self.paces();
-        let pace = paces.entry((status, code)).or_insert(Pace::new(BURST));
+        let pace = paces.entry((status, code)).or_insert(LogRateLimiter::new(BURST));
         let Some(left_out) = pace.admit(Instant::now()) else { return };
         drop(paces);
         let left_out = (0 < left_out).then_some(left_out);
@@ -86,14 +89,15 @@ impl Requests {
     /// Tells the numbers of failures that have had no line, as at the end of a flood.
     pub(crate) fn tell_left_out(&self) {
         let now = Instant::now();
-        let owed = |(kind, pace): (&FailureKind, &mut Pace)| Some((*kind, pace.owed(now)?));
+        let owed =
+            |(kind, pace): (&FailureKind, &mut LogRateLimiter)| Some((*kind, pace.owed(now)?));
         let owed: Vec<_> = self.paces().iter_mut().filter_map(owed).collect();
         for ((status, code), left_out) in owed {
             logging::unpaced!(WARN, status, code, left_out, "more requests got this answer");
         }
     }
 
-    fn paces(&self) -> MutexGuard<'_, BTreeMap<FailureKind, Pace>> {
+    fn paces(&self) -> MutexGuard<'_, BTreeMap<FailureKind, LogRateLimiter>> {
         self.paces.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

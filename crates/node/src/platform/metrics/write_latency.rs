@@ -14,42 +14,45 @@ const BUCKETS: usize = 200;
 
 /// Counts writes by their answer times, without a lock.
 #[derive(Debug)]
-pub(crate) struct AnswerTimes {
+pub(crate) struct WriteLatency {
     buckets: [AtomicU64; BUCKETS],
     waiting: AtomicU64,
 }
 
 /// A write that waits for its answer, until this is dropped.
-pub(crate) struct Waiting<'a> {
-    times: &'a AnswerTimes,
+pub(crate) struct WriteTimer<'a> {
+    times: &'a WriteLatency,
     since: Instant,
 }
 
 /// The number of writes in each bucket that has any.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Counts(BTreeMap<u8, u64>);
+pub(crate) struct LatencyCounts(BTreeMap<u8, u64>);
 
-impl Default for AnswerTimes {
+impl Default for WriteLatency {
     fn default() -> Self {
         Self { buckets: [const { AtomicU64::new(0) }; BUCKETS], waiting: AtomicU64::new(0) }
     }
 }
 
-impl AnswerTimes {
+impl WriteLatency {
     /// Begins to time a write.
-    pub(crate) fn begin(&self) -> Waiting<'_> {
+    pub(crate) fn begin(&self) -> WriteTimer<'_> {
         self.waiting.fetch_add(1, Relaxed);
-        Waiting { times: self, since: Instant::now() }
+        WriteTimer { times: self, since: Instant::now() }
     }
 
     /// Returns the writes that were answered since the last call, and true if others wait.
-    pub(crate) fn take(&self) -> (Counts, bool) {
+    pub(crate) fn take(&self) -> (LatencyCounts, bool) {
         let counts = (0..=u8::MAX).zip(&self.buckets).map(|(at, it)| (at, it.swap(0, Relaxed)));
-        (Counts(counts.filter(|(_, count)| 0 < *count).collect()), 0 < self.waiting.load(Relaxed))
+        (
+            LatencyCounts(counts.filter(|(_, count)| 0 < *count).collect()),
+            0 < self.waiting.load(Relaxed),
+        )
     }
 }
 
-impl Waiting<'_> {
+impl WriteTimer<'_> {
     /// Counts the write as answered.
     pub(crate) fn end(self) {
         let micros = self.since.elapsed().as_micros().try_into().unwrap_or(u64::MAX);
@@ -57,13 +60,13 @@ impl Waiting<'_> {
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for WriteTimer<'_> {
     fn drop(&mut self) {
         self.times.waiting.fetch_sub(1, Relaxed);
     }
 }
 
-impl Counts {
+impl LatencyCounts {
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -113,11 +116,11 @@ mod tests {
 
     #[test]
     fn two_slow_writes_in_a_hundred_are_seen_and_one_is_not() {
-        let of = |slow| Counts([(10, 100 - slow), (100, slow)].into());
+        let of = |slow| LatencyCounts([(10, 100 - slow), (100, slow)].into());
 
         assert_eq!(of(1).percentile(99), Some(end_of(10)));
         assert_eq!(of(2).percentile(99), Some(end_of(100)));
         assert_eq!(of(2).percentile(50), Some(end_of(10)));
-        assert_eq!(Counts::default().percentile(50), None);
+        assert_eq!(LatencyCounts::default().percentile(50), None);
     }
 }

@@ -14,35 +14,35 @@ use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::version::TLS13;
 use tokio_rustls::server::TlsStream;
 
-use super::{Certificate, CertificateError, Trust, content};
-use crate::platform::file_watch::{CHECK_PAUSE, Files, Watched};
+use super::{Certificate, CertificateError, TrustStore, content};
+use crate::platform::file_watch::{CHECK_PAUSE, WatchedFiles, WatchedValue};
 
 /// Accepts encrypted connections.
 #[derive(Debug)]
-pub(crate) struct Acceptor {
+pub(crate) struct ReloadingAcceptor {
     pub(crate) own: Arc<Certificate>,
     /// The file with the certificates of the clients, if they need one.
     clients: Option<PathBuf>,
     /// None while that file is empty.
-    settings: Watched<Option<Settings>>,
+    settings: WatchedValue<Option<AcceptorSettings>>,
 }
 
 /// The settings for one content of the file of clients. Each has its own sessions, so a client that
 /// was taken out of the file cannot resume one.
 #[derive(Debug)]
-struct Settings {
+struct AcceptorSettings {
     config: Arc<ServerConfig>,
     verifier: Arc<dyn ClientCertVerifier>,
 }
 
-impl Acceptor {
+impl ReloadingAcceptor {
     /// Creates an acceptor. With `clients`, it accepts only those whose own certificate is in that
     /// file, or is signed by one in it.
     pub(crate) fn new(
         own: Arc<Certificate>,
         clients: Option<PathBuf>,
     ) -> Result<Arc<Self>, CertificateError> {
-        let settings = Watched::new(|files| read(&own, clients.as_deref(), files))?;
+        let settings = WatchedValue::new(|files| read(&own, clients.as_deref(), files))?;
         Ok(Arc::new(Self { own, clients, settings }))
     }
 
@@ -69,7 +69,7 @@ impl Acceptor {
             loop {
                 tokio::time::sleep(CHECK_PAUSE).await;
                 let current = self.settings.get();
-                let trusts = |settings: &Settings| {
+                let trusts = |settings: &AcceptorSettings| {
                     settings.verifier.verify_client_cert(client, signers, UnixTime::now()).is_ok()
                 };
                 if !Arc::ptr_eq(&current, &checked)
@@ -87,8 +87,8 @@ impl Acceptor {
 fn read(
     own: &Arc<Certificate>,
     clients: Option<&Path>,
-    files: &mut Files,
-) -> Result<Option<Settings>, CertificateError> {
+    files: &mut WatchedFiles,
+) -> Result<Option<AcceptorSettings>, CertificateError> {
     let builder = ServerConfig::builder_with_provider(default_provider().into());
     let mut verifier = WebPkiClientVerifier::no_client_auth();
     if let Some(file) = clients {
@@ -96,11 +96,11 @@ fn read(
         if pem.trim_ascii().is_empty() && files.is_change() {
             return Ok(None);
         }
-        verifier = Trust::parse(file, &pem)?.in_clients()?;
+        verifier = TrustStore::parse(file, &pem)?.in_clients()?;
     }
     let builder =
         builder.with_protocol_versions(&[&TLS13])?.with_client_cert_verifier(Arc::clone(&verifier));
     let mut config = builder.with_cert_resolver(Arc::clone(own) as _);
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    Ok(Some(Settings { config: config.into(), verifier }))
+    Ok(Some(AcceptorSettings { config: config.into(), verifier }))
 }

@@ -9,7 +9,7 @@ use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::TLS13;
 use tokio_rustls::rustls::{self, ALL_VERSIONS, ClientConfig};
 
-use super::{Certificate, CertificateError, Trust};
+use super::{Certificate, CertificateError, TrustStore};
 
 impl ResolvesClientCert for Certificate {
     fn resolve(&self, _: &[&[u8]], _: &[rustls::SignatureScheme]) -> Option<Arc<CertifiedKey>> {
@@ -30,13 +30,13 @@ pub(crate) fn config_for_nodes(
     shown: Option<&[PathBuf]>,
 ) -> Result<ClientConfig, CertificateError> {
     let chain = || own.iter().flat_map(|own| own.current.get().cert.clone()).collect();
-    let trust = trusted.map_or_else(|| Ok(Trust::public_and(chain())), Trust::read)?;
+    let trust = trusted.map_or_else(|| Ok(TrustStore::public_and(chain())), TrustStore::read)?;
     with_trust(trust.into(), Certificate::of(shown)?.or(own), true)
 }
 
 /// Returns the settings for TLS 1.3, or else 1.2 unless it `needs_1_3`.
 pub(crate) fn with_trust(
-    trust: Arc<Trust>,
+    trust: Arc<TrustStore>,
     own: Option<Arc<Certificate>>,
     needs_1_3: bool,
 ) -> Result<ClientConfig, CertificateError> {

@@ -32,11 +32,11 @@ use x509_cert::der::{Decode as _, Encode as _};
 use x509_cert::{Certificate, Version};
 
 use super::{CertificateError, certificates, content};
-use crate::platform::file_watch::Files;
+use crate::platform::file_watch::WatchedFiles;
 
 /// How much of a server's certificate is checked.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Check {
+pub(crate) enum CertificateCheck {
     /// It is trusted, and has the name of the host.
     #[default]
     Name,
@@ -49,17 +49,17 @@ pub(crate) enum Check {
 
 /// Trusts some certificates, and those that they sign.
 #[derive(Debug)]
-pub(crate) struct Trust {
+pub(crate) struct TrustStore {
     listed: Vec<CertificateDer<'static>>,
     roots: Arc<RootCertStore>,
-    check: Check,
+    check: CertificateCheck,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl Trust {
+impl TrustStore {
     /// Trusts the certificates in a PEM file.
     pub(crate) fn read(file: &Path) -> Result<Self, CertificateError> {
-        Self::parse(file, &content(file, &mut Files::default())?)
+        Self::parse(file, &content(file, &mut WatchedFiles::default())?)
     }
 
     pub(super) fn parse(file: &Path, pem: &[u8]) -> Result<Self, CertificateError> {
@@ -99,15 +99,15 @@ impl Trust {
 
     /// Accepts every server.
     pub(crate) fn anybody() -> Self {
-        Self::new(Vec::new(), RootCertStore::empty()).checking(Check::Nothing)
+        Self::new(Vec::new(), RootCertStore::empty()).checking(CertificateCheck::Nothing)
     }
 
     fn new(listed: Vec<CertificateDer<'static>>, roots: RootCertStore) -> Self {
         let algorithms = default_provider().signature_verification_algorithms;
-        Self { listed, roots: roots.into(), check: Check::Name, algorithms }
+        Self { listed, roots: roots.into(), check: CertificateCheck::Name, algorithms }
     }
 
-    pub(crate) fn checking(self, check: Check) -> Self {
+    pub(crate) fn checking(self, check: CertificateCheck) -> Self {
         Self { check, ..self }
     }
 
@@ -219,7 +219,7 @@ pub(super) fn key_of_version_1(der: &CertificateDer<'_>) -> Option<Vec<u8>> {
     of_version_1(der)?.tbs_certificate.subject_public_key_info.to_der().ok()
 }
 
-impl ServerCertVerifier for Trust {
+impl ServerCertVerifier for TrustStore {
     fn verify_server_cert(
         &self,
         der: &CertificateDer<'_>,
@@ -228,14 +228,14 @@ impl ServerCertVerifier for Trust {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if self.check != Check::Nothing {
+        if self.check != CertificateCheck::Nothing {
             let (roots, algorithms) = (&self.roots, self.algorithms.all);
             let chained = ParsedCertificate::try_from(der).and_then(|found| {
                 verify_server_cert_signed_by_trust_anchor(&found, roots, signers, now, algorithms)
             });
             chained.or_else(|flaw| self.excuse(flaw, der, now))?;
         }
-        if self.check == Check::Name {
+        if self.check == CertificateCheck::Name {
             self.check_name(der, name)?;
         }
         Ok(ServerCertVerified::assertion())
@@ -279,7 +279,7 @@ impl ServerCertVerifier for Trust {
 
 #[derive(Debug)]
 struct TrustInClients {
-    trust: Trust,
+    trust: TrustStore,
     chains: Arc<dyn ClientCertVerifier>,
 }
 
@@ -355,11 +355,11 @@ mod tests {
         };
         for is_ca in [IsCa::NoCa, IsCa::Ca(BasicConstraints::Unconstrained)] {
             let (listed, other) = (make(is_ca), make(IsCa::NoCa));
-            let trust = || Trust::parse(Path::new("file"), listed.pem().as_bytes()).unwrap();
+            let trust = || TrustStore::parse(Path::new("file"), listed.pem().as_bytes()).unwrap();
             let at = |year: u64| {
                 UnixTime::since_unix_epoch(Duration::from_hours((year - 1970) * 365 * 24))
             };
-            let accepts = |trust: Trust, der, name: &'static str, year| {
+            let accepts = |trust: TrustStore, der, name: &'static str, year| {
                 trust.verify_server_cert(der, &[], &name.try_into().unwrap(), &[], at(year)).is_ok()
             };
             let clients = trust().in_clients().unwrap();
@@ -368,7 +368,7 @@ mod tests {
             assert!(accepts(trust(), listed.der(), "db", 2005) && lets_in(listed.der(), 2005));
             assert!(!accepts(trust(), other.der(), "db", 2005) && !lets_in(other.der(), 2005));
             assert!(!accepts(trust(), listed.der(), "web", 2005));
-            assert!(accepts(trust().checking(Check::Signer), listed.der(), "web", 2005));
+            assert!(accepts(trust().checking(CertificateCheck::Signer), listed.der(), "web", 2005));
             for year in [1995, 2015] {
                 assert!(
                     !accepts(trust(), listed.der(), "db", year) && !lets_in(listed.der(), year)

@@ -21,10 +21,10 @@ const ANSWER_BYTES: usize = 4 << 20;
 /// The statuses of gRPC after which the specification lets a client try again.
 const PASSING: [&str; 6] = ["1", "4", "10", "11", "14", "15"];
 
-type Posted = Result<Response<Bytes>, HttpError>;
+type PostResult = Result<Response<Bytes>, HttpError>;
 
 #[derive(Debug)]
-pub(super) struct Collector {
+pub(super) struct OtlpCollector {
     client: Client,
     is_grpc: bool,
     is_failing: AtomicBool,
@@ -32,17 +32,17 @@ pub(super) struct Collector {
     runtime: Runtime,
 }
 
-impl Collector {
+impl OtlpCollector {
     pub(super) fn new(mut tls: ClientConfig, is_grpc: bool, timeout: Duration) -> io::Result<Self> {
         tls.alpn_protocols = vec![if is_grpc { "h2" } else { "http/1.1" }.into()];
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let builder = http_client::builder(tls, http_client::Route::Direct).timeout(timeout);
+        let builder = http_client::builder(tls, http_client::ProxyPolicy::Direct).timeout(timeout);
         let builder = if is_grpc { builder.http2_prior_knowledge() } else { builder };
         let client = builder.build().map_err(io::Error::other)?;
         Ok(Self { client, is_grpc, is_failing: false.into(), runtime })
     }
 
-    async fn post(&self, request: Request<Bytes>) -> Posted {
+    async fn post(&self, request: Request<Bytes>) -> PostResult {
         let request = if self.is_grpc { as_grpc(request)? } else { request };
         let answer = self.client.execute(request.try_into()?).await?;
         let (mut about, body) = Response::<reqwest::Body>::from(answer).into_parts();
@@ -75,10 +75,10 @@ fn as_grpc(request: Request<Bytes>) -> Result<Request<Bytes>, HttpError> {
 }
 
 #[async_trait]
-impl HttpClient for Collector {
-    async fn send_bytes(&self, request: Request<Bytes>) -> Posted {
+impl HttpClient for OtlpCollector {
+    async fn send_bytes(&self, request: Request<Bytes>) -> PostResult {
         // The URL may have a key, and the exporter prints its errors.
-        let answer: Posted = self
+        let answer: PostResult = self
             .runtime
             .block_on(self.post(request))
             .map_err(|error| http_client::reason(&*error).into());

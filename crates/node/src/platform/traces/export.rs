@@ -14,9 +14,9 @@ use opentelemetry_sdk::trace::SdkTracerProvider;
 use percent_encoding::percent_decode_str;
 
 use super::TRACER;
-use super::collector::Collector;
+use super::collector::OtlpCollector;
 use crate::platform::logging;
-use crate::platform::tls::{Certificate, Trust, client};
+use crate::platform::tls::{Certificate, TrustStore, client};
 
 /// How long a collector may take to answer, unless a variable says otherwise.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -26,9 +26,9 @@ const GRPC_PATH: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Ex
 
 /// The export of spans. Dropping this sends the remaining ones.
 #[derive(Debug)]
-pub struct Export(SdkTracerProvider);
+pub struct TraceExport(SdkTracerProvider);
 
-impl Export {
+impl TraceExport {
     /// Starts sending. Returns none if the variables name no collector, or turn traces off.
     ///
     /// # Errors
@@ -61,12 +61,12 @@ impl Export {
         let tls = own.transpose().and_then(|own| {
             let file = setting("CERTIFICATE");
             let trust = file.map_or_else(
-                || Ok(Trust::system_and_public()),
-                |file| Trust::read(Path::new(&file)),
+                || Ok(TrustStore::system_and_public()),
+                |file| TrustStore::read(Path::new(&file)),
             )?;
             client::with_trust(trust.into(), own, false)
         });
-        let collector = Collector::new(tls.map_err(io::Error::other)?, is_grpc, timeout)?;
+        let collector = OtlpCollector::new(tls.map_err(io::Error::other)?, is_grpc, timeout)?;
         let encoding =
             if protocol == Some("http/json") { Protocol::HttpJson } else { Protocol::HttpBinary };
         let exporter = SpanExporter::builder().with_http().with_http_client(collector);
@@ -81,7 +81,7 @@ impl Export {
     }
 }
 
-impl Drop for Export {
+impl Drop for TraceExport {
     fn drop(&mut self) {
         // An unreachable collector must not keep the node from stopping.
         let _ = self.0.shutdown();

@@ -3,19 +3,22 @@
 use std::sync::Arc;
 
 use crate::slices::{PatternError, PatternLease, Slice};
-use crate::views::Views;
+use crate::views::ViewsHandle;
 
 impl Slice {
     /// Makes the index have the streams of its patterns, until the lease is dropped. Only following and
     /// counting a slice need that; questions about one stream do not.
-    pub(crate) async fn load_patterns(&self, views: &Views) -> Result<PatternLease, PatternError> {
+    pub(crate) async fn load_patterns(
+        &self,
+        views: &ViewsHandle,
+    ) -> Result<PatternLease, PatternError> {
         self.load(self.reach.streams.clone(), views).await
     }
 
     pub(crate) async fn load(
         &self,
         patterns: Vec<String>,
-        views: &Views,
+        views: &ViewsHandle,
     ) -> Result<PatternLease, PatternError> {
         let loaded = self.slices.state().index.as_mut().and_then(|it| it.lease_loaded(&patterns));
         if let Some(lease) = loaded {

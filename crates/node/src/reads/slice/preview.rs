@@ -6,9 +6,9 @@ use everview_protocol::wire::{UserRows, UserView};
 
 use super::comparison::page_engine;
 use super::sampling::{MAX_EVENTS, records_of};
-use crate::log::Readers;
-use crate::slices::{Held, Slice};
-use crate::views::{Stopped, Views};
+use crate::log::ReaderPool;
+use crate::slices::{ClaimedEvents, Slice};
+use crate::views::{NodeStopped, ViewsHandle};
 
 /// The most rows of each view, and characters of each cell.
 const MAX_ROWS: usize = 50;
@@ -16,11 +16,11 @@ const MAX_CHARACTERS: usize = 200;
 
 /// Returns the groups and rows of a slice, and why it has a stream or not.
 pub(crate) async fn preview(
-    views: &Views,
-    readers: &Readers,
+    views: &ViewsHandle,
+    readers: &ReaderPool,
     slice: Slice,
     stream: Option<String>,
-) -> Result<UserView, Stopped> {
+) -> Result<UserView, NodeStopped> {
     // The index must also have the stream that is asked about, to tell whether that has events.
     let patterns = slice.reach.streams.iter().chain(&stream).cloned().collect();
     let lease = slice.load(patterns, views).await;
@@ -41,7 +41,8 @@ pub(crate) async fn preview(
         if engine.has_code() {
             view.caveats.push("Views and upcasters that are written in Rust are left out.".into());
         }
-        let followed = is_small.then(|| slice.add_follower(&Held::UpTo(Position::START))).flatten();
+        let followed =
+            is_small.then(|| slice.add_follower(&ClaimedEvents::UpTo(Position::START))).flatten();
         if followed.as_ref().is_some_and(|(follower, _)| follower.is_closed()) {
             view.caveats
                 .push("A part of their data is closed until the views are repaired.".into());
@@ -54,7 +55,7 @@ pub(crate) async fn preview(
         let engine = page_engine(definitions, &records?)?;
         engine.views().map(|view| view.failure().is_none().then(|| first_rows(view))).collect()
     };
-    match tokio::task::spawn_blocking(fold).await.map_err(|_| Stopped)? {
+    match tokio::task::spawn_blocking(fold).await.map_err(|_| NodeStopped)? {
         Some(rows) => view.views = rows,
         None => view.caveats.push(
             "Their rows cannot be computed here: the slice is too large, or cannot be read.".into(),

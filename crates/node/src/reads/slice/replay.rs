@@ -14,10 +14,10 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::sampling::{MAX_BYTES, MAX_EVENTS, events_of};
-use crate::log::{Readers, Record};
+use crate::log::{ReaderPool, Record};
 use crate::slices::closing::fold;
-use crate::slices::{Held, Slice};
-use crate::views::Views;
+use crate::slices::{ClaimedEvents, Slice};
+use crate::views::ViewsHandle;
 
 /// The events of one step.
 const STEP_EVENTS: usize = 128;
@@ -43,7 +43,7 @@ pub(crate) struct ReplayBudget(Mutex<Option<Instant>>);
 
 /// Pays for a replay and frees its engine, also if the client hangs up.
 struct ReplayGuard<'a> {
-    views: &'a Views,
+    views: &'a ViewsHandle,
     paid_at: &'a mut Instant,
     start: Instant,
 }
@@ -62,8 +62,8 @@ impl Slice {
         &self,
         position: Position,
         sum: SliceSum,
-        views: &Views,
-        readers: &Readers,
+        views: &ViewsHandle,
+        readers: &ReaderPool,
         budget: &ReplayBudget,
     ) -> Option<BTreeMap<String, Digest>> {
         // A projector may rely on events outside the slice, and its panic must not end the node.
@@ -86,10 +86,10 @@ impl Slice {
         &self,
         last: Position,
         sum: SliceSum,
-        readers: &Readers,
+        readers: &ReaderPool,
     ) -> Option<Vec<Record>> {
         self.slices.state().index.as_ref().filter(|it| !it.exceeds(&self.reach, MAX_EVENTS))?;
-        let (_, whole) = self.add_follower(&Held::UpTo(Position::START))?;
+        let (_, whole) = self.add_follower(&ClaimedEvents::UpTo(Position::START))?;
         let mut events = events_of(&whole, readers).await.ok()?;
         events.retain(|(position, _)| *position <= last);
         let mut found = SliceSum::default();
@@ -101,7 +101,10 @@ impl Slice {
     }
 }
 
-async fn fold_in_steps(records: Vec<Record>, views: &Views) -> Option<BTreeMap<String, Digest>> {
+async fn fold_in_steps(
+    records: Vec<Record>,
+    views: &ViewsHandle,
+) -> Option<BTreeMap<String, Digest>> {
     views.run_on_latest(|serving| REPLAY.set(projectors_of(serving))).await.ok()?;
     let count = records.len() as u64;
     let mut records = records.into_iter();

@@ -10,10 +10,10 @@ use everview_core::{Definitions, Engine, Position};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::comparison::PageRows;
-use crate::log::{LogError, Readers, Record};
+use crate::log::{LogError, ReaderPool, Record};
 use crate::slices::closing::has_rights;
-use crate::slices::{Following, Held, Slice, SliceChange};
-use crate::views::Views;
+use crate::slices::{ClaimedEvents, Slice, SliceChange, SliceSubscription};
+use crate::views::ViewsHandle;
 
 /// The events, and the bytes of their JSON, of the largest slice that is compared.
 pub(super) const MAX_EVENTS: u64 = 20_000;
@@ -28,7 +28,7 @@ const PAUSE_FACTOR: u32 = 100;
 const CREDIT: Duration = Duration::from_mins(1);
 
 /// Compares slices after the views or the users have changed, until the node stops.
-pub(crate) async fn sample_slices(views: Views, readers: Readers) {
+pub(crate) async fn sample_slices(views: ViewsHandle, readers: ReaderPool) {
     let slices = &views.slices;
     let mut states = views.states();
     let mut paid_until = Instant::now();
@@ -52,20 +52,20 @@ pub(crate) async fn sample_slices(views: Views, readers: Readers) {
 }
 
 /// A slice that is followed while it is folded, to learn whether it has changed.
-struct Sample {
+struct SliceSample {
     definitions: Definitions,
-    following: Following,
+    following: SliceSubscription,
     whole: SliceChange,
 }
 
-impl Sample {
+impl SliceSample {
     /// Returns none for a large slice, and if rows may differ by code in Rust or by closed rights.
     fn take(engine: &Engine, slice: &Slice) -> Option<Self> {
         if !has_rights(engine) || engine.has_code() || !slice.slices.notices().is_empty() {
             return None;
         }
         slice.slices.state().index.as_ref().filter(|it| !it.exceeds(&slice.reach, MAX_EVENTS))?;
-        let (following, whole) = slice.add_follower(&Held::UpTo(Position::START))?;
+        let (following, whole) = slice.add_follower(&ClaimedEvents::UpTo(Position::START))?;
         Some(Self { definitions: engine.definitions().clone(), following, whole })
     }
 
@@ -79,7 +79,7 @@ impl Sample {
 /// Returns the position and the stream of each event of a whole slice, in the order of the log.
 pub(super) async fn events_of(
     whole: &SliceChange,
-    readers: &Readers,
+    readers: &ReaderPool,
 ) -> Result<Vec<(Position, Arc<str>)>, LogError> {
     let mut events = Vec::new();
     let streams = whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
@@ -92,7 +92,7 @@ pub(super) async fn events_of(
 }
 
 /// Returns the events of a whole slice in the order of the log, unless they are too large or cannot be read.
-pub(super) async fn records_of(whole: &SliceChange, readers: &Readers) -> Option<Vec<Record>> {
+pub(super) async fn records_of(whole: &SliceChange, readers: &ReaderPool) -> Option<Vec<Record>> {
     let wanted = events_of(whole, readers).await.ok()?;
     let count = wanted.len();
     readers.at(wanted, MAX_BYTES).await.ok().filter(|records| records.len() == count)
@@ -100,15 +100,15 @@ pub(super) async fn records_of(whole: &SliceChange, readers: &Readers) -> Option
 
 /// Returns the notices for a slice, by view. Returns none if the slice or the log has changed meanwhile.
 async fn compare(
-    views: &Views,
-    readers: &Readers,
+    views: &ViewsHandle,
+    readers: &ReaderPool,
     slice: Slice,
 ) -> Option<BTreeMap<String, String>> {
     // The patterns of a user who has left are loaded again only to learn whether a notice still holds.
     let has_notice = slice.slices.state().samples.has_notice(&slice.reach);
     let _lease = if has_notice { Some(slice.load_patterns(views).await.ok()?) } else { None };
     let sampled = slice.clone();
-    let sample = views.run_on_latest(move |engine| Sample::take(engine, &sampled));
+    let sample = views.run_on_latest(move |engine| SliceSample::take(engine, &sampled));
     let Some(sample) = sample.await.ok()? else { return Some(BTreeMap::new()) };
     let Some(records) = records_of(&sample.whole, readers).await else {
         return Some(BTreeMap::new());

@@ -11,10 +11,10 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::sampling::events_of;
-use crate::log::{LogError, Readers, Record};
+use crate::log::{LogError, ReaderPool, Record};
 use crate::slices::closing::fold;
-use crate::slices::{Held, PatternError, Slice};
-use crate::views::{Stopped, Views};
+use crate::slices::{ClaimedEvents, PatternError, Slice};
+use crate::views::{NodeStopped, ViewsHandle};
 
 /// The number of events above which a snapshot saves more time than its requests take.
 const WORTHWHILE_EVENTS: u64 = 10_000;
@@ -32,9 +32,9 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Lets two snapshots be folded at a time.
 #[derive(Debug)]
-pub(crate) struct SnapshotTurns(Semaphore);
+pub(crate) struct SnapshotPermits(Semaphore);
 
-impl Default for SnapshotTurns {
+impl Default for SnapshotPermits {
     fn default() -> Self {
         Self(Semaphore::new(2))
     }
@@ -65,12 +65,12 @@ pub(crate) enum NoSnapshot {
     #[error(transparent)]
     Log(#[from] LogError),
     #[error(transparent)]
-    Stopped(#[from] Stopped),
+    Stopped(#[from] NodeStopped),
 }
 
 impl Slice {
     /// Returns true if a page without events would have its rows sooner with a snapshot.
-    pub(crate) async fn gains_from_snapshot(&self, views: &Views) -> bool {
+    pub(crate) async fn gains_from_snapshot(&self, views: &ViewsHandle) -> bool {
         let lease = self.load_patterns(views).await;
         lease.is_ok() && self.exceeds(WORTHWHILE_EVENTS) && !self.exceeds(MAX_EVENTS)
     }
@@ -83,9 +83,9 @@ impl Slice {
     pub(crate) async fn snapshot(
         &self,
         definitions: &Definitions,
-        views: &Views,
-        readers: &Readers,
-        turns: &SnapshotTurns,
+        views: &ViewsHandle,
+        readers: &ReaderPool,
+        turns: &SnapshotPermits,
     ) -> Result<SliceSnapshot, NoSnapshot> {
         let _lease = self.load_patterns(views).await?;
         let turn = timeout(PATIENCE, turns.0.acquire()).await;
@@ -94,7 +94,7 @@ impl Slice {
             return Err(NoSnapshot::TooLarge);
         }
 
-        let followed = self.add_follower(&Held::UpTo(Position::START));
+        let followed = self.add_follower(&ClaimedEvents::UpTo(Position::START));
         let (following, whole) = followed.ok_or(NoSnapshot::Changed)?;
         let events = events_of(&whole, readers).await?;
         let count = events.len() as u64;
@@ -102,7 +102,7 @@ impl Slice {
         let (sender, steps) = mpsc::channel(1);
         let folding = spawn_blocking(move || fold_steps(&tables, steps, count));
         read(&events, readers, sender).await?;
-        let snapshot = folding.await.map_err(|_| Stopped)?;
+        let snapshot = folding.await.map_err(|_| NodeStopped)?;
 
         views.run_on_latest(|_| ()).await?;
         if following.has_lost() { Err(NoSnapshot::Changed) } else { snapshot }
@@ -112,7 +112,7 @@ impl Slice {
 /// Passes on the events in steps, until the folding ends.
 async fn read(
     mut unread: &[(Position, Arc<str>)],
-    readers: &Readers,
+    readers: &ReaderPool,
     steps: mpsc::Sender<Vec<Record>>,
 ) -> Result<(), NoSnapshot> {
     let mut bytes = 0;

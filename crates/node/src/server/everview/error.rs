@@ -12,7 +12,7 @@ use everview_protocol::definitions::DefinitionsError;
 use crate::node::{ReplaceError, TimeAhead};
 use crate::reads::RowsError;
 use crate::server::ServeError;
-use crate::views::{PastError, Stopped};
+use crate::views::{NodeStopped, PastError};
 use crate::writer::WriteError;
 
 /// A result whose error is [`Error`], unless another one is named.
@@ -134,8 +134,8 @@ impl From<RowsError> for Error {
     }
 }
 
-impl From<Stopped> for Error {
-    fn from(_: Stopped) -> Self {
+impl From<NodeStopped> for Error {
+    fn from(_: NodeStopped) -> Self {
         Self::Views("the views have stopped, because a function panicked on their thread".into())
     }
 }

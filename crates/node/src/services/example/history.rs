@@ -8,7 +8,7 @@ use everview_core::{Position, Timestamp};
 use super::{SEED, pause, placed};
 use crate::node::Node;
 use crate::platform::{clock, logging};
-use crate::writer::{Append, as_line};
+use crate::writer::{AppendRequest, as_line};
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
@@ -106,7 +106,7 @@ pub(super) async fn fill(node: &Node, rate: f64, days: u16) {
         let is_last = events.len() < BATCH;
         // A node that takes no writes leaves the shop to the leader.
         if events.is_empty()
-            || node.writer.append(Append { events, expected: None }).await.is_err()
+            || node.writer.append(AppendRequest { events, expected: None }).await.is_err()
             || is_last
         {
             return;

@@ -10,15 +10,17 @@ use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 use serde_json::{Value, json};
 
-use super::columns::Columns;
+use super::columns::ReactionColumns;
 use super::function::{ReactionCall, ReactionFunction};
-use super::id::Id;
-use super::ledger::{Delivery, Work};
-use super::webhook::{Inputs, NoResponse, Response, RowError, Webhook, WebhookClient};
+use super::id::HashedId;
+use super::ledger::{DeliveryState, ReactionJob};
+use super::webhook::{
+    NoResponse, RowError, TemplateInputs, Webhook, WebhookClient, WebhookResponse,
+};
 use crate::log::LogError;
 use crate::platform::quoting::quoted;
 use crate::services::Services;
-use crate::writer::{Dispatch, NeededRow, Precondition, WriteError};
+use crate::writer::{DispatchRequest, NeededRow, Precondition, WriteError};
 
 /// The name that the events of a reaction's command have as their cause.
 const IDENTITY: &str = "$reaction";
@@ -38,9 +40,9 @@ pub(super) struct WorkSender {
 #[derive(Debug)]
 pub(super) struct DueWork {
     pub(super) reaction: Arc<Reaction>,
-    pub(super) columns: Arc<Columns>,
-    pub(super) id: Id,
-    pub(super) work: Work,
+    pub(super) columns: Arc<ReactionColumns>,
+    pub(super) id: HashedId,
+    pub(super) work: ReactionJob,
     pub(super) key: Key,
     pub(super) row: Row,
     /// True if a failure of this attempt is final.
@@ -60,7 +62,7 @@ pub(super) struct ReplyCommand {
 
 /// The end of an attempt.
 #[derive(Debug)]
-pub(super) enum Ending {
+pub(super) enum AttemptResult {
     Done,
     Rejected(String),
     /// The row has changed or the node is not able now, which does not count against the work.
@@ -83,8 +85,12 @@ pub(super) enum Ending {
     },
 }
 
-pub(super) fn failed(reason: &dyn ToString, may_pass: bool) -> Ending {
-    Ending::Failed { reason: reason.to_string(), wait: may_pass.then_some(0), is_overloaded: false }
+pub(super) fn failed(reason: &dyn ToString, may_pass: bool) -> AttemptResult {
+    AttemptResult::Failed {
+        reason: reason.to_string(),
+        wait: may_pass.then_some(0),
+        is_overloaded: false,
+    }
 }
 
 /// Returns the types of the commands that a reaction may send.
@@ -98,7 +104,7 @@ pub(super) fn commands_of(reaction: &Reaction) -> Vec<&String> {
 }
 
 impl DueWork {
-    pub(super) async fn run(&mut self, sender: &WorkSender) -> Ending {
+    pub(super) async fn run(&mut self, sender: &WorkSender) -> AttemptResult {
         let services = &sender.services;
         let mut row = String::new();
         self.columns.all.write_object(&self.row, &mut row);
@@ -115,7 +121,7 @@ impl DueWork {
         // The receiver has acted, so the rules must learn of it even if the row has left.
         let ending = self.send(services, &reply.command_type, reply.data.clone(), None).await;
         match (ending, &self.reply.insert(reply).failure) {
-            (Ending::Done, Some(reason)) => Ending::Rejected(reason.clone()),
+            (AttemptResult::Done, Some(reason)) => AttemptResult::Rejected(reason.clone()),
             (ending, _) => ending,
         }
     }
@@ -133,7 +139,7 @@ impl DueWork {
         command_type: &str,
         data: String,
         row: Option<NeededRow>,
-    ) -> Ending {
+    ) -> AttemptResult {
         let command = Command {
             command_type: command_type.into(),
             stream: self.columns.stream.map(|at| self.row[at].to_string()).unwrap_or_default(),
@@ -144,35 +150,43 @@ impl DueWork {
         let envelope =
             command.metadata("identity", IDENTITY).metadata("reaction", &self.reaction.name);
         let precondition = Precondition::default();
-        let dispatch = Dispatch { precondition, row, ..Dispatch::new(envelope) };
+        let dispatch = DispatchRequest { precondition, row, ..DispatchRequest::new(envelope) };
         match services.node.writer.decide(dispatch).await {
-            Ok(Outcome::Accepted { .. }) => Ending::Done,
+            Ok(Outcome::Accepted { .. }) => AttemptResult::Done,
             Ok(Outcome::Rejected(reason)) => {
-                Ending::Rejected(RejectionReason::split(&reason).message.into())
+                AttemptResult::Rejected(RejectionReason::split(&reason).message.into())
             }
             Err(error) => error.into(),
         }
     }
 
     /// Calls the receiver. Returns the command that follows, or else the end of the attempt.
-    async fn call(&mut self, sender: &WorkSender, row: &str) -> Result<ReplyCommand, Ending> {
+    async fn call(
+        &mut self,
+        sender: &WorkSender,
+        row: &str,
+    ) -> Result<ReplyCommand, AttemptResult> {
         let needs_body = !commands_of(&self.reaction).is_empty();
         // A node may have failed between the command and its record in the journal.
         if needs_body
             && sender.services.node.writer.has_answer(self.work.chain.key(self.id)).await?
         {
-            return Err(Ending::Done);
+            return Err(AttemptResult::Done);
         }
         let settings = &sender.services.reactions.settings;
-        if let Some(function) = settings.function(&self.reaction).map_err(|_| Ending::Postponed)? {
+        if let Some(function) =
+            settings.function(&self.reaction).map_err(|_| AttemptResult::Postponed)?
+        {
             return self.call_function(function, row, settings.timeout).await;
         }
-        let Some(webhook) = self.columns.webhook.clone() else { return Err(Ending::Postponed) };
+        let Some(webhook) = self.columns.webhook.clone() else {
+            return Err(AttemptResult::Postponed);
+        };
         let secrets = &settings.named_secrets;
         let request = Json::parse(row).map_err(|_| RowError::Depth).and_then(|row| {
             let timestamp = Timestamp::from_millis(self.work.time);
             webhook.check(settings)?;
-            webhook.request(&Inputs { id: self.id, timestamp, row, secrets }, &sender.keys)
+            webhook.request(&TemplateInputs { id: self.id, timestamp, row, secrets }, &sender.keys)
         });
         let request = match request {
             Ok(request) => request,
@@ -180,7 +194,7 @@ impl DueWork {
         };
         let client = sender.client.as_ref().map_err(|error| failed(error, true))?;
         let response = match client.send(request).await {
-            Ok(response) => Response::read(response, secrets, needs_body).await,
+            Ok(response) => WebhookResponse::read(response, secrets, needs_body).await,
             Err(error) => return self.after_failure(failed(&error, true), row, None),
         };
         if !response.status.is_success() {
@@ -195,7 +209,7 @@ impl DueWork {
         function: ReactionFunction,
         row: &str,
         timeout: Duration,
-    ) -> Result<ReplyCommand, Ending> {
+    ) -> Result<ReplyCommand, AttemptResult> {
         let call = ReactionCall {
             id: self.id.to_string(),
             reaction: self.reaction.name.clone(),
@@ -214,27 +228,27 @@ impl DueWork {
         &mut self,
         row: &str,
         status: u16,
-        body: Result<impl Display, Ending>,
-    ) -> Result<ReplyCommand, Ending> {
-        let command_type = self.reaction.webhook.on_response.clone().ok_or(Ending::Done)?;
-        self.work.delivery = Some(Delivery::Accepted);
+        body: Result<impl Display, AttemptResult>,
+    ) -> Result<ReplyCommand, AttemptResult> {
+        let command_type = self.reaction.webhook.on_response.clone().ok_or(AttemptResult::Done)?;
+        self.work.delivery = Some(DeliveryState::Accepted);
         let data = format!(r#"{{"row":{row},"status":{status},"body":{}}}"#, body?);
         Ok(ReplyCommand { command_type, data, failure: None })
     }
 
-    fn refusal(&self, webhook: &Webhook, response: &Response) -> Ending {
+    fn refusal(&self, webhook: &Webhook, response: &WebhookResponse) -> AttemptResult {
         let reason = response.reason();
         let options = &self.reaction.webhook;
         // A receiver of Standard Webhooks answers 400 to a signature whose key it does not have yet.
         let is_api = options.body.is_some() || options.on_failure.is_some();
         match (response.status.as_u16(), response.retry_after) {
-            (429, wait) | (503, wait @ Some(_)) => Ending::Throttled { reason, wait },
+            (429, wait) | (503, wait @ Some(_)) => AttemptResult::Throttled { reason, wait },
             (410, _) if webhook.has_url_for_each_row() => failed(&reason, false),
-            (410, _) => Ending::Gone(reason),
+            (410, _) => AttemptResult::Gone(reason),
             (status, None) if is_api && REFUSALS.contains(&status) => failed(&reason, false),
             (status, wait) => {
                 let is_overloaded = matches!(status, 502 | 504);
-                Ending::Failed { reason, wait: wait.or(Some(0)), is_overloaded }
+                AttemptResult::Failed { reason, wait: wait.or(Some(0)), is_overloaded }
             }
         }
     }
@@ -242,13 +256,13 @@ impl DueWork {
     /// Returns the command for a final failure, unless the receiver has accepted an earlier attempt.
     fn after_failure(
         &self,
-        ending: Ending,
+        ending: AttemptResult,
         row: &str,
-        response: Option<Response>,
-    ) -> Result<ReplyCommand, Ending> {
-        let was_accepted = self.work.delivery == Some(Delivery::Accepted);
+        response: Option<WebhookResponse>,
+    ) -> Result<ReplyCommand, AttemptResult> {
+        let was_accepted = self.work.delivery == Some(DeliveryState::Accepted);
         match (ending, self.reaction.webhook.on_failure.clone()) {
-            (Ending::Failed { reason, wait, .. }, Some(command_type))
+            (AttemptResult::Failed { reason, wait, .. }, Some(command_type))
                 if (self.is_last || wait.is_none()) && !was_accepted =>
             {
                 let status = json!(response.as_ref().map(|it| it.status.as_u16()));
@@ -263,7 +277,7 @@ impl DueWork {
     }
 }
 
-impl From<WriteError> for Ending {
+impl From<WriteError> for AttemptResult {
     fn from(error: WriteError) -> Self {
         match &error {
             // An earlier attempt had the key, when the row had other data.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::id::Id;
+use super::id::HashedId;
 
 /// The most commands in a row.
 const MAX_DEPTH: u32 = 100;
@@ -23,26 +23,26 @@ const KEY_PREFIX: &str = "reaction·";
 
 /// The place of work in its chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Chain {
+pub(super) struct CausationChain {
     /// Names the chain.
     root: u64,
     /// The number of commands that led to the work.
     depth: u32,
 }
 
-impl Chain {
+impl CausationChain {
     /// Returns the chain that begins with a piece of work.
-    pub(super) const fn begun_by(work: Id) -> Self {
+    pub(super) const fn begun_by(work: HashedId) -> Self {
         Self { root: (work.0 >> 64) as u64, depth: 0 }
     }
 
     /// Returns the idempotency key of the work at this place.
-    pub(super) fn key(self, work: Id) -> String {
+    pub(super) fn key(self, work: HashedId) -> String {
         format!("{KEY_PREFIX}{work}·{:x}·{}", self.root, self.depth)
     }
 
     /// Returns the work whose command caused the event with this id, and its place.
-    pub(super) fn of_event(id: &str) -> Option<(Id, Self)> {
+    pub(super) fn of_event(id: &str) -> Option<(HashedId, Self)> {
         let mut parts = id.strip_prefix("command/")?.strip_prefix(KEY_PREFIX)?.split(['·', '/']);
         let work = parts.next()?.to_owned().try_into().ok()?;
         let root = u64::from_str_radix(parts.next()?, 16).ok()?;
@@ -56,7 +56,10 @@ pub(super) struct ChainCounts(BTreeMap<u64, u32>);
 
 impl ChainCounts {
     /// Returns the place of a command that follows another one, or why the chain ends here.
-    pub(super) fn next(&mut self, Chain { root, depth }: Chain) -> Result<Chain, String> {
+    pub(super) fn next(
+        &mut self,
+        CausationChain { root, depth }: CausationChain,
+    ) -> Result<CausationChain, String> {
         let depth = depth.saturating_add(1);
         let hint = "look for reactions that cause each other. A retry begins a new chain";
         if MAX_DEPTH <= depth {
@@ -72,7 +75,7 @@ impl ChainCounts {
             }
             *count += 1;
         }
-        Ok(Chain { root, depth })
+        Ok(CausationChain { root, depth })
     }
 }
 
@@ -87,11 +90,11 @@ mod tests {
         for (branches, expected) in [(1, MAX_DEPTH), (2, 3 + MAX_COMMANDS), (9, 10 + MAX_COMMANDS)]
         {
             let (mut counts, mut commands) = (ChainCounts::default(), 0);
-            let mut open = VecDeque::from([Chain::begun_by(Id(u128::MAX))]);
+            let mut open = VecDeque::from([CausationChain::begun_by(HashedId(u128::MAX))]);
             while let Some(chain) = open.pop_front() {
                 commands += 1;
-                let event = format!("command/{}/1", chain.key(Id(7)));
-                assert_eq!(Chain::of_event(&event), Some((Id(7), chain)));
+                let event = format!("command/{}/1", chain.key(HashedId(7)));
+                assert_eq!(CausationChain::of_event(&event), Some((HashedId(7), chain)));
                 open.extend((0..branches).filter_map(|_| counts.next(chain).ok()));
             }
             assert_eq!(commands, expected);

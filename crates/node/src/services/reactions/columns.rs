@@ -6,41 +6,47 @@ use everview_core::{Digest, Engine, Timestamp, Value, View};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 
 use super::action::commands_of;
-use super::id::Id;
-use super::ledger::Work;
+use super::id::HashedId;
+use super::ledger::ReactionJob;
 use super::receiver_backoff::receiver_of;
-use super::settings::Unfit;
-use super::view_poll::{Cause, key_id};
+use super::settings::InvalidReaction;
+use super::view_poll::{CausingEvent, key_id};
 use super::webhook::Webhook;
 
 /// The columns of a reaction's view, and the numbers of those that it names.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Columns {
+pub(super) struct ReactionColumns {
     pub(super) all: everview_core::Columns,
     pub(super) at: Option<usize>,
     /// The column with the stream of its commands, if it sends any.
     pub(super) stream: Option<usize>,
     identity: Vec<usize>,
     /// The receiver, if its webhooks are ordered, and the column with the stream that they are about.
-    ordered_receiver: Option<Id>,
+    ordered_receiver: Option<HashedId>,
     ordered_by: Option<usize>,
     /// True for a webhook and for a function.
     pub(super) has_receiver: bool,
     pub(super) webhook: Option<Arc<Webhook>>,
 }
 
-impl Columns {
-    pub(super) fn of(reaction: &Reaction, engine: &Engine) -> Result<Self, Unfit> {
+impl ReactionColumns {
+    pub(super) fn of(reaction: &Reaction, engine: &Engine) -> Result<Self, InvalidReaction> {
         let name = &reaction.view;
         let Some(view) = engine.view(name) else {
             let known = engine.views().map(View::name).collect::<Vec<_>>().join(", ");
-            return Err(Unfit::new("view", format!("no view `{name}`; there are: {known}")));
+            return Err(InvalidReaction::new(
+                "view",
+                format!("no view `{name}`; there are: {known}"),
+            ));
         };
         let names = view.columns();
         let find = |field, column: &str| {
             names.iter().position(|it| it == column).ok_or_else(|| {
                 let names = names.join(", ");
-                Unfit::new(field, format!("`{name}` has no column `{column}`; it has: {names}"))
+                InvalidReaction::new(
+                    field,
+                    format!("`{name}` has no column `{column}`; it has: {names}"),
+                )
             })
         };
         let webhook = Webhook::of(reaction)?;
@@ -82,8 +88,8 @@ impl Columns {
     }
 
     /// Returns a name for these cells, which differs from that of an equal key.
-    pub(super) fn identity_id(&self, salt: &[u8; 32], row: &[Value]) -> Option<Id> {
-        self.identity(row).map(|cells| Id(!key_id(salt, &cells).0))
+    pub(super) fn identity_id(&self, salt: &[u8; 32], row: &[Value]) -> Option<HashedId> {
+        self.identity(row).map(|cells| HashedId(!key_id(salt, &cells).0))
     }
 
     /// Returns the names of a row: that of its key, and that of its identity if it has one.
@@ -92,7 +98,7 @@ impl Columns {
         salt: &[u8; 32],
         key: &[Value],
         row: &[Value],
-    ) -> impl Iterator<Item = Id> + use<> {
+    ) -> impl Iterator<Item = HashedId> + use<> {
         [key_id(salt, key)].into_iter().chain(self.identity_id(salt, row))
     }
 
@@ -102,22 +108,27 @@ impl Columns {
     }
 
     /// Returns true if the command of a reaction has caused an event in the stream of a row's work.
-    pub(super) fn is_target(&self, row: &[Value], cause: Cause) -> bool {
+    pub(super) fn is_target(&self, row: &[Value], cause: CausingEvent) -> bool {
         cause.parent.is_some()
             && self.stream.is_some_and(|at| Some(stream_of(&row[at])) == cause.stream)
     }
 
     /// Returns the name of an event's stream, if that may have to order a webhook.
-    pub(super) fn stream_to_note(&self, salt: &[u8; 32], cause: Cause) -> Option<Id> {
+    pub(super) fn stream_to_note(&self, salt: &[u8; 32], cause: CausingEvent) -> Option<HashedId> {
         self.ordered_receiver.and(cause.stream).map(|stream| stream_id(salt, stream))
     }
 
     /// Returns the lane of a webhook that has to keep its order.
-    pub(super) fn lane(&self, salt: &[u8; 32], work: &Work, row: &[Value]) -> Option<Id> {
+    pub(super) fn lane(
+        &self,
+        salt: &[u8; 32],
+        work: &ReactionJob,
+        row: &[Value],
+    ) -> Option<HashedId> {
         let receiver = self.ordered_receiver?;
         let cell = self.ordered_by.and_then(|at| row.get(at)).filter(|cell| !cell.is_null());
         let stream = cell.map(|cell| stream_id(salt, stream_of(cell))).or(work.stream)?;
-        Some(Id(receiver.0 ^ stream.0))
+        Some(HashedId(receiver.0 ^ stream.0))
     }
 
     /// Returns true if the work of a row is due by a time. A row that lacks its time may still get one.
@@ -151,6 +162,6 @@ fn stream_of(cell: &Value) -> Digest {
     Digest::of(cell.to_string().as_bytes())
 }
 
-fn stream_id(salt: &[u8; 32], stream: Digest) -> Id {
-    Id::of(salt, stream.to_string().as_bytes())
+fn stream_id(salt: &[u8; 32], stream: Digest) -> HashedId {
+    HashedId::of(salt, stream.to_string().as_bytes())
 }

@@ -7,10 +7,10 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::imports::{ImportRecord, ImportStage, ImportStep};
-use super::journal::Journal;
-use super::ledger::{LedgerChange, Outcome, WorkState};
+use super::journal::ReactionJournal;
+use super::ledger::{JobOutcome, LedgerChange, WorkState};
 use super::settings::secret_of;
-use super::skipped_rows::{Census, Decision};
+use super::skipped_rows::{OperatorDecision, SkippedRows};
 use crate::log::LogError;
 use crate::log::metadata::IMPORTS;
 use crate::platform::{clock, logging};
@@ -42,7 +42,7 @@ impl Services {
     pub(crate) async fn resolve_work(
         &self,
         selection: &WorkSelection,
-        decision: Decision,
+        decision: OperatorDecision,
     ) -> Result<Option<u64>, WriteError> {
         self.change_reactions(selection.reaction.as_deref(), |journal, name| {
             if selection.skipped {
@@ -56,17 +56,19 @@ impl Services {
 
     fn resolve_open(
         &self,
-        journal: &mut Journal,
+        journal: &mut ReactionJournal,
         name: &str,
         selection: &WorkSelection,
-        decision: Decision,
+        decision: OperatorDecision,
     ) -> u64 {
         let declared = self.reactions.declared();
         let is_removed = selection.reaction.is_some() && declared.get(name).is_none();
         let last_state = match decision {
-            Decision::Retry => WorkState::Retrying,
-            Decision::Discard if selection.work.is_some() || is_removed => WorkState::Waiting,
-            Decision::Discard => WorkState::Failed,
+            OperatorDecision::Retry => WorkState::Retrying,
+            OperatorDecision::Discard if selection.work.is_some() || is_removed => {
+                WorkState::Waiting
+            }
+            OperatorDecision::Discard => WorkState::Failed,
         };
         let open = journal.ledger(name).open.iter().filter(|(id, work)| {
             work.state() <= last_state
@@ -75,16 +77,16 @@ impl Services {
         let ids: Vec<_> = open.map(|(id, _)| *id).collect();
         for &id in &ids {
             let change = match decision {
-                Decision::Retry => LedgerChange::Trouble(id, None),
-                Decision::Discard => LedgerChange::Finish(id, Outcome::Discarded),
+                OperatorDecision::Retry => LedgerChange::Trouble(id, None),
+                OperatorDecision::Discard => LedgerChange::Finish(id, JobOutcome::Discarded),
             };
             journal.change(name, change);
         }
         match (decision, declared.get(name)) {
-            (Decision::Retry, Some(reaction)) if !ids.is_empty() => {
+            (OperatorDecision::Retry, Some(reaction)) if !ids.is_empty() => {
                 journal.end_backoff(reaction);
             }
-            (Decision::Discard, _) if is_removed && selection.work.is_none() => {
+            (OperatorDecision::Discard, _) if is_removed && selection.work.is_none() => {
                 journal.change(name, LedgerChange::Census(None));
             }
             _ => {}
@@ -111,7 +113,7 @@ impl Services {
         reaction: Option<&str>,
     ) -> Result<Option<u64>, WriteError> {
         let declared = self.reactions.declared();
-        let resume = |journal: &mut Journal, name: &str| {
+        let resume = |journal: &mut ReactionJournal, name: &str| {
             let had_backoff = declared.get(name).is_some_and(|it| journal.end_backoff(it));
             u64::from(set_paused(journal, name, false) || had_backoff)
         };
@@ -129,7 +131,7 @@ impl Services {
     async fn change_reactions(
         &self,
         reaction: Option<&str>,
-        change: impl Fn(&mut Journal, &str) -> u64,
+        change: impl Fn(&mut ReactionJournal, &str) -> u64,
     ) -> Result<Option<u64>, WriteError> {
         self.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         self.change_journal(|journal| {
@@ -194,7 +196,8 @@ impl Services {
             return Ok(());
         }
         let head = self.node.feed.head().get();
-        let is_noted = |journal: &Journal| journal.first_cursor().is_none_or(|it| head <= it);
+        let is_noted =
+            |journal: &ReactionJournal| journal.first_cursor().is_none_or(|it| head <= it);
         self.reactions.changed.notify_one();
         // An erasure is a duty, so a reaction that has stopped must not prevent it.
         if self.wait_for_journal(|journal| is_noted(journal).then_some(())).await?.is_none() {
@@ -209,7 +212,7 @@ impl Services {
     /// Returns the first result of a look at the latest journal, or none if the worker takes long.
     async fn wait_for_journal<T>(
         &self,
-        look: impl Fn(&Journal) -> Option<T>,
+        look: impl Fn(&ReactionJournal) -> Option<T>,
     ) -> Result<Option<T>, WriteError> {
         let start = Instant::now();
         while start.elapsed() < WORKER_TIMEOUT {
@@ -234,16 +237,19 @@ impl Services {
     }
 }
 
-fn resolve_skipped(journal: &mut Journal, name: &str, decision: Decision) -> u64 {
+fn resolve_skipped(journal: &mut ReactionJournal, name: &str, decision: OperatorDecision) -> u64 {
     let ledger = journal.ledger(name);
-    let is_open = |census: &Census| 0 < ledger.skipped() && census.decision.is_none();
+    let is_open = |census: &SkippedRows| 0 < ledger.skipped() && census.decision.is_none();
     let Some(census) = ledger.census.filter(is_open) else { return 0 };
-    journal.change(name, LedgerChange::Census(Some(Census { decision: Some(decision), ..census })));
+    journal.change(
+        name,
+        LedgerChange::Census(Some(SkippedRows { decision: Some(decision), ..census })),
+    );
     census.skipped
 }
 
 /// Returns false if it was so before.
-fn set_paused(journal: &mut Journal, name: &str, is_paused: bool) -> bool {
+fn set_paused(journal: &mut ReactionJournal, name: &str, is_paused: bool) -> bool {
     let differs = journal.ledger(name).is_paused != is_paused;
     if differs {
         journal.change(name, LedgerChange::Paused(is_paused));

@@ -7,8 +7,8 @@ use everview_core::Engine;
 use everview_protocol::definitions::reactions::{self, Reaction};
 use everview_protocol::release::ReactionChange;
 
-use super::columns::Columns;
-use super::id::Id;
+use super::columns::ReactionColumns;
+use super::id::HashedId;
 use super::skipped_rows::KnownRows;
 use super::view_poll::{all_rows, key_id};
 use crate::platform::clock;
@@ -17,14 +17,14 @@ use crate::views::ReactionForecast;
 use crate::writer::WriteError;
 
 /// A reaction of a draft, and what the journal has under its name.
-struct Drafted {
+struct DraftReaction {
     reaction: Reaction,
     /// Its view so far, if it runs.
     view: Option<String>,
     /// None if it is new.
     known: Option<KnownRows>,
     /// The key and the identity of each piece of open work.
-    open: Vec<[Option<Id>; 2]>,
+    open: Vec<[Option<HashedId>; 2]>,
 }
 
 impl Services {
@@ -41,7 +41,7 @@ impl Services {
             journal.read(self).await?;
             let ledger = journal.ledgers.get(&reaction.name).filter(|it| it.census.is_some());
             let open = ledger.into_iter().flat_map(|it| it.open.values());
-            drafted.push(Drafted {
+            drafted.push(DraftReaction {
                 view: self.reactions.declared().get(&reaction.name).map(|it| it.view.clone()),
                 known: ledger.map(|it| Arc::clone(&it.known)),
                 open: open.map(|work| [work.key, work.identity]).collect(),
@@ -58,19 +58,19 @@ impl Services {
     }
 }
 
-impl Drafted {
+impl DraftReaction {
     fn change(&self, before: &Engine, after: &Engine, salt: &[u8; 32]) -> Option<ReactionChange> {
-        let columns = Columns::of(&self.reaction, after).ok()?;
+        let columns = ReactionColumns::of(&self.reaction, after).ok()?;
         let takes_old = self.reaction.old && self.view.is_none();
         let known = if takes_old { KnownRows::default() } else { self.known.clone()? };
-        let open: BTreeSet<Id> = self.open.iter().flatten().flatten().copied().collect();
+        let open: BTreeSet<HashedId> = self.open.iter().flatten().flatten().copied().collect();
         let present = self.view.iter().flat_map(|view| all_rows(before, view));
-        let present: BTreeSet<Id> = present.map(|(key, _)| key_id(salt, &key)).collect();
+        let present: BTreeSet<HashedId> = present.map(|(key, _)| key_id(salt, &key)).collect();
         let now = clock::now().millis();
         let mut change = ReactionChange::default();
         let mut found = BTreeSet::new();
         for (key, row) in all_rows(after, &self.reaction.view) {
-            let names: Vec<Id> = columns.names(salt, &key, &row).collect();
+            let names: Vec<HashedId> = columns.names(salt, &key, &row).collect();
             found.extend(names.iter().copied().filter(|name| open.contains(name)));
             if names.iter().any(|name| known.contains(&name.short())) {
                 continue;
@@ -81,7 +81,7 @@ impl Drafted {
                 change.skipped += 1;
             }
         }
-        let has_any = |rows: &BTreeSet<Id>, names: &[Option<Id>]| {
+        let has_any = |rows: &BTreeSet<HashedId>, names: &[Option<HashedId>]| {
             names.iter().flatten().any(|it| rows.contains(it))
         };
         change.lost = self

@@ -20,9 +20,9 @@ use serde::de::DeserializeOwned;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-use super::action::{Ending, failed};
+use super::action::{AttemptResult, failed};
 use super::ledger::shortened;
-use super::settings::Unfit;
+use super::settings::InvalidReaction;
 use super::webhook::{MAX_BODY_KIB, MAX_PAUSE};
 
 /// One attempt of a reaction at a row.
@@ -45,11 +45,11 @@ pub struct ReactionCall {
 #[derive(Debug)]
 pub struct ReactionError {
     reason: String,
-    retry: Retry,
+    retry: RetryPolicy,
 }
 
 #[derive(Debug)]
-enum Retry {
+enum RetryPolicy {
     WithBackoff,
     Never,
     AfterPause(Duration),
@@ -58,12 +58,12 @@ enum Retry {
 impl ReactionError {
     /// Fails the work without further attempts.
     pub fn permanent(reason: impl fmt::Display) -> Self {
-        Self { reason: reason.to_string(), retry: Retry::Never }
+        Self { reason: reason.to_string(), retry: RetryPolicy::Never }
     }
 
     /// Pauses all work of the function, for between a second and a day. It uses up no attempt.
     pub fn throttled(reason: impl fmt::Display, pause: Duration) -> Self {
-        Self { reason: reason.to_string(), retry: Retry::AfterPause(pause) }
+        Self { reason: reason.to_string(), retry: RetryPolicy::AfterPause(pause) }
     }
 }
 
@@ -75,17 +75,17 @@ impl fmt::Display for ReactionError {
 
 impl<E: Into<Box<dyn Error + Send + Sync>>> From<E> for ReactionError {
     fn from(error: E) -> Self {
-        Self { reason: error.into().to_string(), retry: Retry::WithBackoff }
+        Self { reason: error.into().to_string(), retry: RetryPolicy::WithBackoff }
     }
 }
 
-impl From<ReactionError> for Ending {
+impl From<ReactionError> for AttemptResult {
     fn from(ReactionError { reason, retry }: ReactionError) -> Self {
         let reason = shortened(&reason);
         match retry {
-            Retry::WithBackoff => failed(&reason, true),
-            Retry::Never => failed(&reason, false),
-            Retry::AfterPause(pause) => {
+            RetryPolicy::WithBackoff => failed(&reason, true),
+            RetryPolicy::Never => failed(&reason, false),
+            RetryPolicy::AfterPause(pause) => {
                 Self::Throttled { reason, wait: pause.min(MAX_PAUSE).as_millis().try_into().ok() }
             }
         }
@@ -140,7 +140,10 @@ impl ReactionFunctions {
     }
 
     /// Returns the function that a reaction calls, or none if it does something else.
-    pub(super) fn find(&self, reaction: &Reaction) -> Result<Option<ReactionFunction>, Unfit> {
+    pub(super) fn find(
+        &self,
+        reaction: &Reaction,
+    ) -> Result<Option<ReactionFunction>, InvalidReaction> {
         let Some(name) = function_name(reaction) else { return Ok(None) };
         let options = &reaction.webhook;
         let http_fields = [
@@ -151,7 +154,7 @@ impl ReactionFunctions {
         ];
         if let Some((field, _)) = http_fields.into_iter().find(|(_, is_set)| *is_set) {
             let problem = format!("`{field}` belongs to a webhook, not to a Rust function");
-            return Err(Unfit::new(field, problem));
+            return Err(InvalidReaction::new(field, problem));
         }
         self.0.get(name).cloned().map(Some).ok_or_else(|| {
             let names: Vec<_> = self.0.keys().map(String::as_str).collect();
@@ -160,7 +163,7 @@ impl ReactionFunctions {
                 "the node has no Rust function `{name}`: add it with `Server::reaction_function`. \
                  It has: {known}"
             );
-            Unfit::new("post", problem)
+            InvalidReaction::new("post", problem)
         })
     }
 }

@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 /// A keyed hash: the name of a piece of work, or of a row's key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
-pub(super) struct Id(pub(super) u128);
+pub(super) struct HashedId(pub(super) u128);
 
-impl Id {
+impl HashedId {
     pub(super) fn of(salt: &[u8; 32], bytes: &[u8]) -> Self {
         let hash = blake3::keyed_hash(salt, bytes);
         Self(u128::from_le_bytes(std::array::from_fn(|index| hash.as_bytes()[index])))
@@ -23,19 +23,19 @@ impl Id {
     }
 }
 
-impl fmt::Display for Id {
+impl fmt::Display for HashedId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:032x}", self.0)
     }
 }
 
-impl From<Id> for String {
-    fn from(id: Id) -> Self {
+impl From<HashedId> for String {
+    fn from(id: HashedId) -> Self {
         id.to_string()
     }
 }
 
-impl TryFrom<String> for Id {
+impl TryFrom<String> for HashedId {
     type Error = ParseIntError;
 
     fn try_from(text: String) -> Result<Self, ParseIntError> {
@@ -43,7 +43,7 @@ impl TryFrom<String> for Id {
     }
 }
 
-/// Half of an [`Id`], for sets of millions.
+/// Half of an [`HashedId`], for sets of millions.
 pub(super) type ShortId = [u8; 8];
 
 /// A list that is stored as one text in Base64.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::id::{Id, ShortId, ShortIds};
+use super::id::{HashedId, ShortId, ShortIds};
 
 /// How long the reactions rest after an import has announced a batch.
 const REST_MILLIS: i64 = 120_000;
@@ -85,12 +85,12 @@ impl ImportStep {
 }
 
 /// Returns a name for an event that is the same in every log.
-pub(super) fn event_id(source: &str, id: &str) -> Id {
-    Id::of(&[0; 32], format!("{} {source}{id}", source.len()).as_bytes())
+pub(super) fn event_id(source: &str, id: &str) -> HashedId {
+    HashedId::of(&[0; 32], format!("{} {source}{id}", source.len()).as_bytes())
 }
 
 #[derive(Debug)]
-struct Batch {
+struct ImportBatch {
     /// The number of its memo.
     number: u64,
     import: u32,
@@ -106,13 +106,13 @@ struct Batch {
 
 /// The batches that some reaction has not passed yet.
 #[derive(Debug, Default)]
-pub(super) struct Imports {
+pub(super) struct PendingImports {
     /// The number of the last memo that was read.
     pub(super) last: u64,
-    batches: VecDeque<Batch>,
+    batches: VecDeque<ImportBatch>,
 }
 
-impl Imports {
+impl PendingImports {
     /// Takes in the next memo.
     pub(super) fn add(&mut self, ImportRecord { position, time, step }: ImportRecord) {
         let ImportStep { import, stage, overdue, events: ShortIds(mut events), is_restored } = step;
@@ -126,7 +126,7 @@ impl Imports {
             events.sort_unstable();
             // Overdue work would act on the half of a history that an interrupted import leaves.
             let rests_until = if overdue { i64::MAX } else { time.saturating_add(REST_MILLIS) };
-            self.batches.push_back(Batch {
+            self.batches.push_back(ImportBatch {
                 number: self.last,
                 import,
                 is_first_copy: import == COPY && !is_restored,
@@ -161,8 +161,8 @@ impl Imports {
 
     /// Returns the time at which an event was imported as history, if it was. A first copy is no history
     /// for a reaction that `takes_old` rows.
-    pub(super) fn time_of(&self, position: u64, event: Id, takes_old: bool) -> Option<i64> {
-        let has_it = |batch: &&Batch| {
+    pub(super) fn time_of(&self, position: u64, event: HashedId, takes_old: bool) -> Option<i64> {
+        let has_it = |batch: &&ImportBatch| {
             batch.end.is_none_or(|end| position <= end)
                 && !(takes_old && batch.is_first_copy)
                 && batch.events.binary_search(&event.short()).is_ok()
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_silent_import_holds_the_reactions_for_a_while_and_its_events_stay_history() {
-        let mut imports = Imports::default();
+        let mut imports = PendingImports::default();
         for (import, overdue) in [(1, false), (2, true)] {
             let mut step = ImportStep::new(import, ImportStage::Batch, overdue);
             step.add_event("/old", &import.to_string());
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn the_copy_after_a_restore_ends_a_first_copy_that_the_backup_has_in_part() {
-        let mut imports = Imports::default();
+        let mut imports = PendingImports::default();
         for (position, stage, is_restored) in [
             (0, ImportStage::Batch, false),
             (1, ImportStage::Batch, true),

@@ -11,11 +11,11 @@ use everview_cluster::Lineage;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::imports::Imports;
-use super::ledger::{Ledger, LedgerChange};
-use super::skipped_rows::Census;
+use super::imports::PendingImports;
+use super::ledger::{JobLedger, LedgerChange};
+use super::skipped_rows::SkippedRows;
 use crate::log::LogError;
-use crate::log::metadata::{IMPORTS, JOURNAL, NumberedMemos, SEED};
+use crate::log::metadata::{IMPORTS, JOURNAL, MetadataSeries, SEED};
 use crate::services::Services;
 use crate::writer::{WriteError, Writer};
 
@@ -51,13 +51,13 @@ impl JournalRecord {
 
 /// The one for whom a reaction rests. It still notes its work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Pause {
+pub(super) enum PauseReason {
     Operator,
     Import,
     Source,
 }
 
-impl Pause {
+impl PauseReason {
     pub(super) const fn reason(self) -> &'static str {
         match self {
             Self::Operator => "an operator has paused it",
@@ -69,10 +69,10 @@ impl Pause {
 
 /// The state after the records that this node has read or written.
 #[derive(Debug, Default)]
-pub(super) struct Journal {
+pub(super) struct ReactionJournal {
     pub(super) worker: Option<String>,
-    pub(super) ledgers: BTreeMap<String, Ledger>,
-    pub(super) imports: Imports,
+    pub(super) ledgers: BTreeMap<String, JobLedger>,
+    pub(super) imports: PendingImports,
     /// True if the ledgers have changed by another hand than the worker's, until it has seen that.
     pub(super) has_news: bool,
     /// The lineage of the log that it was read from.
@@ -93,7 +93,7 @@ fn corrupt(name: &str, error: &dyn std::fmt::Display) -> WriteError {
 /// Returns the records from a number on, up to the first that is missing.
 async fn records<T: DeserializeOwned>(
     writer: &Writer,
-    memos: NumberedMemos,
+    memos: MetadataSeries,
     first: u64,
 ) -> Result<Vec<T>, WriteError> {
     let page = (first..first + PAGE_RECORDS).map(move |number| memos.name(number));
@@ -105,7 +105,7 @@ async fn records<T: DeserializeOwned>(
     (first..).zip(texts).map(read).collect()
 }
 
-impl Journal {
+impl ReactionJournal {
     /// Reads the records that this node's log has, and drops changes that were not saved.
     pub(super) async fn read(&mut self, services: &Services) -> Result<(), WriteError> {
         // A store that has lost its last entries may have lost records too.
@@ -179,20 +179,25 @@ impl Journal {
         self.ledgers.values().filter_map(|ledger| ledger.cursor).min()
     }
 
-    pub(super) fn pause(&self, services: &Services, reaction: &str, now: i64) -> Option<Pause> {
+    pub(super) fn pause(
+        &self,
+        services: &Services,
+        reaction: &str,
+        now: i64,
+    ) -> Option<PauseReason> {
         let ledger = self.ledgers.get(reaction)?;
         if ledger.is_paused {
-            Some(Pause::Operator)
+            Some(PauseReason::Operator)
         } else if self.imports.running(now).next().is_some() {
-            Some(Pause::Import)
+            Some(PauseReason::Import)
         } else if !ledger.open.is_empty() && services.node.is_source_current() == Some(false) {
-            Some(Pause::Source)
+            Some(PauseReason::Source)
         } else {
             None
         }
     }
 
-    pub(super) fn ledger(&mut self, reaction: &str) -> &mut Ledger {
+    pub(super) fn ledger(&mut self, reaction: &str) -> &mut JobLedger {
         self.ledgers.entry(reaction.into()).or_default()
     }
 
@@ -205,7 +210,7 @@ impl Journal {
     /// Notes that the census of a reaction fits no view, so that the worker takes a new one.
     pub(super) fn outdate_census(&mut self, reaction: &str) {
         if let Some(census) = self.ledger(reaction).census.filter(|it| it.view.is_some()) {
-            self.change(reaction, LedgerChange::Census(Some(Census { view: None, ..census })));
+            self.change(reaction, LedgerChange::Census(Some(SkippedRows { view: None, ..census })));
         }
     }
 
@@ -234,7 +239,7 @@ impl Journal {
 
     /// Restates the ledgers if they are much shorter than the records that a reader needs for them.
     pub(super) async fn write_checkpoint(&mut self, writer: &Writer) -> Result<(), WriteError> {
-        let open: usize = self.ledgers.values().map(Ledger::length).sum();
+        let open: usize = self.ledgers.values().map(JobLedger::length).sum();
         if self.length < CHECKPOINT_CHANGES + 3 * open {
             return Ok(());
         }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::chain::Chain;
-use super::id::{Id, ShortId, ShortIds};
-use super::receiver_backoff::Backoff;
-use super::skipped_rows::{Census, KnownRows};
+use super::chain::CausationChain;
+use super::id::{HashedId, ShortId, ShortIds};
+use super::receiver_backoff::ReceiverBackoff;
+use super::skipped_rows::{KnownRows, SkippedRows};
 use crate::views::WORK_BYTES;
 
 /// The most characters of a reason that are kept.
@@ -23,26 +23,26 @@ const KNOWN_ROW_BYTES: u64 = 20;
 
 /// A piece of work that has no outcome yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Work {
+pub(super) struct ReactionJob {
     /// The key of its row, or none if the row has left while the work was under way.
-    pub(super) key: Option<Id>,
+    pub(super) key: Option<HashedId>,
     /// The position of the event that made the row appear; 0 for an old row.
     pub(super) position: u64,
     /// The time of that event, in milliseconds since 1970.
     pub(super) time: i64,
     /// Names the view and the definitions in which the row has that key.
-    pub(super) view: Id,
-    pub(super) chain: Chain,
+    pub(super) view: HashedId,
+    pub(super) chain: CausationChain,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) trouble: Option<WorkTrouble>,
+    pub(super) trouble: Option<JobFailure>,
     /// Names the stream of that event, for an ordered webhook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) stream: Option<Id>,
+    pub(super) stream: Option<HashedId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) delivery: Option<Delivery>,
+    pub(super) delivery: Option<DeliveryState>,
     /// Names the cells in the columns of `identity`, by which its row is found under another key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) identity: Option<Id>,
+    pub(super) identity: Option<HashedId>,
     /// Orders work without a position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) rank: Option<u64>,
@@ -51,13 +51,13 @@ pub(super) struct Work {
 /// How far a request has come whose response the rules have to get.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Delivery {
+pub(super) enum DeliveryState {
     /// The receiver may have acted.
     Sent,
     Accepted,
 }
 
-impl Work {
+impl ReactionJob {
     /// Returns its place among the work of one time.
     pub(super) fn order(&self) -> u64 {
         self.rank.unwrap_or(self.position)
@@ -97,7 +97,7 @@ pub(super) const STATES: [&str; 4] = ["failed", "retrying", "held", "waiting"];
 
 /// The reason why work is not done.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct WorkTrouble {
+pub(super) struct JobFailure {
     pub(super) state: WorkState,
     pub(super) reason: String,
     pub(super) attempts: u32,
@@ -105,7 +105,7 @@ pub(super) struct WorkTrouble {
     pub(super) next: i64,
 }
 
-impl WorkTrouble {
+impl JobFailure {
     pub(super) fn new(state: WorkState, reason: &str) -> Self {
         Self { state, reason: shortened(reason), attempts: 0, next: 0 }
     }
@@ -118,7 +118,7 @@ pub(super) fn shortened(reason: &str) -> String {
 /// The ways in which work ends.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Outcome {
+pub(super) enum JobOutcome {
     Done,
     /// The rules did not allow the command, or they were told that the webhook has failed.
     Rejected,
@@ -145,17 +145,17 @@ pub(super) enum LedgerChange {
     /// The rows that appeared up to this position are noted.
     Cursor(u64),
     /// There is this work, in place of any with the same name.
-    Note(Id, Work),
-    Trouble(Id, Option<WorkTrouble>),
-    Finish(Id, Outcome),
+    Note(HashedId, ReactionJob),
+    Trouble(HashedId, Option<JobFailure>),
+    Finish(HashedId, JobOutcome),
     /// The reason why the rules last rejected a command.
     Rejection(String),
     /// The number of each outcome so far.
     Totals([u64; 4]),
     Paused(bool),
-    Backoff(Option<Backoff>),
+    Backoff(Option<ReceiverBackoff>),
     /// Without a census, no row is known.
-    Census(Option<Census>),
+    Census(Option<SkippedRows>),
     Remember(ShortIds),
     Forget(ShortIds),
 }
@@ -174,28 +174,28 @@ impl LedgerChange {
 
 /// The state of a reaction.
 #[derive(Debug, Default)]
-pub(super) struct Ledger {
+pub(super) struct JobLedger {
     /// None unless the reaction is defined.
     pub(super) cursor: Option<u64>,
     pub(super) wants_old: bool,
-    pub(super) open: BTreeMap<Id, Work>,
+    pub(super) open: BTreeMap<HashedId, ReactionJob>,
     /// The open work of each row.
-    pub(super) by_key: BTreeMap<Id, Id>,
+    pub(super) by_key: BTreeMap<HashedId, HashedId>,
     /// The number of open work in each of the [`STATES`].
     pub(super) states: [u64; 4],
     /// The number of each of the [`OUTCOMES`].
     pub(super) totals: [u64; 4],
     pub(super) rejection: Option<String>,
     pub(super) is_paused: bool,
-    pub(super) backoff: Option<Backoff>,
+    pub(super) backoff: Option<ReceiverBackoff>,
     /// None until the rows at the cursor are known.
-    pub(super) census: Option<Census>,
+    pub(super) census: Option<SkippedRows>,
     pub(super) known: KnownRows,
     /// True if a release without a census has last moved the cursor.
     pub(super) is_of_earlier_release: bool,
 }
 
-impl Ledger {
+impl JobLedger {
     /// Returns the number of rows that have got no work.
     pub(super) fn skipped(&self) -> u64 {
         self.cursor.and(self.census).map_or(0, |census| census.skipped)
@@ -224,7 +224,7 @@ impl Ledger {
             }
             LedgerChange::Trouble(id, trouble) => {
                 if let Some(work) = self.remove(id) {
-                    self.insert(id, Work { trouble, ..work });
+                    self.insert(id, ReactionJob { trouble, ..work });
                 }
             }
             LedgerChange::Finish(id, outcome) => {
@@ -250,13 +250,13 @@ impl Ledger {
         }
     }
 
-    fn insert(&mut self, id: Id, work: Work) {
+    fn insert(&mut self, id: HashedId, work: ReactionJob) {
         self.states[work.state() as usize] += 1;
         self.by_key.extend(work.key.map(|key| (key, id)));
         self.open.insert(id, work);
     }
 
-    fn remove(&mut self, id: Id) -> Option<Work> {
+    fn remove(&mut self, id: HashedId) -> Option<ReactionJob> {
         let work = self.open.remove(&id)?;
         self.states[work.state() as usize] -= 1;
         if let Some(key) = work.key {

@@ -9,12 +9,12 @@ use serde::Serialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use super::columns::Columns;
-use super::id::Id;
-use super::journal::{Journal, Pause};
-use super::ledger::{Work, WorkState};
+use super::columns::ReactionColumns;
+use super::id::HashedId;
+use super::journal::{PauseReason, ReactionJournal};
+use super::ledger::{ReactionJob, WorkState};
 use super::skipped_rows::{KnownRows, unknown_rows};
-use super::summary::{ReactionProblem, Summary, Tally};
+use super::summary::{ReactionCounts, ReactionProblem, ReactionsSummary};
 use super::view_poll::locate;
 use crate::platform::clock;
 use crate::services::Services;
@@ -88,14 +88,14 @@ struct ListedWork {
     #[serde(skip_serializing_if = "Option::is_none")]
     next_attempt: Option<String>,
     #[serde(skip)]
-    lane: Option<Id>,
+    lane: Option<HashedId>,
 }
 
 /// The part of a ledger whose rows are looked up in the views.
-struct Excerpt {
+struct LedgerExcerpt {
     reaction: Option<Arc<Reaction>>,
     salt: [u8; 32],
-    open: Vec<(Id, Work)>,
+    open: Vec<(HashedId, ReactionJob)>,
     known: KnownRows,
     most_skipped: usize,
     /// The end of its receiver's pause, as in a `Backoff`.
@@ -117,14 +117,14 @@ impl Services {
             _ => None,
         };
         let mut reactions = Vec::new();
-        for (name, tally) in Summary::new(self, &journal, false, known).reactions {
+        for (name, tally) in ReactionsSummary::new(self, &journal, false, known).reactions {
             let reaction = self.reactions.declared().get(&name).cloned();
             let has_rows = 0 < tally.skipped + tally.states.iter().sum::<u64>();
             let salt = if has_rows { journal.salt(&self.node.writer).await? } else { [0; 32] };
             let ledger = &journal.ledgers[&name];
             let mut open: Vec<_> = ledger.open.iter().collect();
             open.sort_by_key(|(_, work)| (work.state(), work.position));
-            let excerpt = Excerpt {
+            let excerpt = LedgerExcerpt {
                 open: open.into_iter().take(most).map(|(id, it)| (*id, it.clone())).collect(),
                 known: Arc::clone(&ledger.known),
                 most_skipped: most.min(tally.skipped.try_into().unwrap_or(most)),
@@ -146,7 +146,12 @@ impl Services {
 }
 
 impl ListedReaction {
-    fn new(name: String, tally: &Tally, reaction: Option<&Reaction>, journal: &Journal) -> Self {
+    fn new(
+        name: String,
+        tally: &ReactionCounts,
+        reaction: Option<&Reaction>,
+        journal: &ReactionJournal,
+    ) -> Self {
         let [failed, retrying, held, waiting] = tally.states;
         let [done, rejected, left, discarded] = tally.totals;
         let (post, command) = match reaction.map(|reaction| reaction.action.clone()) {
@@ -160,7 +165,7 @@ impl ListedReaction {
         });
         Self {
             problem: tally.problem.as_ref().map(ReactionProblem::to_string),
-            is_paused: tally.pause == Some(Pause::Operator),
+            is_paused: tally.pause == Some(PauseReason::Operator),
             pause: tally.pause.map(|pause| pause.reason().into()).or(backoff),
             rejection: journal.ledgers[&name].rejection.clone(),
             name,
@@ -182,17 +187,17 @@ impl ListedReaction {
     }
 }
 
-impl Excerpt {
+impl LedgerExcerpt {
     fn add_rows(self, mut listed: ListedReaction, engine: &Engine) -> ListedReaction {
         listed.work = self.open.iter().map(|(id, work)| self.without_row(*id, work)).collect();
         let Some(reaction) = &self.reaction else { return listed };
-        let Ok(columns) = Columns::of(reaction, engine) else { return listed };
+        let Ok(columns) = ReactionColumns::of(reaction, engine) else { return listed };
         let json = |row: &Row| {
             let mut text = String::new();
             columns.all.write_object(row, &mut text);
             serde_json::from_str(&text).unwrap_or_default()
         };
-        let keys: BTreeSet<Id> = self.open.iter().filter_map(|(_, work)| work.key).collect();
+        let keys: BTreeSet<HashedId> = self.open.iter().filter_map(|(_, work)| work.key).collect();
         let rows = if keys.is_empty() {
             BTreeMap::new()
         } else {
@@ -218,7 +223,7 @@ impl Excerpt {
         listed
     }
 
-    fn without_row(&self, id: Id, work: &Work) -> ListedWork {
+    fn without_row(&self, id: HashedId, work: &ReactionJob) -> ListedWork {
         let trouble = work.trouble.as_ref();
         let retried = trouble.filter(|it| it.state == WorkState::Retrying);
         let next = retried.zip(self.resumes).map(|(it, resumes)| it.next.max(resumes));

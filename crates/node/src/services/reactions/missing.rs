@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use everview_core::{Engine, Key, Position, Stale};
 
-use super::id::Id;
-use super::view_poll::{Cause, Look, cause_at, key_id};
-use crate::views::Past;
+use super::id::HashedId;
+use super::view_poll::{CausingEvent, ViewPoll, cause_at, key_id};
+use crate::views::RewoundViews;
 
 #[derive(Debug, Clone)]
 pub(super) struct MissingRow {
@@ -19,7 +19,7 @@ pub(super) struct MissingRow {
 }
 
 /// Missing rows by the names of their keys.
-pub(super) type MissingRows = BTreeMap<Id, MissingRow>;
+pub(super) type MissingRows = BTreeMap<HashedId, MissingRow>;
 
 fn missing_rows(engine: &Engine, view: &str, salt: &[u8; 32]) -> MissingRows {
     let is_absent = |key: &Vec<_>| engine.view(view).is_some_and(|view| view.get(key).is_none());
@@ -31,12 +31,12 @@ fn missing_rows(engine: &Engine, view: &str, salt: &[u8; 32]) -> MissingRows {
     .collect()
 }
 
-impl Look {
+impl ViewPoll {
     /// Finds the rows that are missing at the head, where the views are before and after, and those
     /// of them that have gone missing in this look.
     pub(super) fn find_missing(
         &mut self,
-        past: &mut Past<'_>,
+        past: &mut RewoundViews<'_>,
         salt: &[u8; 32],
     ) -> Result<(), String> {
         let view = &self.reaction.view;
@@ -69,8 +69,12 @@ impl Look {
     }
 
     /// Returns the event of this look by which a row has gone missing. An old row has none.
-    fn cause_of(&self, row: &MissingRow, past: &mut Past<'_>) -> Result<Cause, String> {
-        let Some(mut before) = self.start else { return Ok(Cause::default()) };
+    fn cause_of(
+        &self,
+        row: &MissingRow,
+        past: &mut RewoundViews<'_>,
+    ) -> Result<CausingEvent, String> {
+        let Some(mut before) = self.start else { return Ok(CausingEvent::default()) };
         let mut after = self.cursor;
         if let Some(event) = row.cause.event.filter(|it| (before + 1..=after).contains(&it.get())) {
             return Ok(cause_at(past, event.get())?.1);

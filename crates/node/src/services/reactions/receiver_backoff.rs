@@ -3,9 +3,9 @@
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 use serde::{Deserialize, Serialize};
 
-use super::action::Ending;
-use super::id::Id;
-use super::journal::Journal;
+use super::action::AttemptResult;
+use super::id::HashedId;
+use super::journal::ReactionJournal;
 use super::ledger::LedgerChange;
 
 /// The first pause that a receiver has not measured itself, which doubles with each one, and the longest.
@@ -13,15 +13,15 @@ const FIRST_PAUSE_MILLIS: i64 = 1_000;
 const LONGEST_PAUSE_MILLIS: i64 = 300_000;
 
 /// Names the receiver of a reaction, if it has one.
-pub(super) fn receiver_of(reaction: &Reaction) -> Option<Id> {
+pub(super) fn receiver_of(reaction: &Reaction) -> Option<HashedId> {
     let ReactionAction::Post(url) = &reaction.action else { return None };
-    Some(Id::of(&[0; 32], url.as_bytes()))
+    Some(HashedId::of(&[0; 32], url.as_bytes()))
 }
 
 /// A pause that a receiver has asked for. After it, requests go one at a time until one gets through.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Backoff {
-    receiver: Id,
+pub(super) struct ReceiverBackoff {
+    receiver: HashedId,
     /// In milliseconds since 1970, or none if only an operator ends it.
     pub(super) until: Option<i64>,
     pub(super) reason: String,
@@ -29,13 +29,13 @@ pub(super) struct Backoff {
     earlier: u32,
 }
 
-impl Journal {
-    pub(super) fn backoff(&self, reaction: &Reaction) -> Option<&Backoff> {
+impl ReactionJournal {
+    pub(super) fn backoff(&self, reaction: &Reaction) -> Option<&ReceiverBackoff> {
         self.backoff_with_reaction(reaction).map(|(_, backoff)| backoff)
     }
 
     /// Returns the pause of a receiver, after the name of the reaction that was told of it.
-    fn backoff_with_reaction(&self, reaction: &Reaction) -> Option<(&String, &Backoff)> {
+    fn backoff_with_reaction(&self, reaction: &Reaction) -> Option<(&String, &ReceiverBackoff)> {
         let mut all =
             self.ledgers.iter().filter_map(|(name, it)| Some((name, it.backoff.as_ref()?)));
         all.find(|(_, backoff)| Some(backoff.receiver) == receiver_of(reaction))
@@ -49,7 +49,7 @@ impl Journal {
     }
 
     /// Begins, lengthens or ends the pause of a receiver, as the end of an attempt says.
-    pub(super) fn note_response(&mut self, reaction: &Reaction, ending: &Ending, now: i64) {
+    pub(super) fn note_response(&mut self, reaction: &Reaction, ending: &AttemptResult, now: i64) {
         let Some(receiver) = receiver_of(reaction) else { return };
         let known = self.backoff(reaction);
         let known_end = known.map_or(now, |it| it.until.unwrap_or(i64::MAX));
@@ -58,9 +58,11 @@ impl Journal {
         let earlier = known.map_or(0, |it| it.earlier.saturating_add(is_over.into()));
         let doubled = (FIRST_PAUSE_MILLIS << earlier.min(20)).min(LONGEST_PAUSE_MILLIS);
         let (reason, wait) = match ending {
-            Ending::Gone(reason) => (reason, None),
-            Ending::Throttled { reason, wait } => (reason, wait.or(Some(doubled))),
-            Ending::Failed { reason, wait, is_overloaded: true } => (reason, wait.or(Some(0))),
+            AttemptResult::Gone(reason) => (reason, None),
+            AttemptResult::Throttled { reason, wait } => (reason, wait.or(Some(doubled))),
+            AttemptResult::Failed { reason, wait, is_overloaded: true } => {
+                (reason, wait.or(Some(0)))
+            }
             _ => {
                 if is_over {
                     self.end_backoff(reaction);
@@ -71,7 +73,7 @@ impl Journal {
         let until = wait.map(|wait| now + wait.max(FIRST_PAUSE_MILLIS));
         if known_end < until.unwrap_or(i64::MAX) {
             self.end_backoff(reaction);
-            let backoff = Backoff { receiver, until, reason: reason.clone(), earlier };
+            let backoff = ReceiverBackoff { receiver, until, reason: reason.clone(), earlier };
             self.change(&reaction.name, LedgerChange::Backoff(Some(backoff)));
         }
     }

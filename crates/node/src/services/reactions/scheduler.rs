@@ -14,14 +14,14 @@ use everview_protocol::definitions::reactions::Reaction;
 
 use super::action::{DueWork, ReplyCommand};
 use super::chain::ChainCounts;
-use super::columns::Columns;
-use super::id::Id;
-use super::journal::Journal;
-use super::ledger::{LedgerChange, Outcome, Work, WorkState, WorkTrouble};
+use super::columns::ReactionColumns;
+use super::id::HashedId;
+use super::journal::ReactionJournal;
+use super::ledger::{JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState};
 use super::missing::MissingRow;
-use super::ordering::{Lanes, Place};
+use super::ordering::{DeliveryLanes, LanePlace};
 use super::transaction::OpenTransaction;
-use super::view_poll::{Look, Sight};
+use super::view_poll::{PollResult, ViewPoll};
 
 /// The pause before a stale row is looked at again. New definitions end it at once.
 const STALE_MILLIS: i64 = 2_000;
@@ -30,15 +30,15 @@ const STALE_MILLIS: i64 = 2_000;
 const REVISITS: usize = 1_000;
 
 /// The things that all agendas need in a turn.
-pub(super) struct Turn<'a> {
-    pub(super) journal: &'a mut Journal,
+pub(super) struct SchedulerContext<'a> {
+    pub(super) journal: &'a mut ReactionJournal,
     pub(super) chains: &'a mut ChainCounts,
-    pub(super) lanes: &'a mut Lanes,
+    pub(super) lanes: &'a mut DeliveryLanes,
     pub(super) salt: [u8; 32],
     /// The digest of the definitions of the views.
     pub(super) definitions: [u8; 32],
     /// The lineage of the first term, which each erasure changes.
-    pub(super) lineage: Option<Id>,
+    pub(super) lineage: Option<HashedId>,
     /// In milliseconds since 1970.
     pub(super) now: i64,
     /// The time up to which the views have the changes of the source.
@@ -47,23 +47,23 @@ pub(super) struct Turn<'a> {
     pub(super) attempts: u32,
 }
 
-impl Turn<'_> {
+impl SchedulerContext<'_> {
     fn is_due(&self, time: i64) -> bool {
         time <= self.now.min(self.synced_until)
     }
 }
 
 /// The time of work, and the position that orders work of one time.
-type Slot = (i64, u64);
+type ScheduleKey = (i64, u64);
 
 #[derive(Debug, Default)]
-pub(super) struct Agenda {
+pub(super) struct Scheduler {
     /// The definition of the last look.
     reaction: Option<Arc<Reaction>>,
     name: String,
     /// The columns at the last look, and a name for their view with its definitions.
-    columns: Arc<Columns>,
-    view: Id,
+    columns: Arc<ReactionColumns>,
+    view: HashedId,
     /// It may be ahead of the ledger's, over events that made no work.
     pub(super) cursor: u64,
     open: OpenTransaction,
@@ -71,24 +71,24 @@ pub(super) struct Agenda {
     is_at_head: bool,
     /// True if the last look got further, but not to its end.
     pub(super) is_under_way: bool,
-    stage: AgendaStage,
+    stage: SchedulerStage,
     /// The key of each piece of work, and its place in the queue.
-    rows: BTreeMap<Id, (Key, Option<Slot>)>,
+    rows: BTreeMap<HashedId, (Key, Option<ScheduleKey>)>,
     /// Work that waits for its lane keeps its slot, but is not in here.
-    queue: BTreeSet<(Slot, Id)>,
+    queue: BTreeSet<(ScheduleKey, HashedId)>,
     /// Work whose key the view no longer has, by the position of its event.
-    lost: BTreeMap<u64, Vec<Id>>,
+    lost: BTreeMap<u64, Vec<HashedId>>,
     /// The work that is under way, each with its key at the start.
-    flights: BTreeMap<Id, Id>,
+    flights: BTreeMap<HashedId, HashedId>,
     /// The responses whose commands could not be decided yet.
-    replies: BTreeMap<Id, ReplyCommand>,
+    replies: BTreeMap<HashedId, ReplyCommand>,
     /// The time at which it last began work.
     pub(super) started: i64,
 }
 
 /// How far an agenda has compared its ledger with the view.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum AgendaStage {
+enum SchedulerStage {
     #[default]
     Unlocated,
     /// All open work is in `rows` or `lost`, or has failed.
@@ -97,13 +97,13 @@ enum AgendaStage {
     Counted,
 }
 
-impl Agenda {
+impl Scheduler {
     pub(super) fn new(name: &str) -> Self {
         Self { name: name.into(), ..Self::default() }
     }
 
     /// Forgets the rows, since the ledger or the view may have others now.
-    pub(super) fn forget(&mut self, lanes: &mut Lanes) {
+    pub(super) fn forget(&mut self, lanes: &mut DeliveryLanes) {
         let Self { name, cursor, rows, flights, replies, started, .. } = std::mem::take(self);
         for id in rows.into_keys() {
             lanes.leave(id);
@@ -119,7 +119,7 @@ impl Agenda {
 
     /// Returns true if all its work up to the head has its place in the lanes.
     pub(super) fn is_planned(&self) -> bool {
-        self.is_at_head && AgendaStage::Located <= self.stage
+        self.is_at_head && SchedulerStage::Located <= self.stage
     }
 
     /// Returns the number of attempts that are under way.
@@ -135,17 +135,17 @@ impl Agenda {
     /// Returns true if a look has something to do, even without further events or due work.
     pub(super) fn is_busy(&self) -> bool {
         self.is_under_way
-            || self.is_at_head && self.stage < AgendaStage::Counted && self.lost.is_empty()
+            || self.is_at_head && self.stage < SchedulerStage::Counted && self.lost.is_empty()
     }
 
     /// Returns the next question to the views, with up to `most` pieces of due work.
     pub(super) fn ask(
         &mut self,
         reaction: &Arc<Reaction>,
-        turn: &mut Turn<'_>,
+        turn: &mut SchedulerContext<'_>,
         most: usize,
-    ) -> Look {
-        let due = self.due(turn, if AgendaStage::Located <= self.stage { most } else { 0 });
+    ) -> ViewPoll {
+        let due = self.due(turn, if SchedulerStage::Located <= self.stage { most } else { 0 });
         let ledger = turn.journal.ledger(&self.name);
         let saved = ledger.cursor.unwrap_or_default();
         let wants_old = ledger.wants_old || ledger.census.is_none();
@@ -153,9 +153,9 @@ impl Agenda {
         if self.open.after != self.cursor || wants_old {
             self.open = OpenTransaction::after(self.cursor);
         }
-        let seeks = self.is_at_head && self.stage == AgendaStage::Unlocated;
-        let counts = self.stage == AgendaStage::Located && self.lost.is_empty();
-        Look {
+        let seeks = self.is_at_head && self.stage == SchedulerStage::Unlocated;
+        let counts = self.stage == SchedulerStage::Located && self.lost.is_empty();
+        ViewPoll {
             reaction: Arc::clone(reaction),
             cursor: self.cursor,
             open: std::mem::take(&mut self.open),
@@ -167,13 +167,13 @@ impl Agenda {
             revisited: self.lost.keys().copied().take(REVISITS).collect(),
             due,
             start: (!ledger.wants_old).then_some(self.cursor),
-            sight: Sight::default(),
+            sight: PollResult::default(),
             problem: None,
         }
     }
 
     /// Returns due work with its keys. That which waits for its lane leaves the queue until it is woken.
-    fn due(&mut self, turn: &Turn<'_>, most: usize) -> Vec<(Id, Key)> {
+    fn due(&mut self, turn: &SchedulerContext<'_>, most: usize) -> Vec<(HashedId, Key)> {
         let mut due = Vec::new();
         let mut waiting = Vec::new();
         for &(slot, id) in self.queue.iter().take_while(|((time, _), _)| turn.is_due(*time)) {
@@ -192,13 +192,13 @@ impl Agenda {
     }
 
     /// Puts work back into the queue, if it is this agenda's.
-    pub(super) fn wake(&mut self, id: Id) {
+    pub(super) fn wake(&mut self, id: HashedId) {
         self.queue.extend(self.rows.get(&id).and_then(|(_, slot)| Some(((*slot)?, id))));
     }
 
     /// Takes in the answer of the views. Returns the work to do once the journal is saved.
-    pub(super) fn take(&mut self, look: Look, turn: &mut Turn<'_>) -> Vec<DueWork> {
-        let Look { reaction, cursor, open, sought, known, due, sight, problem, .. } = look;
+    pub(super) fn take(&mut self, look: ViewPoll, turn: &mut SchedulerContext<'_>) -> Vec<DueWork> {
+        let ViewPoll { reaction, cursor, open, sought, known, due, sight, problem, .. } = look;
         self.reaction = Some(Arc::clone(&reaction));
         // The ledger would have to copy the set to change it.
         drop(known);
@@ -209,7 +209,7 @@ impl Agenda {
         }
         let has_moved = self.cursor < open.reached();
         self.columns = Arc::new(sight.columns);
-        self.view = Id::of(
+        self.view = HashedId::of(
             &turn.definitions,
             format!("{}{}", reaction.view, reaction.identity.join(",")).as_bytes(),
         );
@@ -237,21 +237,27 @@ impl Agenda {
         due.into_iter().zip(sight.rows).filter_map(start).collect()
     }
 
-    fn work(&self, turn: &mut Turn<'_>, id: Id) -> Option<Work> {
+    fn work(&self, turn: &mut SchedulerContext<'_>, id: HashedId) -> Option<ReactionJob> {
         turn.journal.ledger(&self.name).open.get(&id).cloned()
     }
 
-    fn record(&self, turn: &mut Turn<'_>, change: LedgerChange) {
+    fn record(&self, turn: &mut SchedulerContext<'_>, change: LedgerChange) {
         turn.journal.change(&self.name, change);
     }
 
     /// Lets work wait for a row that may be missing. Without `at`, its place in its lane is known.
-    fn hold_missing(&mut self, turn: &mut Turn<'_>, id: Id, work: &Work, row: &MissingRow) {
+    fn hold_missing(
+        &mut self,
+        turn: &mut SchedulerContext<'_>,
+        id: HashedId,
+        work: &ReactionJob,
+        row: &MissingRow,
+    ) {
         self.rows.insert(id, (Arc::clone(&row.key), None));
         if let Some(lane) =
             self.columns.lane(&turn.salt, work, &[]).filter(|_| self.columns.at.is_none())
         {
-            turn.lanes.enter(Place {
+            turn.lanes.enter(LanePlace {
                 lane,
                 due: 0,
                 position: work.order(),
@@ -263,33 +269,33 @@ impl Agenda {
     }
 
     /// Lets work wait for a stale row.
-    fn hold(&mut self, turn: &mut Turn<'_>, id: Id, stale: &Stale) {
+    fn hold(&mut self, turn: &mut SchedulerContext<'_>, id: HashedId, stale: &Stale) {
         let work = self.work(turn, id).filter(|work| work.state() != WorkState::Failed);
         let Some(work) = work else { return };
         // The journal keeps the reason, and must not have values.
-        let held = WorkTrouble::new(WorkState::Held, &format!("a row is stale, since {stale:#}"));
+        let held = JobFailure::new(WorkState::Held, &format!("a row is stale, since {stale:#}"));
         if work.trouble.is_none_or(|known| known.reason != held.reason) {
             self.record(
                 turn,
-                LedgerChange::Trouble(id, Some(WorkTrouble { next: turn.now, ..held })),
+                LedgerChange::Trouble(id, Some(JobFailure { next: turn.now, ..held })),
             );
         }
         self.enqueue(id, Some((turn.now + STALE_MILLIS, work.position)));
     }
 
-    fn finish(&mut self, turn: &mut Turn<'_>, id: Id, outcome: Outcome) {
+    fn finish(&mut self, turn: &mut SchedulerContext<'_>, id: HashedId, outcome: JobOutcome) {
         self.unplan(turn, id);
         self.replies.remove(&id);
         self.record(turn, LedgerChange::Finish(id, outcome));
     }
 
-    fn unplan(&mut self, turn: &mut Turn<'_>, id: Id) {
+    fn unplan(&mut self, turn: &mut SchedulerContext<'_>, id: HashedId) {
         self.enqueue(id, None);
         self.rows.remove(&id);
         turn.lanes.leave(id);
     }
 
-    fn enqueue(&mut self, id: Id, slot: Option<Slot>) {
+    fn enqueue(&mut self, id: HashedId, slot: Option<ScheduleKey>) {
         let Some((_, known)) = self.rows.get_mut(&id) else { return };
         if let Some(known) = std::mem::replace(known, slot) {
             self.queue.remove(&(known, id));
@@ -299,18 +305,24 @@ impl Agenda {
 
     /// Queues work for the time that its row has now. Returns that time, unless the work has to wait
     /// for something else.
-    fn plan(&mut self, turn: &mut Turn<'_>, id: Id, key: Key, row: &Row) -> Option<i64> {
+    fn plan(
+        &mut self,
+        turn: &mut SchedulerContext<'_>,
+        id: HashedId,
+        key: Key,
+        row: &Row,
+    ) -> Option<i64> {
         let work = self.work(turn, id)?;
         let identity = self.columns.identity_id(&turn.salt, row);
         if identity != work.identity {
-            self.record(turn, LedgerChange::Note(id, Work { identity, ..work.clone() }));
+            self.record(turn, LedgerChange::Note(id, ReactionJob { identity, ..work.clone() }));
         }
         self.remember(turn, work.key.into_iter().chain(identity));
         self.unplan(turn, id);
         self.rows.insert(id, (Arc::clone(&key), None));
         let due = self.columns.due(row).map(|due| due.map_or(0, Timestamp::millis));
         if let (Some(lane), Ok(due)) = (self.columns.lane(&turn.salt, &work, row), &due) {
-            turn.lanes.enter(Place { lane, due: *due, position: work.order(), key, work: id });
+            turn.lanes.enter(LanePlace { lane, due: *due, position: work.order(), key, work: id });
         }
         // The end of the work under way for this key queues it, which keeps their order.
         let is_behind =
@@ -318,7 +330,7 @@ impl Agenda {
         if work.state() == WorkState::Failed || is_behind {
             return None;
         }
-        let held = due.as_ref().err().map(|reason| WorkTrouble::new(WorkState::Held, reason));
+        let held = due.as_ref().err().map(|reason| JobFailure::new(WorkState::Held, reason));
         // Only the next attempt shows whether a row is still stale.
         let may_be_stale = work.is_stale() && matches!(due, Ok(due) if due <= turn.now);
         let is_released = work.state() == WorkState::Held && !may_be_stale;

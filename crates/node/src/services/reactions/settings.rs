@@ -19,12 +19,12 @@ const SECRET_PREFIX: &str = "whsec_";
 /// A field of a reaction, and what is wrong with it.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{problem}")]
-pub(super) struct Unfit {
+pub(super) struct InvalidReaction {
     pub(super) field: &'static str,
     pub(super) problem: String,
 }
 
-impl Unfit {
+impl InvalidReaction {
     pub(super) fn new(field: &'static str, problem: impl Into<String>) -> Self {
         Self { field, problem: problem.into() }
     }
@@ -90,17 +90,20 @@ impl ReactionSettings {
     }
 
     /// Returns an error if this node may not do the work of a reaction.
-    pub(super) fn check(&self, reaction: &Reaction) -> Result<(), Unfit> {
+    pub(super) fn check(&self, reaction: &Reaction) -> Result<(), InvalidReaction> {
         if let Some((_, None)) = self.regions {
             let problem = "only one of two regions may react: give the nodes of both the same \
                            --reactions-in NUMBER";
-            return Err(Unfit::new("view", problem));
+            return Err(InvalidReaction::new("view", problem));
         }
         self.function(reaction)?;
         Webhook::of(reaction)?.map_or(Ok(()), |webhook| webhook.check(self))
     }
 
-    pub(super) fn function(&self, reaction: &Reaction) -> Result<Option<ReactionFunction>, Unfit> {
+    pub(super) fn function(
+        &self,
+        reaction: &Reaction,
+    ) -> Result<Option<ReactionFunction>, InvalidReaction> {
         self.functions.upgrade().unwrap_or_default().find(reaction)
     }
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use everview_core::{Engine, Key, Row};
 use serde::{Deserialize, Serialize};
 
-use super::columns::Columns;
-use super::id::{Id, ShortId};
+use super::columns::ReactionColumns;
+use super::id::{HashedId, ShortId};
 use super::view_poll::all_rows;
 
 /// The names of the rows that are not skipped. A row that leaves by an event is forgotten; one that
@@ -19,14 +19,14 @@ pub(super) type KnownRows = Arc<BTreeSet<ShortId>>;
 
 /// The result of comparing a view with the known rows, kept up as rows come and go.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Census {
+pub(super) struct SkippedRows {
     /// Names the view and its definitions; none if the reaction was away or had others since.
-    pub(super) view: Option<Id>,
+    pub(super) view: Option<HashedId>,
     /// The first lineage of the log at that time. It tells any later worker of an erasure since.
-    pub(super) lineage: Option<Id>,
+    pub(super) lineage: Option<HashedId>,
     pub(super) skipped: u64,
     /// An operator's decision about these rows, until it is carried out.
-    pub(super) decision: Option<Decision>,
+    pub(super) decision: Option<OperatorDecision>,
     /// An earlier release may have posted the rows of the events up to here, under ids of its kind.
     pub(super) named_by_position: u64,
 }
@@ -34,7 +34,7 @@ pub(super) struct Census {
 /// The two ways for an operator to resolve failed work or skipped rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Decision {
+pub(crate) enum OperatorDecision {
     Retry,
     Discard,
 }
@@ -43,7 +43,7 @@ pub(crate) enum Decision {
 pub(super) fn unknown_rows<'a>(
     engine: &'a Engine,
     view: &str,
-    columns: &'a Columns,
+    columns: &'a ReactionColumns,
     salt: &'a [u8; 32],
     known: &'a KnownRows,
 ) -> impl Iterator<Item = (Key, Row)> + use<'a> {

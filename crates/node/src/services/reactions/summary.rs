@@ -9,9 +9,9 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-use super::journal::{Journal, Pause};
-use super::ledger::{Ledger, OUTCOMES, STATES};
-use super::settings::Unfit;
+use super::journal::{PauseReason, ReactionJournal};
+use super::ledger::{JobLedger, OUTCOMES, STATES};
+use super::settings::InvalidReaction;
 use crate::platform::clock;
 use crate::services::Services;
 
@@ -19,10 +19,10 @@ use crate::services::Services;
 #[derive(Debug, Clone, thiserror::Error)]
 pub(super) enum ReactionProblem {
     #[error(transparent)]
-    Unfit(Unfit),
+    Unfit(InvalidReaction),
     /// Its function cannot be called. Unlike the URL of a webhook, the reason is no secret.
     #[error(transparent)]
-    Function(Unfit),
+    Function(InvalidReaction),
     #[error("no decider takes its command `{0}`: correct the name, or release the rules that do")]
     UnknownCommand(String),
     #[error("{0}. It gets no more requests until the reaction is resumed, or has another URL")]
@@ -36,31 +36,31 @@ pub(super) enum ReactionProblem {
 
 /// The numbers of all reactions.
 #[derive(Debug, Default)]
-pub(crate) struct Summary {
+pub(crate) struct ReactionsSummary {
     pub(super) is_working: bool,
-    pub(super) reactions: BTreeMap<String, Tally>,
+    pub(super) reactions: BTreeMap<String, ReactionCounts>,
 }
 
 #[derive(Debug)]
-pub(super) struct Tally {
+pub(super) struct ReactionCounts {
     pub(super) states: [u64; 4],
     pub(super) totals: [u64; 4],
     pub(super) skipped: u64,
     pub(super) problem: Option<ReactionProblem>,
-    pub(super) pause: Option<Pause>,
+    pub(super) pause: Option<PauseReason>,
     lacks_identity: bool,
 }
 
-impl Summary {
+impl ReactionsSummary {
     /// `problem` returns why the view of a reaction cannot be followed.
     pub(super) fn new(
         services: &Services,
-        journal: &Journal,
+        journal: &ReactionJournal,
         is_working: bool,
         problem: impl Fn(&str) -> Option<String>,
     ) -> Self {
         let declared = services.reactions.declared();
-        let tally = |(name, ledger): (&String, &Ledger)| {
+        let tally = |(name, ledger): (&String, &JobLedger)| {
             let problem = match declared.get(name) {
                 Some(reaction) => services
                     .reactions
@@ -69,7 +69,7 @@ impl Summary {
                 None if ledger.open.is_empty() => return None,
                 None => Some(ReactionProblem::Removed),
             };
-            let tally = Tally {
+            let tally = ReactionCounts {
                 states: ledger.states,
                 totals: ledger.totals,
                 skipped: ledger.skipped(),
@@ -135,7 +135,7 @@ impl Summary {
 
     /// Returns the numbers of each reaction, which viewers may read too.
     pub(crate) fn statuses(&self) -> Vec<ReactionStatus> {
-        let status = |(name, tally): (&String, &Tally)| {
+        let status = |(name, tally): (&String, &ReactionCounts)| {
             let [failed, retrying, held, waiting] = tally.states;
             let is_stopped = tally.problem.is_some() || tally.pause.is_some();
             ReactionStatus {

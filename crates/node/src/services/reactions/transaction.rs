@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use everview_core::{Delta, Key, Value};
 
-use super::columns::Columns;
-use super::view_poll::Cause;
+use super::columns::ReactionColumns;
+use super::view_poll::CausingEvent;
 
 /// The difference that a transaction makes to a row.
 #[derive(Debug)]
 pub(super) struct RowChange {
-    pub(super) cause: Cause,
+    pub(super) cause: CausingEvent,
     pub(super) delta: Delta,
     /// The key of a row with the same identity that leaves as this one appears.
     pub(super) former: Option<Key>,
@@ -32,7 +32,7 @@ pub(super) struct OpenTransaction {
 struct OpenChange {
     delta: Delta,
     /// The last event that made the row appear or leave, or else the first that changed it.
-    cause: Cause,
+    cause: CausingEvent,
     has_left: bool,
 }
 
@@ -46,7 +46,7 @@ impl OpenTransaction {
         self.after + self.events
     }
 
-    pub(super) fn add(&mut self, columns: &Columns, cause: Cause, deltas: &[Delta]) {
+    pub(super) fn add(&mut self, columns: &ReactionColumns, cause: CausingEvent, deltas: &[Delta]) {
         // A row that only gets another key keeps its cause, so that its id is the same in any batches.
         let causes: BTreeMap<_, _> = leaving(columns, deltas.iter())
             .into_iter()
@@ -67,7 +67,7 @@ impl OpenTransaction {
 
     /// Returns the rows that differ from those before it, in the order of their events. The next
     /// transaction begins.
-    pub(super) fn end(&mut self, columns: &Columns) -> Vec<RowChange> {
+    pub(super) fn end(&mut self, columns: &ReactionColumns) -> Vec<RowChange> {
         let ended = std::mem::replace(self, Self::after(self.reached()));
         let mut leaving = leaving(columns, ended.rows.values().map(|it| &it.delta));
         let mut changes = Vec::new();
@@ -104,7 +104,7 @@ impl OpenTransaction {
 
 /// Returns the keys of the rows that leave, by their identity.
 fn leaving<'a>(
-    columns: &Columns,
+    columns: &ReactionColumns,
     deltas: impl Iterator<Item = &'a Delta>,
 ) -> BTreeMap<Vec<Value>, Vec<Key>> {
     let mut leaving = BTreeMap::<_, Vec<Key>>::new();

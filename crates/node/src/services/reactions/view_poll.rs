@@ -10,21 +10,21 @@ use std::time::{Duration, Instant};
 use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value};
 use everview_protocol::definitions::reactions::Reaction;
 
-use super::chain::Chain;
-use super::columns::Columns;
-use super::id::Id;
+use super::chain::CausationChain;
+use super::columns::ReactionColumns;
+use super::id::HashedId;
 use super::imports::event_id;
 use super::missing::{MissingRow, MissingRows};
 use super::skipped_rows::{KnownRows, oldest_first, unknown_rows};
 use super::transaction::{OpenTransaction, RowChange};
 use crate::log::ERASED_STREAM;
-use crate::views::Past;
+use crate::views::RewoundViews;
 
 /// How long the views follow events before other tasks get their turn.
 const TURN_TIME: Duration = Duration::from_millis(10);
 
 /// Returns the name of a row's key.
-pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> Id {
+pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> HashedId {
     let mut text = String::new();
     for value in key {
         // `1` and `1.0` are one key.
@@ -32,17 +32,17 @@ pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> Id {
         whole.map(Value::Int).as_ref().unwrap_or(value).write_json(false, &mut text);
         text.push(',');
     }
-    Id::of(salt, text.as_bytes())
+    HashedId::of(salt, text.as_bytes())
 }
 
 /// Returns the rows that have these [names](Columns::names).
 pub(super) fn locate(
     engine: &Engine,
     view: &str,
-    columns: &Columns,
+    columns: &ReactionColumns,
     salt: &[u8; 32],
-    wanted: &BTreeSet<Id>,
-) -> BTreeMap<Id, (Key, Row)> {
+    wanted: &BTreeSet<HashedId>,
+) -> BTreeMap<HashedId, (Key, Row)> {
     let mut found = BTreeMap::new();
     for (key, row) in all_rows(engine, view) {
         for name in columns.names(salt, &key, &row).filter(|name| wanted.contains(name)) {
@@ -72,25 +72,25 @@ fn is_erased(engine: &Engine, key: &[Value], row: &[Value]) -> bool {
 
 /// The event that changed a row.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Cause {
+pub(super) struct CausingEvent {
     /// 0 for an old row.
     pub(super) position: u64,
     pub(super) rank: Option<u64>,
     pub(super) time: Option<Timestamp>,
     /// The work whose command caused the event.
-    pub(super) parent: Option<(Id, Chain)>,
+    pub(super) parent: Option<(HashedId, CausationChain)>,
     pub(super) is_erased: bool,
     /// The digest of its stream.
     pub(super) stream: Option<Digest>,
     /// Names its source and id.
-    pub(super) event: Id,
+    pub(super) event: HashedId,
     /// True if its command had no key, so that its id only counts the events of its stream.
     is_numbered: bool,
     /// True if a transaction ends with it.
     is_end: bool,
 }
 
-impl Cause {
+impl CausingEvent {
     /// Returns the cause of an old or skipped row, which has this place among its like.
     pub(super) fn unknown(rank: u64) -> Self {
         Self { rank: Some(rank), ..Self::default() }
@@ -105,7 +105,7 @@ impl Cause {
 
 /// The question of one reaction to the views, which fill in the rest.
 #[derive(Debug)]
-pub(super) struct Look {
+pub(super) struct ViewPoll {
     pub(super) reaction: Arc<Reaction>,
     /// Moves on with `changes`.
     pub(super) cursor: u64,
@@ -116,22 +116,22 @@ pub(super) struct Look {
     /// The rows that are not skipped, if the others are wanted.
     pub(super) known: Option<KnownRows>,
     /// The keys of open work, if its rows must be searched.
-    pub(super) sought: Option<BTreeSet<Id>>,
+    pub(super) sought: Option<BTreeSet<HashedId>>,
     /// Positions at which the rows that appear are wanted, in order.
     pub(super) revisited: Vec<u64>,
     /// The work whose time may have come, with its key.
-    pub(super) due: Vec<(Id, Key)>,
+    pub(super) due: Vec<(HashedId, Key)>,
     /// The cursor before this look, or none if the rows there are work too.
     pub(super) start: Option<u64>,
-    pub(super) sight: Sight,
+    pub(super) sight: PollResult,
     /// Why the view cannot be followed. Nothing else counts then.
     pub(super) problem: Option<String>,
 }
 
 /// The answer of the views.
 #[derive(Debug, Default)]
-pub(super) struct Sight {
-    pub(super) columns: Columns,
+pub(super) struct PollResult {
+    pub(super) columns: ReactionColumns,
     /// The rows that appeared, left, or got another time or stream, in order.
     pub(super) changes: Vec<RowChange>,
     /// The rows at the cursor before these changes.
@@ -140,24 +140,24 @@ pub(super) struct Sight {
     /// The rows at the head that are not among the known ones.
     pub(super) unknown: Option<Vec<(Key, Row)>>,
     /// The rows that appear at the first of the revisited positions.
-    pub(super) appeared: Vec<(Cause, Vec<Key>)>,
+    pub(super) appeared: Vec<(CausingEvent, Vec<Key>)>,
     /// True if the cursor has reached the head. Only then are there `found` and `rows`.
     pub(super) is_at_head: bool,
-    pub(super) found: BTreeMap<Id, (Key, Row)>,
+    pub(super) found: BTreeMap<HashedId, (Key, Row)>,
     /// The row of each piece of due work, unless it is stale.
     pub(super) rows: Vec<Result<Option<Row>, Stale>>,
     /// The rows that may be missing at the head, and those of them that are new work.
     pub(super) missing: MissingRows,
-    pub(super) gone_missing: Vec<(Cause, MissingRow)>,
+    pub(super) gone_missing: Vec<(CausingEvent, MissingRow)>,
 }
 
 /// The subscription to each view that has reactions.
 #[derive(Debug, Default)]
-pub(super) struct Subscriptions(BTreeMap<String, u64>);
+pub(super) struct ViewSubscriptions(BTreeMap<String, u64>);
 
-impl Subscriptions {
+impl ViewSubscriptions {
     /// Ends the subscriptions that these looks do not need.
-    pub(super) fn keep_for(&mut self, looks: &[Look], engine: &mut Engine) {
+    pub(super) fn keep_for(&mut self, looks: &[ViewPoll], engine: &mut Engine) {
         let is_idle = |view: &String| looks.iter().all(|look| look.reaction.view != *view);
         for (_, number) in self.0.extract_if(.., |view, _| is_idle(view)) {
             engine.unsubscribe(number);
@@ -165,10 +165,15 @@ impl Subscriptions {
     }
 
     /// Answers looks, as far as there is time.
-    pub(super) fn answer(&mut self, looks: &mut [Look], past: &mut Past<'_>, salt: &[u8; 32]) {
+    pub(super) fn answer(
+        &mut self,
+        looks: &mut [ViewPoll],
+        past: &mut RewoundViews<'_>,
+        salt: &[u8; 32],
+    ) {
         self.keep_for(looks, past.engine());
         for look in &mut *looks {
-            match Columns::of(&look.reaction, past.engine()) {
+            match ReactionColumns::of(&look.reaction, past.engine()) {
                 Ok(columns) => look.sight.columns = columns,
                 Err(unfit) => look.problem = Some(unfit.problem),
             }
@@ -177,7 +182,7 @@ impl Subscriptions {
         }
         // An engine that has forgotten the events after a cursor gets them back later.
         let known = past.engine().log().base().get()..=past.head.get();
-        let place = |look: &Look| look.problem.is_none().then_some(look.open.reached());
+        let place = |look: &ViewPoll| look.problem.is_none().then_some(look.open.reached());
         looks.sort_by_key(place);
         for group in looks.chunk_by_mut(|one, other| place(one) == place(other)) {
             if place(&group[0]).is_some_and(|cursor| known.contains(&cursor))
@@ -199,7 +204,11 @@ impl Subscriptions {
     }
 
     /// Follows the events after the cursor that some looks share.
-    fn follow(&mut self, looks: &mut [Look], past: &mut Past<'_>) -> Result<(), String> {
+    fn follow(
+        &mut self,
+        looks: &mut [ViewPoll],
+        past: &mut RewoundViews<'_>,
+    ) -> Result<(), String> {
         let mut cursor = looks[0].open.reached();
         let start = Instant::now();
         for look in looks.iter_mut().filter(|look| look.wants_old) {
@@ -248,7 +257,7 @@ impl Subscriptions {
         Ok(())
     }
 
-    fn revisit(&mut self, look: &mut Look, past: &mut Past<'_>) -> Result<(), String> {
+    fn revisit(&mut self, look: &mut ViewPoll, past: &mut RewoundViews<'_>) -> Result<(), String> {
         let (view, base) = (&*look.reaction.view, past.engine().log().base().get());
         let mut start = None;
         for &position in look.revisited.iter().take_while(|position| base < **position) {
@@ -266,7 +275,12 @@ impl Subscriptions {
     }
 
     /// Goes to a position, from which the next polls tell the changes.
-    fn begin_at(&mut self, past: &mut Past<'_>, views: &[&str], at: u64) -> Result<(), String> {
+    fn begin_at(
+        &mut self,
+        past: &mut RewoundViews<'_>,
+        views: &[&str],
+        at: u64,
+    ) -> Result<(), String> {
         past.go_to(Position::new(at))?;
         for view in views {
             let number = self.number(past.engine(), view)?;
@@ -291,13 +305,16 @@ impl Subscriptions {
 }
 
 /// Returns the type of an event, and the event as a cause.
-pub(super) fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Cause), String> {
+pub(super) fn cause_at(
+    past: &mut RewoundViews<'_>,
+    position: u64,
+) -> Result<(String, CausingEvent), String> {
     let (event, is_end) = past.event(Position::new(position))?;
-    let cause = Cause {
+    let cause = CausingEvent {
         position,
         rank: None,
         time: event.time,
-        parent: Chain::of_event(&event.id),
+        parent: CausationChain::of_event(&event.id),
         is_erased: event.subject.starts_with(ERASED_STREAM),
         stream: Some(Digest::of(event.subject.as_bytes())),
         event: event_id(&event.source, &event.id),
@@ -307,7 +324,7 @@ pub(super) fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Ca
     Ok((event.event_type, cause))
 }
 
-impl Look {
+impl ViewPoll {
     /// Returns the position after which it needs the events.
     pub(super) fn first(&self) -> Position {
         let revisited = self.revisited.first().map(|position| position.saturating_sub(1));
@@ -322,7 +339,7 @@ impl Look {
     }
 
     fn end_transaction(&mut self, engine: &Engine) {
-        let Sight { columns, changes, .. } = &mut self.sight;
+        let PollResult { columns, changes, .. } = &mut self.sight;
         let matters =
             |RowChange { cause, delta, .. }: &RowChange| match (&delta.before, &delta.after) {
                 (Some(before), Some(after)) => columns.differ(before, after),
@@ -340,7 +357,7 @@ impl Look {
             oldest_first(engine, &reaction.view, rows.collect())
         });
         let view = engine.view(&reaction.view);
-        let row = |(_, key): &(Id, Key)| match engine.stale_row(&reaction.view, key) {
+        let row = |(_, key): &(HashedId, Key)| match engine.stale_row(&reaction.view, key) {
             Some(stale) => Err(stale),
             None => Ok(view.and_then(|it| it.get(key)).filter(|row| !is_erased(engine, key, row))),
         };

@@ -18,14 +18,14 @@ use reqwest::{Method, Request};
 use url::Url;
 
 use super::function::function_name;
-use super::settings::{ReactionSettings, Unfit, key_of};
+use super::settings::{InvalidReaction, ReactionSettings, key_of};
 use crate::platform::clock;
-use body::Body;
+use body::WebhookBody;
 pub(super) use client::WebhookClient;
-pub(super) use response::{MAX_BODY_KIB, MAX_PAUSE, NoResponse, Response};
+pub(super) use response::{MAX_BODY_KIB, MAX_PAUSE, NoResponse, WebhookResponse};
 pub(super) use secrets::NamedSecrets;
-pub(super) use template::{Inputs, RowError};
-use template::{Part, Template};
+pub(super) use template::{RowError, TemplateInputs};
+use template::{Template, TemplatePart};
 
 const METHODS: [Method; 5] =
     [Method::POST, Method::PUT, Method::PATCH, Method::DELETE, Method::GET];
@@ -51,13 +51,13 @@ pub(super) struct Webhook {
     method: Method,
     url: Template,
     headers: Vec<(HeaderName, Template)>,
-    body: Option<Body>,
+    body: Option<WebhookBody>,
     signing_key: Option<String>,
 }
 
 impl Webhook {
     /// Reads the templates of a reaction. Returns none if it sends a command or calls a function.
-    pub(super) fn of(reaction: &Reaction) -> Result<Option<Self>, Unfit> {
+    pub(super) fn of(reaction: &Reaction) -> Result<Option<Self>, InvalidReaction> {
         let ReactionAction::Post(url) = &reaction.action else { return Ok(None) };
         if function_name(reaction).is_some() {
             return Ok(None);
@@ -66,7 +66,7 @@ impl Webhook {
         let name = options.method.as_deref().unwrap_or("POST");
         let method = METHODS.into_iter().find(|it| it.as_str().eq_ignore_ascii_case(name));
         let method = method.ok_or_else(|| {
-            Unfit::new(
+            InvalidReaction::new(
                 "method",
                 format!("expected POST, PUT, PATCH, DELETE or GET, found `{name}`"),
             )
@@ -81,9 +81,9 @@ impl Webhook {
             headers.push((name, Template::parse("headers", value)?));
         }
         let body = match &options.body {
-            Some(json) => Some(Body::parse(json, content_type)?),
+            Some(json) => Some(WebhookBody::parse(json, content_type)?),
             None if [Method::GET, Method::DELETE].contains(&method) => None,
-            None => Some(Body::standard(&reaction.name, content_type)?),
+            None => Some(WebhookBody::standard(&reaction.name, content_type)?),
         };
         let url = Template::parse("post", url)?;
         Ok(Some(Self { method, url, headers, body, signing_key: options.signing_key.clone() }))
@@ -96,23 +96,23 @@ impl Webhook {
 
     fn templates(&self) -> impl Iterator<Item = &Template> {
         let headers = self.headers.iter().map(|(_, template)| template);
-        headers.chain([&self.url]).chain(self.body.iter().flat_map(Body::templates))
+        headers.chain([&self.url]).chain(self.body.iter().flat_map(WebhookBody::templates))
     }
 
     /// Returns true if its rows go to different URLs.
     pub(super) fn has_url_for_each_row(&self) -> bool {
-        self.url.parts.iter().any(Part::is_data)
+        self.url.parts.iter().any(TemplatePart::is_data)
     }
 
     /// Returns an error unless a node may call its host, and send its secrets there.
-    pub(super) fn check(&self, settings: &ReactionSettings) -> Result<(), Unfit> {
+    pub(super) fn check(&self, settings: &ReactionSettings) -> Result<(), InvalidReaction> {
         let secrets = &settings.named_secrets;
         let mut fixed = String::new();
         for part in &self.url.parts {
             fixed += match part {
-                Part::Text(text) => text,
-                Part::Secret(name) => secrets.get("post", name)?.value(),
-                Part::Data { .. } => break,
+                TemplatePart::Text(text) => text,
+                TemplatePart::Secret(name) => secrets.get("post", name)?.value(),
+                TemplatePart::Data { .. } => break,
             };
         }
         let url = Url::parse(&fixed).ok();
@@ -121,7 +121,7 @@ impl Webhook {
         let keeps_host = url.as_ref().zip(continued).is_some_and(|(a, b)| a.origin() == b.origin());
         if self.has_url_for_each_row() && !keeps_host {
             let problem = "expected a scheme, a host and `/` before the first value of the row";
-            return Err(Unfit::new("post", problem));
+            return Err(InvalidReaction::new("post", problem));
         }
         // This comes before any message that quotes the host, which may be a misplaced secret.
         let named = self.templates().flat_map(|it| it.secrets().map(|name| (it.field, name)));
@@ -130,22 +130,22 @@ impl Webhook {
             secrets.check_bound(field, name, url.as_ref())?;
         }
         self.own_keys(secrets)?;
-        settings.allowed(&fixed).map(drop).map_err(|problem| Unfit::new("post", problem))
+        settings.allowed(&fixed).map(drop).map_err(|problem| InvalidReaction::new("post", problem))
     }
 
     /// Returns the keys of its receiver, if that has its own.
-    fn own_keys(&self, secrets: &NamedSecrets) -> Result<Option<Vec<Vec<u8>>>, Unfit> {
+    fn own_keys(&self, secrets: &NamedSecrets) -> Result<Option<Vec<Vec<u8>>>, InvalidReaction> {
         let Some(name) = &self.signing_key else { return Ok(None) };
         let keys = secrets.get("signing_key", name)?.value().split(',').map(|it| key_of(it.trim()));
         let problem =
             format!("expected `whsec_` and 24 to 64 bytes in Base64 in the secret `{name}`");
-        keys.collect::<Option<_>>().map(Some).ok_or(Unfit::new("signing_key", problem))
+        keys.collect::<Option<_>>().map(Some).ok_or(InvalidReaction::new("signing_key", problem))
     }
 
     /// Returns the request for a row. [`Webhook::check`] has to pass first.
     pub(super) fn request(
         &self,
-        inputs: &Inputs<'_>,
+        inputs: &TemplateInputs<'_>,
         shared_keys: &[Vec<u8>],
     ) -> Result<Request, RowError> {
         let mut request = Request::new(self.method.clone(), self.url_for(inputs)?);
@@ -179,7 +179,7 @@ impl Webhook {
         Ok(request)
     }
 
-    fn url_for(&self, inputs: &Inputs<'_>) -> Result<Url, RowError> {
+    fn url_for(&self, inputs: &TemplateInputs<'_>) -> Result<Url, RowError> {
         let text = self.url.render(inputs, |it| utf8_percent_encode(it, RESERVED).to_string())?;
         // No encoding keeps such a segment from naming another resource.
         let moving_segments = |url: &str| {
@@ -194,7 +194,7 @@ impl Webhook {
     }
 }
 
-fn header_name(name: &str, value: &str) -> Result<HeaderName, Unfit> {
+fn header_name(name: &str, value: &str) -> Result<HeaderName, InvalidReaction> {
     let problem = match HeaderName::try_from(name) {
         Err(_) => "is no name of a header",
         Ok(name) if OWN_HEADERS.contains(&name.as_str()) => "is set by the node",
@@ -202,5 +202,5 @@ fn header_name(name: &str, value: &str) -> Result<HeaderName, Unfit> {
         Ok(_) if HeaderValue::try_from(value).is_err() => "has a control character",
         Ok(name) => return Ok(name),
     };
-    Err(Unfit::new("headers", format!("`{name}` {problem}")))
+    Err(InvalidReaction::new("headers", format!("`{name}` {problem}")))
 }

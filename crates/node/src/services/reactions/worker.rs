@@ -16,18 +16,18 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
-use super::Declared;
-use super::action::{DueWork, Ending, WorkSender, commands_of};
+use super::DeclaredReactions;
+use super::action::{AttemptResult, DueWork, WorkSender, commands_of};
 use super::chain::ChainCounts;
-use super::id::Id;
-use super::journal::Journal;
-use super::ledger::{Ledger, LedgerChange};
-use super::ordering::Lanes;
+use super::id::HashedId;
+use super::journal::ReactionJournal;
+use super::ledger::{JobLedger, LedgerChange};
+use super::ordering::DeliveryLanes;
 use super::receiver_backoff::receiver_of;
-use super::scheduler::{Agenda, Turn};
+use super::scheduler::{Scheduler, SchedulerContext};
 use super::settings::key_of;
-use super::summary::Summary;
-use super::view_poll::{Look, Subscriptions};
+use super::summary::ReactionsSummary;
+use super::view_poll::{ViewPoll, ViewSubscriptions};
 use super::webhook::{NoResponse, WebhookClient};
 use crate::platform::logging::printable;
 use crate::platform::{clock, logging};
@@ -51,17 +51,17 @@ const STOP_TIME: Duration = Duration::from_secs(1);
 const MEMORY_STEP: u64 = 256 << 10;
 
 /// The worker of a node that listens.
-pub(crate) struct Working {
+pub(crate) struct WorkerHandle {
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
 }
 
-impl Working {
+impl WorkerHandle {
     pub(crate) fn start(runtime: &Handle, services: Arc<Services>) -> Self {
         let (stop, stopped) = oneshot::channel();
         // A release right after the start has to wait for the first turn.
         services.reactions.looked.send_replace(0);
-        let worker = Worker::new(Arc::clone(&services));
+        let worker = ReactionWorker::new(Arc::clone(&services));
         let supervisor = services.node.supervisor.clone();
         let task = runtime.spawn(supervisor.watch("reactions", async move {
             tokio::select! {
@@ -80,27 +80,27 @@ impl Working {
     }
 }
 
-struct Worker {
+struct ReactionWorker {
     services: Arc<Services>,
     client: Result<WebhookClient, NoResponse>,
     /// The definitions of the last turn.
-    declared: Arc<Declared>,
+    declared: Arc<DeclaredReactions>,
     /// True once the journal has the reactions of `declared`, and no others.
     is_settled: bool,
     is_working: bool,
     /// The history of the log that the cursors of the agendas are in.
     history: History,
-    agendas: BTreeMap<String, Agenda>,
+    agendas: BTreeMap<String, Scheduler>,
     chains: ChainCounts,
-    lanes: Lanes,
+    lanes: DeliveryLanes,
     /// The time at which a turn has something to do without further events.
     next_turn: Option<i64>,
     /// The last time at which the rules were asked for their commands, or none if they must be now.
     rules_asked: Option<Instant>,
-    subscriptions: Subscriptions,
-    flights: JoinSet<Vec<(DueWork, Ending)>>,
+    subscriptions: ViewSubscriptions,
+    flights: JoinSet<Vec<(DueWork, AttemptResult)>>,
     /// The attempts whose ends the log does not have yet.
-    landed: Vec<(DueWork, Ending)>,
+    landed: Vec<(DueWork, AttemptResult)>,
     /// The last time at which the cursors were saved, or none if they must be now.
     saved: Option<Instant>,
     /// How long the views have worked for the last turn.
@@ -111,13 +111,13 @@ struct Worker {
     memory: ReactionMemory,
 }
 
-impl Drop for Worker {
+impl Drop for ReactionWorker {
     fn drop(&mut self) {
         self.services.reactions.looked.send_replace(u64::MAX);
     }
 }
 
-impl Worker {
+impl ReactionWorker {
     fn new(services: Arc<Services>) -> Self {
         Self {
             client: WebhookClient::new(services.reactions.settings.timeout),
@@ -127,10 +127,10 @@ impl Worker {
             history: services.node.feed.history(),
             agendas: BTreeMap::new(),
             chains: ChainCounts::default(),
-            lanes: Lanes::default(),
+            lanes: DeliveryLanes::default(),
             next_turn: None,
             rules_asked: None,
-            subscriptions: Subscriptions::default(),
+            subscriptions: ViewSubscriptions::default(),
             flights: JoinSet::new(),
             landed: Vec::new(),
             saved: None,
@@ -214,7 +214,7 @@ impl Worker {
         self.next_turn = self.next_turn(&journal, clock::now().millis());
         self.report_memory(&journal);
         let problem = |name: &str| self.agendas.get(name)?.problem.clone();
-        let summary = Summary::new(&services, &journal, self.is_working, problem);
+        let summary = ReactionsSummary::new(&services, &journal, self.is_working, problem);
         let mut notices = summary.notices();
         if let Err(WriteError::Log(error)) = &result
             && !self.declared.reactions.is_empty()
@@ -230,10 +230,10 @@ impl Worker {
     }
 
     /// Lets the open work count against the budget of the views, if it has changed by a step.
-    fn report_memory(&mut self, journal: &Journal) {
+    fn report_memory(&mut self, journal: &ReactionJournal) {
         let mut memory = ReactionMemory::new();
         for reaction in &self.declared.reactions {
-            let bytes = journal.ledgers.get(&reaction.name).map_or(0, Ledger::bytes);
+            let bytes = journal.ledgers.get(&reaction.name).map_or(0, JobLedger::bytes);
             *memory.entry(reaction.view.clone()).or_default() += bytes / MEMORY_STEP * MEMORY_STEP;
         }
         memory.retain(|_, bytes| 0 < *bytes);
@@ -243,7 +243,11 @@ impl Worker {
         }
     }
 
-    async fn try_turn(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
+    async fn try_turn(
+        &mut self,
+        journal: &mut ReactionJournal,
+        may_act: bool,
+    ) -> Result<bool, WriteError> {
         let services = Arc::clone(&self.services);
         while let Some(landed) = self.flights.try_join_next() {
             self.landed.extend(landed.unwrap_or_default());
@@ -285,7 +289,7 @@ impl Worker {
     }
 
     /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
-    fn notice_changes(&mut self, journal: &mut Journal) {
+    fn notice_changes(&mut self, journal: &mut ReactionJournal) {
         let (declared, history) =
             (self.services.reactions.declared(), self.services.node.feed.history());
         let mut is_outdated = std::mem::take(&mut journal.has_news);
@@ -315,7 +319,7 @@ impl Worker {
 
     /// Makes the journal have the reactions of definitions that the node was started with or has
     /// taken over. Returns false if another node has written first.
-    async fn settle(&mut self, journal: &mut Journal) -> Result<bool, WriteError> {
+    async fn settle(&mut self, journal: &mut ReactionJournal) -> Result<bool, WriteError> {
         if self.is_settled {
             return Ok(true);
         }
@@ -345,7 +349,11 @@ impl Worker {
     }
 
     /// Records outcomes and new work, and then begins the work that is due.
-    async fn work(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
+    async fn work(
+        &mut self,
+        journal: &mut ReactionJournal,
+        may_act: bool,
+    ) -> Result<bool, WriteError> {
         let (services, declared) = (Arc::clone(&self.services), Arc::clone(&self.declared));
         let (settings, salt) =
             (&services.reactions.settings, journal.salt(&services.node.writer).await?);
@@ -360,13 +368,13 @@ impl Worker {
         }
         let mut chains = std::mem::take(&mut self.chains);
         let mut lanes = std::mem::take(&mut self.lanes);
-        let mut turn = Turn {
+        let mut turn = SchedulerContext {
             journal,
             chains: &mut chains,
             lanes: &mut lanes,
             salt,
             definitions: declared.digest,
-            lineage: self.history.terms().first().map(|term| Id(term.lineage.get())),
+            lineage: self.history.terms().first().map(|term| HashedId(term.lineage.get())),
             now: clock::now().millis(),
             synced_until: services.synced_until(),
             attempts: settings.attempts,
@@ -408,21 +416,21 @@ impl Worker {
         journal.write_checkpoint(&services.node.writer).await.map(|()| true)
     }
 
-    fn wake(&mut self, lanes: &mut Lanes) {
+    fn wake(&mut self, lanes: &mut DeliveryLanes) {
         for id in lanes.take_woken() {
             self.agendas.values_mut().for_each(|agenda| agenda.wake(id));
         }
     }
 
     /// Returns the question of each reaction to the views.
-    fn ask(&mut self, turn: &mut Turn<'_>, may_act: bool) -> Vec<Look> {
+    fn ask(&mut self, turn: &mut SchedulerContext<'_>, may_act: bool) -> Vec<ViewPoll> {
         let mut reactions = self.declared.reactions.clone();
         reactions.retain(|it| turn.journal.ledger(&it.name).cursor.is_some());
         // Those that share a rate take turns. Commands keep the order of their reactions.
         reactions.sort_by_cached_key(|it| {
             receiver_of(it).and(self.agendas.get(&it.name)).map(|it| it.started)
         });
-        let mut looks = Vec::<Look>::new();
+        let mut looks = Vec::<ViewPoll>::new();
         for reaction in &reactions {
             let is_taken =
                 looks.iter().any(|it| it.reaction.action == reaction.action && !it.due.is_empty());
@@ -430,7 +438,7 @@ impl Worker {
             let allowance = allowance
                 .filter(|it| may_act && it.from <= turn.now && !(it.is_shared && is_taken));
             let name = &reaction.name;
-            let agenda = self.agendas.entry(name.clone()).or_insert_with(|| Agenda::new(name));
+            let agenda = self.agendas.entry(name.clone()).or_insert_with(|| Scheduler::new(name));
             looks.push(agenda.ask(reaction, turn, allowance.map_or(0, |it| it.most)));
         }
         looks
@@ -439,13 +447,13 @@ impl Worker {
     /// Asks the views for all reactions, and returns the work that is due.
     async fn look(
         &mut self,
-        turn: &mut Turn<'_>,
+        turn: &mut SchedulerContext<'_>,
         may_act: bool,
     ) -> Result<Vec<DueWork>, WriteError> {
         let mut looks = self.ask(turn, may_act);
         let (declared, salt) = (Arc::clone(&self.declared), turn.salt);
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
-        let cursor = looks.iter().map(Look::first).min();
+        let cursor = looks.iter().map(ViewPoll::first).min();
         let answered = self.services.node.views.run_in_past(cursor, move |past| {
             let start = Instant::now();
             if *past.engine().definitions() == declared.definitions {
@@ -478,7 +486,7 @@ impl Worker {
     }
 
     /// Adds the cursors to a record that is written anyway, or to one of their own now and then.
-    fn note_cursors(&mut self, journal: &mut Journal) {
+    fn note_cursors(&mut self, journal: &mut ReactionJournal) {
         // An erasure waits for the cursors.
         let pause = if self.services.node.is_erasing() { TICK } else { CURSOR_PAUSE };
         let is_recent = self.saved.is_some_and(|saved| saved.elapsed() < pause);
@@ -515,7 +523,7 @@ impl Worker {
             for task in &mut tasks {
                 attempts.push_back(task.run(&sender));
             }
-            let endings: Vec<Ending> = attempts.collect().await;
+            let endings: Vec<AttemptResult> = attempts.collect().await;
             tasks.into_iter().zip(endings).collect()
         }));
     }

@@ -22,11 +22,11 @@ use super::Region;
 use crate::log::LogError;
 use crate::log::transaction::{halves, may_end_batch};
 use crate::node::{EndedPart, Node};
-use crate::platform::http_client::{self, Route};
+use crate::platform::http_client::{self, ProxyPolicy};
 use crate::platform::logging::printable;
 use crate::platform::tls::CertificateError;
 use crate::platform::{clock, logging};
-use crate::writer::{Append, WriteError};
+use crate::writer::{AppendRequest, WriteError};
 
 /// The time between two requests, as in the simulation.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -41,7 +41,7 @@ const MOST_AHEAD: u64 = 300_000_000;
 const BATCH_BYTES: usize = 256 << 10;
 
 /// The state of the exchange.
-pub(crate) struct Exchange {
+pub(crate) struct RegionExchange {
     settings: Region,
     tls: ClientConfig,
     /// Made on the thread of the exchange, since it must not be made within a runtime.
@@ -52,7 +52,7 @@ pub(crate) struct Exchange {
     cursor: String,
 }
 
-impl Exchange {
+impl RegionExchange {
     /// Starts its thread, which ends with the node.
     pub(crate) fn start(self, node: &Arc<Node>) -> std::io::Result<()> {
         let supervisor = node.supervisor.clone();
@@ -152,7 +152,7 @@ impl Exchange {
     fn ask(&mut self) -> Result<Response, Box<dyn Error>> {
         let events = format!("{}/events", self.settings.peers[0].trim_end_matches('/'));
         let url = Url::parse_with_params(&events, [("after", &self.cursor)])?;
-        let builder = || http_client::builder(self.tls.clone(), Route::to(&events));
+        let builder = || http_client::builder(self.tls.clone(), ProxyPolicy::to(&events));
         let new = || http_client::blocking(builder(), Some(ANSWER_TIMEOUT));
         let client = self.client.take().map_or_else(new, Ok)?;
         Ok(self.client.insert(client).get(url).headers(http_client::key()).send()?)
@@ -176,7 +176,7 @@ fn append(node: &Node, events: &[(NewEvent, String)]) -> Result<(), WriteError> 
         return Ok(());
     }
     let Err(error) =
-        block_on(node.writer.append_own(Append { events: events.into(), expected: None }))
+        block_on(node.writer.append_own(AppendRequest { events: events.into(), expected: None }))
     else {
         return Ok(());
     };

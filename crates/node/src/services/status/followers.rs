@@ -12,7 +12,7 @@ use everview_core::Position;
 use everview_protocol::wire::FollowerStatus;
 
 use super::{lag, lock, millis, shortened};
-use crate::feed::Feed;
+use crate::feed::CommitFeed;
 use crate::services::Services;
 
 /// A follower that is back within this time has not moved. Each new term ends all connections.
@@ -27,42 +27,42 @@ const CURRENT: u64 = u64::MAX;
 
 /// The sender of a request, as far as the node knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Visitor {
+pub(crate) struct ClientIdentity {
     name: Option<String>,
     groups: Vec<String>,
     client: String,
 }
 
 /// A visitor, and the data that it follows.
-type Likeness = (Visitor, String);
+type FollowerSignature = (ClientIdentity, String);
 
 #[derive(Debug)]
-struct Listed {
-    kind: Likeness,
+struct ListedFollower {
+    kind: FollowerSignature,
     since: Instant,
     position: AtomicU64,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Followers(Arc<Mutex<Register>>);
+pub(super) struct FollowerRegistry(Arc<Mutex<RegistryState>>);
 
 #[derive(Debug, Default)]
-struct Register {
+struct RegistryState {
     next: u64,
-    connected: BTreeMap<u64, Arc<Listed>>,
+    connected: BTreeMap<u64, Arc<ListedFollower>>,
     /// For those that have just left, the times at which they had come and have left.
-    left: BTreeMap<Likeness, Vec<(Instant, Instant)>>,
+    left: BTreeMap<FollowerSignature, Vec<(Instant, Instant)>>,
 }
 
 /// Lists a follower until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Connected {
+pub(crate) struct FollowerRegistration {
     number: u64,
-    follower: Arc<Listed>,
-    register: Arc<Mutex<Register>>,
+    follower: Arc<ListedFollower>,
+    register: Arc<Mutex<RegistryState>>,
 }
 
-impl Visitor {
+impl ClientIdentity {
     /// `agent` is the header `User-Agent`.
     pub(crate) fn new(name: Option<&str>, groups: &[String], agent: &str) -> Self {
         let browsers = [
@@ -83,7 +83,12 @@ impl Visitor {
 
 impl Services {
     /// Lists a follower of some data, which has the events up to a position.
-    pub(crate) fn connect(&self, visitor: Visitor, reads: &str, position: Position) -> Connected {
+    pub(crate) fn connect(
+        &self,
+        visitor: ClientIdentity,
+        reads: &str,
+        position: Position,
+    ) -> FollowerRegistration {
         self.status.followers.add(
             (visitor, shortened(reads, NAME_LENGTH)),
             position,
@@ -92,7 +97,7 @@ impl Services {
     }
 }
 
-impl Connected {
+impl FollowerRegistration {
     /// Records that the connection has taken the events up to a position.
     pub(crate) fn reach(&self, position: Position) {
         self.follower.position.store(position.get(), Relaxed);
@@ -104,7 +109,7 @@ impl Connected {
     }
 }
 
-impl Drop for Connected {
+impl Drop for FollowerRegistration {
     fn drop(&mut self) {
         let mut register = lock(&self.register);
         register.connected.remove(&self.number);
@@ -113,16 +118,21 @@ impl Drop for Connected {
     }
 }
 
-impl Followers {
-    fn add(&self, kind: Likeness, position: Position, now: Instant) -> Connected {
+impl FollowerRegistry {
+    fn add(
+        &self,
+        kind: FollowerSignature,
+        position: Position,
+        now: Instant,
+    ) -> FollowerRegistration {
         let mut register = lock(&self.0);
         let earlier = register.left.get_mut(&kind).and_then(Vec::pop);
         let since = earlier.filter(|(_, left)| now - *left < RETURN).map_or(now, |(came, _)| came);
-        let follower = Arc::new(Listed { kind, since, position: position.get().into() });
+        let follower = Arc::new(ListedFollower { kind, since, position: position.get().into() });
         register.next += 1;
         let number = register.next;
         register.connected.insert(number, Arc::clone(&follower));
-        Connected { number, follower, register: Arc::clone(&self.0) }
+        FollowerRegistration { number, follower, register: Arc::clone(&self.0) }
     }
 
     /// Forgets the followers that left long ago, or before the time at which all nodes were still
@@ -144,13 +154,14 @@ impl Followers {
     }
 
     /// Returns the followers that are furthest behind, and then those that came last.
-    pub(super) fn list(&self, feed: &Feed, most: usize, now: Instant) -> Vec<FollowerStatus> {
+    pub(super) fn list(&self, feed: &CommitFeed, most: usize, now: Instant) -> Vec<FollowerStatus> {
         let head = feed.head().get();
-        let placed = |one: &Arc<Listed>| (one.position.load(Relaxed).min(head), Arc::clone(one));
+        let placed =
+            |one: &Arc<ListedFollower>| (one.position.load(Relaxed).min(head), Arc::clone(one));
         let mut all: Vec<_> = lock(&self.0).connected.values().map(placed).collect();
         all.sort_by_key(|(position, follower)| (*position, Reverse(follower.since)));
-        let told = |(position, follower): &(u64, Arc<Listed>)| {
-            let (Visitor { name, groups, client }, reads) = follower.kind.clone();
+        let told = |(position, follower): &(u64, Arc<ListedFollower>)| {
+            let (ClientIdentity { name, groups, client }, reads) = follower.kind.clone();
             let mut told = FollowerStatus::default();
             (told.name, told.groups, told.client, told.reads) = (name, groups, client, reads);
             (told.lag, told.connected_ms) =
@@ -215,9 +226,9 @@ mod tests {
 
     #[test]
     fn a_follower_that_connects_again_at_once_is_no_newcomer() {
-        let (followers, start) = (Followers::default(), Instant::now());
+        let (followers, start) = (FollowerRegistry::default(), Instant::now());
         let add = |name, seconds| {
-            let kind = (Visitor::new(Some(name), &[], "node"), String::new());
+            let kind = (ClientIdentity::new(Some(name), &[], "node"), String::new());
             followers.add(kind, Position::START, start + Duration::from_secs(seconds))
         };
         drop([add("back", 0), add("late", 0)]);
@@ -229,10 +240,10 @@ mod tests {
 
     #[test]
     fn those_furthest_behind_are_listed_first() {
-        let (followers, now) = (Followers::default(), Instant::now());
+        let (followers, now) = (FollowerRegistry::default(), Instant::now());
         let add = |agent, position| {
             followers.add(
-                (Visitor::new(None, &[], agent), String::new()),
+                (ClientIdentity::new(None, &[], agent), String::new()),
                 Position::new(position),
                 now,
             )
@@ -241,7 +252,7 @@ mod tests {
         all[2].wait();
 
         let listed = followers.list(
-            &Feed::new(crate::log::Histories::default(), Position::new(100)),
+            &CommitFeed::new(crate::log::FollowerHistories::default(), Position::new(100)),
             2,
             now,
         );

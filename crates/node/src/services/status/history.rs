@@ -9,7 +9,7 @@ use everview_protocol::wire::{HistoryReport, Incident, IncidentReport, Period, W
 
 use super::incidents::{incidents, writers};
 use super::{MAX_GAP_MS, lock, now_ms};
-use crate::platform::metrics::{Fact, Interval, Observations};
+use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::Services;
 
 /// The most incidents in `/status/history`, and in `/cluster`.
@@ -36,7 +36,8 @@ impl UptimeAnalysis {
         // Those releases may have been killed before they saved the outage of a failover.
         for IncidentReport { failover, cause, .. } in &stored {
             let length_ms = failover.total_ms.unwrap_or_default();
-            let outage = Interval::new(failover.at_ms, failover.at_ms.saturating_add(length_ms));
+            let outage =
+                TimeInterval::new(failover.at_ms, failover.at_ms.saturating_add(length_ms));
             let is_saved =
                 observations.during(outage).any(|fact| matches!(fact, Fact::Down { .. }));
             if MAX_GAP_MS < length_ms && outage.to_ms <= now_ms && !is_saved {
@@ -59,7 +60,7 @@ impl UptimeAnalysis {
 
 fn history(observations: &Observations, mut incidents: Vec<Incident>) -> HistoryReport {
     let mut report = HistoryReport::default();
-    for &Interval { from_ms, to_ms } in observations.of(&Fact::Up).all() {
+    for &TimeInterval { from_ms, to_ms } in observations.of(&Fact::Up).all() {
         report.up.extend((from_ms < to_ms).then(|| Period {
             from_ms,
             to_ms,
@@ -100,7 +101,7 @@ fn failover(incident: &Incident, observations: &Observations) -> Option<Incident
             phases: vec![phase("detect", detect_ms), phase("fence", total_ms - detect_ms)],
         }
     } else {
-        let near = |ms| Interval::at(ms).widened(MAX_GAP_MS);
+        let near = |ms| TimeInterval::at(ms).widened(MAX_GAP_MS);
         let writer = |ms| writers(observations, near(ms)).first().map(|&node| node.to_owned());
         let position = observations.during(near(at_ms + total_ms)).find_map(|fact| match fact {
             Fact::Head { position } => Some(*position),

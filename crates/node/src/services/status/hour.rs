@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use everview_protocol::wire::Sample;
 
-use crate::platform::metrics::Counts;
+use crate::platform::metrics::LatencyCounts;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -12,15 +12,15 @@ const HOUR_MS: u64 = 3_600_000;
 const RATE_SECONDS: u64 = 60;
 
 #[derive(Debug, Default)]
-pub(super) struct Hour {
+pub(super) struct LastHour {
     samples: VecDeque<Sample>,
     /// The answers of the last sample.
-    answers: Counts,
+    answers: LatencyCounts,
     /// For each of the last seconds: its number, the events, and the milliseconds that were counted.
     seconds: VecDeque<(u64, u64, u64)>,
 }
 
-impl Hour {
+impl LastHour {
     /// Returns the sample of a time, and forgets those that are more than an hour older.
     fn sample(&mut self, at_ms: u64) -> Option<&mut Sample> {
         let start = at_ms - at_ms % Sample::MS;
@@ -30,7 +30,7 @@ impl Hour {
             let mut sample = Sample::default();
             sample.at_ms = start;
             self.samples.push_back(sample);
-            self.answers = Counts::default();
+            self.answers = LatencyCounts::default();
         }
         self.samples.back_mut()
     }
@@ -53,7 +53,7 @@ impl Hour {
         }
     }
 
-    pub(super) fn add_answers(&mut self, at_ms: u64, answers: &Counts) {
+    pub(super) fn add_answers(&mut self, at_ms: u64, answers: &LatencyCounts) {
         self.sample(at_ms);
         self.answers.add(answers);
         if let Some(sample) = self.samples.back_mut() {
@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn an_hour_is_kept_and_a_pause_leaves_a_gap() {
-        let mut hour = Hour::default();
+        let mut hour = LastHour::default();
         for second in (0..7_200).filter(|second| !(6_000..6_300).contains(second)) {
             hour.count(second * 1_000, 2, 1_000);
             hour.add_lag(second * 1_000, "B", second % 30);
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn a_clock_that_is_set_back_leaves_the_samples_in_order() {
-        let mut hour = Hour::default();
+        let mut hour = LastHour::default();
         for at_ms in [0, 30_000, 60_000, 90_000, 40_000] {
             hour.count(at_ms, 1, 100);
         }

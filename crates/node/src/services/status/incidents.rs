@@ -15,7 +15,7 @@ use everview_protocol::wire::{AbsenceReason, Incident, NodeAbsence, Takeover, Wr
 
 use super::recorder::NO_WRITES;
 use super::{MAX_GAP_MS, SINGLE_NODE};
-use crate::platform::metrics::{Fact, Interval, IntervalSet, Observations};
+use crate::platform::metrics::{Fact, IntervalSet, Observations, TimeInterval};
 pub(super) use absences::{FollowerMoves, follower_moves};
 
 /// How much shorter than measured an outage may have been: a heartbeat and a sample at its two ends.
@@ -58,7 +58,7 @@ pub(super) fn incidents(observations: &Observations, now_ms: u64) -> Vec<Inciden
     }
     parts.absences.retain(absences::is_confirmed);
     while let Some(at_ms) = parts.first_ms() {
-        let mut incident = parts.take(Interval::new(at_ms, at_ms + MAX_GAP_MS));
+        let mut incident = parts.take(TimeInterval::new(at_ms, at_ms + MAX_GAP_MS));
         // Handovers may follow each other at once, and a cause names only one.
         let later = incident.takeovers.split_off(incident.takeovers.len().min(1));
         parts.takeovers.splice(..0, later);
@@ -92,7 +92,7 @@ pub(super) fn losses(observations: &Observations) -> Vec<EventLoss> {
 
 fn takeovers(observations: &Observations) -> Vec<Takeover> {
     let takeovers = observations.facts().filter_map(|(fact, held)| match fact {
-        Fact::TookOver(takeover) if held.covers(Interval::at(takeover.at_ms)) => Some(takeover),
+        Fact::TookOver(takeover) if held.covers(TimeInterval::at(takeover.at_ms)) => Some(takeover),
         _ => None,
     });
     takeovers.cloned().collect()
@@ -113,14 +113,14 @@ impl IncidentParts {
     }
 
     /// Moves the parts of an interval into a new incident.
-    fn take(&mut self, interval: Interval) -> Incident {
+    fn take(&mut self, interval: TimeInterval) -> Incident {
         // Nodes that fail together were last heard at slightly different times.
         let near = interval.widened(HEARTBEAT_MARGIN_MS);
         let is_lost_then = |absence: &mut NodeAbsence| {
             (near.from_ms..interval.to_ms).contains(&absence.last_heard_ms)
                 && absence.back_ms.is_none_or(|ms| interval.from_ms < ms)
         };
-        let from_start = Interval::new(interval.from_ms, near.to_ms);
+        let from_start = TimeInterval::new(interval.from_ms, near.to_ms);
         let mut incident = Incident::default();
         incident.at_ms = interval.from_ms;
         incident.absences = self.absences.extract_if(.., is_lost_then).collect();
@@ -133,7 +133,7 @@ impl IncidentParts {
 }
 
 /// Returns the times that some node saw down, and that no node saw up.
-fn gaps(observations: &Observations) -> Vec<Interval> {
+fn gaps(observations: &Observations) -> Vec<TimeInterval> {
     let mut down = IntervalSet::default();
     for (_, held) in observations.facts().filter(|(fact, _)| matches!(fact, Fact::Down { .. })) {
         held.all().iter().for_each(|interval| down.add(*interval));
@@ -141,7 +141,7 @@ fn gaps(observations: &Observations) -> Vec<Interval> {
     let up = observations.of(&Fact::Up);
     let single_starts = observations.of(&Fact::Started { node: SINGLE_NODE.into() });
     let is_restart =
-        |gap: Interval| up.covers(Interval::at(gap.from_ms)) && single_starts.overlaps(gap);
+        |gap: TimeInterval| up.covers(TimeInterval::at(gap.from_ms)) && single_starts.overlaps(gap);
     let mut gaps = down.without(up);
     // Any other short gap lies between two heartbeats, or between the observations of two nodes.
     gaps.retain(|gap| MAX_GAP_MS < gap.length_ms() || is_restart(*gap));
@@ -149,7 +149,7 @@ fn gaps(observations: &Observations) -> Vec<Interval> {
 }
 
 /// Returns the nodes that started or woke up within a gap, with the times.
-fn resumptions(observations: &Observations, gap: Interval) -> Vec<(&str, u64)> {
+fn resumptions(observations: &Observations, gap: TimeInterval) -> Vec<(&str, u64)> {
     let mut all = Vec::new();
     for (fact, held) in observations.facts() {
         if let Fact::Started { node } | Fact::Frozen { node } = fact {
@@ -161,28 +161,28 @@ fn resumptions(observations: &Observations, gap: Interval) -> Vec<(&str, u64)> {
 }
 
 /// Returns true if a node resumed at a time before which no other one is known to have run.
-fn resumed_alone(observations: &Observations, gap: Interval, resumed_ms: u64) -> bool {
+fn resumed_alone(observations: &Observations, gap: TimeInterval, resumed_ms: u64) -> bool {
     let before_ms = gap.from_ms.midpoint(resumed_ms).max(resumed_ms.saturating_sub(MAX_GAP_MS / 2));
-    let mut facts = observations.during(Interval::at(before_ms));
+    let mut facts = observations.during(TimeInterval::at(before_ms));
     !facts.any(|fact| matches!(fact, Fact::Heard { .. } | Fact::CutOff { .. }))
 }
 
-fn is_settling(observations: &Observations, gap: Interval, now_ms: u64) -> bool {
+fn is_settling(observations: &Observations, gap: TimeInterval, now_ms: u64) -> bool {
     resumptions(observations, gap).into_iter().any(|(node, ms)| {
         node != SINGLE_NODE && now_ms < ms + SETTLING_MS && resumed_alone(observations, gap, ms)
     })
 }
 
 /// Returns true if a node reached the log while a gap began, and so would have heard any writer.
-fn is_witnessed(observations: &Observations, gap: Interval) -> bool {
-    let start = Interval::new(gap.from_ms, gap.to_ms.min(gap.from_ms + MAX_GAP_MS * 3 / 4));
+fn is_witnessed(observations: &Observations, gap: TimeInterval) -> bool {
+    let start = TimeInterval::new(gap.from_ms, gap.to_ms.min(gap.from_ms + MAX_GAP_MS * 3 / 4));
     observations
         .facts()
         .any(|(fact, held)| matches!(fact, Fact::Heard { .. }) && held.covers(start))
 }
 
 /// Returns the cause that an earlier release has stored for a gap. The last one knew most.
-fn stored_cause(observations: &Observations, gap: Interval) -> Option<&str> {
+fn stored_cause(observations: &Observations, gap: TimeInterval) -> Option<&str> {
     let causes = observations.facts().filter_map(|(fact, held)| match fact {
         Fact::Down { cause } if cause != NO_WRITES => {
             Some((held.overlapping(gap).last()?.to_ms, cause.as_str()))
@@ -195,7 +195,7 @@ fn stored_cause(observations: &Observations, gap: Interval) -> Option<&str> {
 /// Returns a gap with the lower bound of its length, which depends on who can vouch for its start.
 fn measure(
     observations: &Observations,
-    gap: Interval,
+    gap: TimeInterval,
     absences: &[NodeAbsence],
     now_ms: u64,
 ) -> WriteOutage {
@@ -228,7 +228,7 @@ fn measure(
 }
 
 fn outage_cause(observations: &Observations, incident: &Incident, outage: WriteOutage) -> String {
-    let gap = Interval::new(outage.from_ms, outage.to_ms);
+    let gap = TimeInterval::new(outage.from_ms, outage.to_ms);
     let is_certain = 0 < outage.min_ms;
     let mut resumed = resumptions(observations, gap).into_iter();
     if let Some((node, _)) = resumed.find(|(_, ms)| resumed_alone(observations, gap, *ms)) {
@@ -280,7 +280,7 @@ fn cause_without_outage(observations: &Observations, incident: &Incident) -> Str
         return cause;
     }
     let lost: Vec<_> = incident.absences.iter().map(|absence| absence.node.as_str()).collect();
-    let meanwhile = Interval::at(incident.at_ms + MAX_GAP_MS).widened(HEARTBEAT_MARGIN_MS);
+    let meanwhile = TimeInterval::at(incident.at_ms + MAX_GAP_MS).widened(HEARTBEAT_MARGIN_MS);
     let mut others = writers(observations, meanwhile);
     others.retain(|node| !lost.contains(node));
     let verb = match &incident.absences[..] {
@@ -292,7 +292,7 @@ fn cause_without_outage(observations: &Observations, incident: &Incident) -> Str
 }
 
 /// Returns the nodes that accepted writes at any time of a window, by name.
-pub(super) fn writers(observations: &Observations, window: Interval) -> Vec<&str> {
+pub(super) fn writers(observations: &Observations, window: TimeInterval) -> Vec<&str> {
     let writers = observations.during(window).filter_map(|fact| match fact {
         Fact::Writes { node } => Some(node.as_str()),
         _ => None,

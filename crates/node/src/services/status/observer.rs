@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use everview_protocol::wire::{Liveness, MemberRole, Takeover};
 
-use super::recorder::{ClusterSample, Recorder};
-use super::report::Peer;
+use super::recorder::{ClusterSample, ObservationRecorder};
+use super::report::ObservedPeer;
 use super::{MAX_GAP, SINGLE_NODE, lock, millis, now_ms, shortened};
-use crate::cluster::Bulletin;
-use crate::node::Action;
+use crate::cluster::StatusGossip;
+use crate::node::AuditAction;
 use crate::platform::logging;
-use crate::platform::metrics::{Counts, Fact, Interval, UptimeRecord};
+use crate::platform::metrics::{Fact, LatencyCounts, TimeInterval, UptimeRecord};
 use crate::services::Services;
 
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
@@ -56,10 +56,10 @@ impl AwakeTime {
 }
 
 /// The state of the task.
-struct Observer {
+struct StatusObserver {
     services: Arc<Services>,
     name: String,
-    recorder: Recorder,
+    recorder: ObservationRecorder,
     /// The time and the head of the log at the last sample.
     sampled: Instant,
     head: u64,
@@ -68,7 +68,7 @@ struct Observer {
     /// The last time at which a write was answered, or none waited.
     answered: Instant,
     /// The answers that the other nodes have not been told.
-    untold: Counts,
+    untold: LatencyCounts,
     told: Instant,
     /// True if the last bulletin said that the log refuses this node's writes.
     told_write_failure: bool,
@@ -84,16 +84,16 @@ impl Services {
         *lock(&self.status.awake) = AwakeTime::default();
         self.read_uptime_file(started_ms).await;
         let started = Fact::Started { node: name.clone() };
-        lock(&self.status.observations).all.add(started, Interval::at(started_ms));
-        let mut observer = Observer {
+        lock(&self.status.observations).all.add(started, TimeInterval::at(started_ms));
+        let mut observer = StatusObserver {
             services: Arc::clone(&self),
-            recorder: Recorder::new(name.clone(), started_ms),
+            recorder: ObservationRecorder::new(name.clone(), started_ms),
             name,
             sampled: now,
             head: self.node.feed.head().get(),
             trusts_heartbeats_from: now,
             answered: now,
-            untold: Counts::default(),
+            untold: LatencyCounts::default(),
             told: now,
             told_write_failure: false,
         };
@@ -121,7 +121,7 @@ impl Services {
     }
 }
 
-impl Observer {
+impl StatusObserver {
     fn sample(&mut self, now: Instant, now_ms: u64) {
         let services = Arc::clone(&self.services);
         let (mut answers, is_waiting) = services.node.metrics.answers.take();
@@ -154,7 +154,9 @@ impl Observer {
             hour.count(now_ms, written, millis(elapsed));
         }
         hour.add_answers(now_ms, &answers);
-        for Peer { status, .. } in peers.iter().filter(|it| it.status.state != Liveness::Unknown) {
+        for ObservedPeer { status, .. } in
+            peers.iter().filter(|it| it.status.state != Liveness::Unknown)
+        {
             if let Some(ms) = status.lag.ms {
                 hour.add_lag(now_ms, &status.node, ms);
             }
@@ -179,7 +181,7 @@ impl Observer {
     }
 
     /// Returns the facts about this node and its peers, each with the time of its latest evidence.
-    fn node_facts(&self, peers: &[Peer], now: Instant, now_ms: u64) -> Vec<(Fact, u64)> {
+    fn node_facts(&self, peers: &[ObservedPeer], now: Instant, now_ms: u64) -> Vec<(Fact, u64)> {
         let awake = lock(&self.services.status.awake).at(now);
         let mut facts = Vec::new();
         if self.services.store_silence(now).is_some() {
@@ -214,7 +216,7 @@ impl Observer {
         let silence = self.services.store_silence_while_awake(now);
         let observations = &mut lock(&self.services.status.observations).all;
         if let Some(silence) = silence {
-            let cut_off = Interval::new(now_ms.saturating_sub(millis(silence)), now_ms);
+            let cut_off = TimeInterval::new(now_ms.saturating_sub(millis(silence)), now_ms);
             observations.add(Fact::CutOff { node: self.name.clone() }, cut_off);
         }
         for fact in facts {
@@ -224,7 +226,7 @@ impl Observer {
                 let old_leader = observations.of(&Fact::Writes { node: takeover.from.clone() });
                 self.announce(takeover, old_leader.end_ms());
             }
-            observations.add(fact, Interval::at(at_ms));
+            observations.add(fact, TimeInterval::at(at_ms));
         }
     }
 
@@ -236,7 +238,7 @@ impl Observer {
         let ms = last_heard_ms.map(|heard_ms| at_ms.saturating_sub(heard_ms));
         logging::warn!(from = &*from, to = &*to, ms, cause = &*cause, "a failover is complete");
         let services = Arc::clone(&self.services);
-        let action = Action::LeaderChanged { from, to, cause };
+        let action = AuditAction::LeaderChanged { from, to, cause };
         tokio::spawn(async move { services.node.audit.record(&action).await });
     }
 
@@ -250,13 +252,14 @@ impl Observer {
         fitting.collect()
     }
 
-    fn bulletin(&mut self, peers: &[Peer], now: Instant) -> Option<Bulletin> {
+    fn bulletin(&mut self, peers: &[ObservedPeer], now: Instant) -> Option<StatusGossip> {
         let (status, own) = (&self.services.status, &peers.first()?.status);
         let short = |trouble: &Option<String>| trouble.as_deref().map(|it| shortened(it, 200));
         let down = peers.iter().filter(|peer| peer.status.state == Liveness::Down);
-        let arrived = |it: &Peer| (it.status.node.clone(), status.followers.come_after(it.heard));
+        let arrived =
+            |it: &ObservedPeer| (it.status.node.clone(), status.followers.come_after(it.heard));
         let views = self.services.node.views.state();
-        let mut bulletin = Bulletin {
+        let mut bulletin = StatusGossip {
             node: own.node.clone(),
             position: own.position,
             write_trouble: short(&own.write_trouble),
@@ -285,7 +288,7 @@ impl Observer {
     }
 }
 
-impl Peer {
+impl ObservedPeer {
     /// Returns true if it runs, and its role is to take writes.
     fn writes(&self) -> bool {
         self.status.state == Liveness::Running

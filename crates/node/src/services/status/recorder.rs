@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::MAX_GAP_MS;
-use crate::platform::metrics::{Fact, Interval, Observations};
+use crate::platform::metrics::{Fact, Observations, TimeInterval};
 
 /// The cause of an outage about which nothing else is known.
 pub(super) const NO_WRITES: &str = "No node took writes";
@@ -27,7 +27,7 @@ pub(super) struct ClusterSample {
 
 /// Joins evidence that is at most [`MAX_GAP_MS`] apart.
 #[derive(Debug)]
-pub(super) struct Recorder {
+pub(super) struct ObservationRecorder {
     node: String,
     sampled_ms: u64,
     /// The end of the open interval of each recent fact.
@@ -38,7 +38,7 @@ pub(super) struct Recorder {
     is_starting: bool,
 }
 
-impl Recorder {
+impl ObservationRecorder {
     pub(super) const fn new(node: String, now_ms: u64) -> Self {
         Self {
             node,
@@ -58,7 +58,7 @@ impl Recorder {
             self.proven_ms = now_ms;
         } else if MAX_GAP_MS < elapsed_ms {
             let frozen = Fact::Frozen { node: self.node.clone() };
-            observations.add(frozen, Interval::new(previous_ms, now_ms));
+            observations.add(frozen, TimeInterval::new(previous_ms, now_ms));
         }
         self.open.retain(|_, end_ms| now_ms <= *end_ms + 2 * MAX_GAP_MS);
         let mut proof_ms = None;
@@ -68,16 +68,17 @@ impl Recorder {
             proof_ms = proof_ms.max(is_proof.then_some(end_ms));
         }
         let proof_ms = proof_ms.filter(|ms| self.proven_ms < *ms);
-        let since_proof = Interval::new(self.proven_ms, proof_ms.unwrap_or(now_ms));
+        let since_proof = TimeInterval::new(self.proven_ms, proof_ms.unwrap_or(now_ms));
         let is_down = self.is_starting || MAX_GAP_MS < since_proof.length_ms();
         if is_down {
             observations.add(no_writes(), since_proof);
         }
         if let Some(proof_ms) = proof_ms {
             if is_down {
-                observations.add(Fact::Head { position: head }, Interval::at(proof_ms));
+                observations.add(Fact::Head { position: head }, TimeInterval::at(proof_ms));
             }
-            observations.add(Fact::Up, if is_down { Interval::at(proof_ms) } else { since_proof });
+            observations
+                .add(Fact::Up, if is_down { TimeInterval::at(proof_ms) } else { since_proof });
             self.proven_ms = proof_ms;
             self.is_starting = false;
         }
@@ -92,7 +93,7 @@ impl Recorder {
             _ => evidence_ms,
         };
         let to_ms = evidence_ms.max(from_ms);
-        observations.add(fact.clone(), Interval::new(from_ms, to_ms));
+        observations.add(fact.clone(), TimeInterval::new(from_ms, to_ms));
         self.open.insert(fact, to_ms);
         to_ms
     }

@@ -14,9 +14,9 @@ use super::followers::trace;
 use super::incidents::{FollowerMoves, follower_moves, losses};
 use super::observer::SAMPLE_INTERVAL;
 use super::{MAX_GAP, lag, lock, millis, now_ms};
-use crate::cluster::{Bulletin, Heard};
-use crate::node::NodeTrouble;
-use crate::platform::metrics::{Fact, Interval};
+use crate::cluster::{PeerState, StatusGossip};
+use crate::node::NodeFailure;
+use crate::platform::metrics::{Fact, TimeInterval};
 use crate::services::Services;
 
 /// The most followers of its own that a node lists.
@@ -35,17 +35,17 @@ const DAY_MS: u64 = 86_400_000;
 
 /// This node or another one.
 #[derive(Debug)]
-pub(super) struct Peer {
+pub(super) struct ObservedPeer {
     pub(super) status: NodeStatus,
     pub(super) is_own: bool,
     /// The last time at which it is known to have had the whole log.
     pub(super) heard: Instant,
-    bulletin: Option<(Arc<Bulletin>, Instant)>,
+    bulletin: Option<(Arc<StatusGossip>, Instant)>,
 }
 
 /// The events that views have refused, as they were last looked up.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Refused {
+pub(super) struct RefusedEventsCache {
     events: u64,
     first: Option<u64>,
 }
@@ -73,7 +73,7 @@ impl Services {
     }
 
     /// Returns this node, and then the others by name.
-    pub(super) fn peers(&self, now: Instant) -> Vec<Peer> {
+    pub(super) fn peers(&self, now: Instant) -> Vec<ObservedPeer> {
         let mut own = NodeStatus::default();
         (own.node, own.state) = (self.node.pulse().node, Liveness::Running);
         own.position = self.node.views.state().position.get();
@@ -87,15 +87,15 @@ impl Services {
             .or_else(|| self.unfinished_transaction());
         // These two have fields of their own.
         let is_other =
-            |it: &&NodeTrouble| !matches!(it, NodeTrouble::Writes(_) | NodeTrouble::OutOfTouch);
-        own.trouble = self.node.health().gravest().filter(is_other).map(NodeTrouble::to_string);
+            |it: &&NodeFailure| !matches!(it, NodeFailure::Writes(_) | NodeFailure::OutOfTouch);
+        own.trouble = self.node.health().gravest().filter(is_other).map(NodeFailure::to_string);
         let (mut heard, mut others) = (now, Vec::new());
         if let Some(cluster) = &self.node.cluster {
             let members = cluster.members();
             (own.role, own.address) = (members.role(), members.own.address.clone());
             (heard, others) = (members.touched.unwrap_or(now), members.heard_nodes(now));
         }
-        let own = Peer { status: own, is_own: true, heard, bulletin: None };
+        let own = ObservedPeer { status: own, is_own: true, heard, bulletin: None };
         let mut all = vec![own];
         all.extend(others.into_iter().map(|other| self.peer(other, now)));
         let latest = all.iter().map(|peer| peer.status.position).max().unwrap_or_default();
@@ -117,7 +117,11 @@ impl Services {
             .find_map(|(it, _)| it.source.clone())
     }
 
-    fn peer(&self, Heard { report, at, state, bulletin }: Heard, now: Instant) -> Peer {
+    fn peer(
+        &self,
+        PeerState { report, at, state, bulletin }: PeerState,
+        now: Instant,
+    ) -> ObservedPeer {
         let bulletin = bulletin.filter(|(_, told)| at - *told < BULLETIN_LIFE);
         let mut status = NodeStatus::default();
         (status.node, status.address, status.role) = (report.node, report.address, report.role);
@@ -136,11 +140,11 @@ impl Services {
             compared = (status.position, now);
         }
         status.lag = lag(&self.node.feed, compared.0, compared.1);
-        Peer { status, is_own: false, heard: at, bulletin }
+        ObservedPeer { status, is_own: false, heard: at, bulletin }
     }
 
     /// Returns the followers that the nodes list, and those that nodes that are down had.
-    fn traced(&self, peers: &[Peer], now: Instant) -> Vec<FollowerStatus> {
+    fn traced(&self, peers: &[ObservedPeer], now: Instant) -> Vec<FollowerStatus> {
         let mut all = Vec::new();
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
             let (listed, age) = match &peer.bulletin {
@@ -164,7 +168,12 @@ impl Services {
 
     /// Returns the nodes that the followers of one that is down came to. If it had more than it
     /// listed, all that have come since count as its own.
-    fn moved(&self, lost: &Peer, peers: &[Peer], traced: &[FollowerStatus]) -> Vec<(String, u64)> {
+    fn moved(
+        &self,
+        lost: &ObservedPeer,
+        peers: &[ObservedPeer],
+        traced: &[FollowerStatus],
+    ) -> Vec<(String, u64)> {
         let (name, mut moved) = (&lost.status.node, BTreeMap::new());
         let listed = lost.bulletin.as_ref().map_or(0, |(it, _)| it.followers.len() as u64);
         if listed == lost.status.followers {
@@ -187,13 +196,14 @@ impl Services {
     }
 
     /// Records where the followers of lost nodes are, whenever more of them have moved.
-    pub(super) fn record_follower_moves(&self, peers: &[Peer], now: Instant, now_ms: u64) {
+    pub(super) fn record_follower_moves(&self, peers: &[ObservedPeer], now: Instant, now_ms: u64) {
         // Of a member that only the log lists, the followers are not known.
-        let is_lost = |it: &&Peer| it.status.state == Liveness::Down && it.status.address.is_some();
+        let is_lost =
+            |it: &&ObservedPeer| it.status.state == Liveness::Down && it.status.address.is_some();
         for lost in peers.iter().filter(is_lost) {
             let node = lost.status.node.clone();
             let had = lost.status.followers;
-            let silence = Interval::new(now_ms.saturating_sub(lost.status.silent_ms), now_ms);
+            let silence = TimeInterval::new(now_ms.saturating_sub(lost.status.silent_ms), now_ms);
             let recorded = follower_moves(&lock(&self.status.observations).all, &node, silence);
             let recorded = recorded.map(|moves| moves.total());
             if Some(had) <= recorded {
@@ -203,7 +213,7 @@ impl Services {
                 FollowerMoves { had, moved: self.moved(lost, peers, &self.traced(peers, now)) };
             if recorded < Some(moves.total()) {
                 let fact = Fact::Followers { node, had, moved: moves.moved };
-                lock(&self.status.observations).all.add(fact, Interval::at(now_ms));
+                lock(&self.status.observations).all.add(fact, TimeInterval::at(now_ms));
             }
         }
     }
@@ -216,7 +226,7 @@ impl Services {
             heard_ms.filter(|ms| status.state != Liveness::Running && *ms <= now_ms);
         let Some(heard_ms) = status.last_heard_ms else { return status };
         status.silent_ms = now_ms - heard_ms;
-        let silence = Interval::new(heard_ms, now_ms);
+        let silence = TimeInterval::new(heard_ms, now_ms);
         if let Some(moves) = follower_moves(observations, &status.node, silence) {
             status.followers = moves.had;
             status.moved = moves.moved;
@@ -225,10 +235,10 @@ impl Services {
     }
 
     /// Returns the events that views have refused. While those are busy, it is an earlier count.
-    async fn refused(&self) -> Refused {
+    async fn refused(&self) -> RefusedEventsCache {
         let refusals = self.node.views.state().quarantined;
         if refusals == 0 {
-            return Refused::default();
+            return RefusedEventsCache::default();
         }
         let found =
             self.node.views.run_on_latest(|it| it.set_aside(Position::START, DISTINCT_REFUSED));
@@ -236,10 +246,10 @@ impl Services {
             let is_all = positions.len() < DISTINCT_REFUSED;
             let events = if is_all { positions.len() as u64 } else { refusals };
             *lock(&self.status.refused) =
-                Refused { events, first: positions.first().map(|it| it.get()) };
+                RefusedEventsCache { events, first: positions.first().map(|it| it.get()) };
         }
         let known = *lock(&self.status.refused);
-        if known.events == 0 { Refused { events: refusals, first: None } } else { known }
+        if known.events == 0 { RefusedEventsCache { events: refusals, first: None } } else { known }
     }
 
     /// Returns the health of the nodes. A limited key learns nothing of the events of others.
@@ -248,7 +258,7 @@ impl Services {
         self.wait_for_store_verdict().await;
         let mut report = StatusReport::default();
         if !is_limited {
-            let Refused { events, first } = self.refused().await;
+            let RefusedEventsCache { events, first } = self.refused().await;
             (report.refused, report.first_refused) = (events, first);
         }
         let (now, now_ms) = (Instant::now(), now_ms());

@@ -14,7 +14,7 @@ use super::recorder::no_writes;
 use super::{MAX_GAP_MS, lock, log_failure, now_ms};
 use crate::log::metadata::UPTIME;
 use crate::platform::metrics::{
-    Fact, Interval, Observation, Observations, RETENTION_MS, UptimeRecord,
+    Fact, Observation, Observations, RETENTION_MS, TimeInterval, UptimeRecord,
 };
 use crate::services::Services;
 use crate::writer::WriteError;
@@ -64,7 +64,7 @@ impl KnownObservations {
         let saved_ms =
             saved.overlapping(*interval).last().map_or(interval.to_ms, |last| last.to_ms);
         let has_ended = interval.to_ms + 2 * MAX_GAP_MS < now_ms;
-        has_ended || !saved.covers(Interval::new(interval.from_ms, saved_ms))
+        has_ended || !saved.covers(TimeInterval::new(interval.from_ms, saved_ms))
     }
 
     pub(super) fn latest_up(&self) -> impl Iterator<Item = Observation> {
@@ -85,9 +85,9 @@ impl KnownObservations {
 
     /// Records that nothing proves accepted writes between the last such proof and a start.
     pub(super) fn add_downtime_before(&mut self, started_ms: u64) {
-        let earlier = self.all.of(&Fact::Up).overlapping(Interval::new(0, started_ms));
+        let earlier = self.all.of(&Fact::Up).overlapping(TimeInterval::new(0, started_ms));
         if let Some(&last) = earlier.last() {
-            self.all.add(no_writes(), Interval::new(last.to_ms, started_ms));
+            self.all.add(no_writes(), TimeInterval::new(last.to_ms, started_ms));
         }
     }
 }
@@ -181,7 +181,7 @@ impl Services {
     /// Records that the node shuts down. If the log does not take that in time, the node's file has it.
     pub(crate) async fn record_shutdown(&self) {
         let stopped = Fact::Stopped { node: self.observed_name() };
-        lock(&self.status.observations).all.add(stopped, Interval::at(now_ms()));
+        lock(&self.status.observations).all.add(stopped, TimeInterval::at(now_ms()));
         let saving = async {
             self.write_uptime_file(true).await;
             if self.node.cluster.is_some() && !self.saves_uptime() {

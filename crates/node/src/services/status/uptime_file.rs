@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{lock, now_ms};
 use crate::platform::logging;
-use crate::platform::metrics::{Fact, Interval, UptimeRecord};
+use crate::platform::metrics::{Fact, TimeInterval, UptimeRecord};
 use crate::platform::os::for_owner;
 use crate::services::Services;
 
@@ -71,7 +71,9 @@ impl Services {
                 known.add_downtime_before(started_ms);
                 // A folder that was copied from another node says nothing about that node's end.
                 if node == self.observed_name() {
-                    known.all.add(Fact::NotRunning { node }, Interval::new(written_ms, started_ms));
+                    known
+                        .all
+                        .add(Fact::NotRunning { node }, TimeInterval::new(written_ms, started_ms));
                 }
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}

@@ -54,12 +54,12 @@ impl Node {
                 "Filed",
                 &format!(r#""issue":"i-{user}","project":"{project}""#),
             );
-            assert_eq!(closed, Closed::default());
+            assert_eq!(closed, ClosedPermissions::default());
         }
         node
     }
 
-    fn add(&mut self, stream: &str, event_type: &str, fields: &str) -> Closed {
+    fn add(&mut self, stream: &str, event_type: &str, fields: &str) -> ClosedPermissions {
         let event = NewEvent {
             id: self.log.head().to_string(),
             source: "/test".into(),
@@ -71,12 +71,12 @@ impl Node {
         let version = self.log.version(stream).unwrap() + 1;
         self.log.append(&[Draft { json: event.to_json(), event, version }], &[]).unwrap();
         self.views.read(&mut self.log, 1).unwrap();
-        Closed::of(&self.views.engine)
+        ClosedPermissions::of(&self.views.engine)
     }
 }
 
 /// Returns the rows of both relations that do not count.
-fn shown(closed: &Closed) -> String {
+fn shown(closed: &ClosedPermissions) -> String {
     assert!(!closed.is_all, "{closed:?}");
     let rights = closed.rights.iter().filter(|right| !right.is_missing);
     let shown =
@@ -88,8 +88,8 @@ fn shown(closed: &Closed) -> String {
 fn a_removal_without_a_key_closes_what_its_stream_grants_now_and_later() {
     let mut node = Node::new();
 
-    assert_eq!(node.add("$erased-1", "Left", ""), Closed::default());
-    assert_eq!(node.add("q", "Left", ""), Closed::default());
+    assert_eq!(node.add("$erased-1", "Left", ""), ClosedPermissions::default());
+    assert_eq!(node.add("q", "Left", ""), ClosedPermissions::default());
     let closed = node.add("m-ann", "Left", "");
     assert_eq!(shown(&closed), "ann:p");
     assert!(closed.notices[0].contains("`people` has quarantined event #9"), "{closed:?}");
@@ -108,8 +108,11 @@ fn a_malformed_removal_closes_what_it_names() {
 fn an_error_in_another_column_closes_nothing_until_a_removal_waits_behind_it() {
     let mut node = Node::new();
 
-    assert_eq!(node.add("p", "Rated", r#""user":"ann","team":"a","stars":0"#), Closed::default());
-    assert_eq!(node.add("p", "Joined", r#""user":"ann","team":"a""#), Closed::default());
+    assert_eq!(
+        node.add("p", "Rated", r#""user":"ann","team":"a","stars":0"#),
+        ClosedPermissions::default()
+    );
+    assert_eq!(node.add("p", "Joined", r#""user":"ann","team":"a""#), ClosedPermissions::default());
     assert_eq!(shown(&node.add("f-bob", "Left", r#""user":"ann","team":"a""#)), "ann:p");
 }
 
@@ -125,7 +128,10 @@ fn a_right_that_cannot_be_computed_is_missing_until_it_is_mended() {
     let closed = node.add("a", "Given", r#""team":"a","project":"r","share":0"#);
     assert_eq!(shown(&closed), "");
     assert_eq!(closed.missing(MEMBERS, "ann").collect::<Vec<_>>(), [Some("r")]);
-    assert_eq!(node.add("a", "Given", r#""team":"a","project":"r","share":1"#), Closed::default());
+    assert_eq!(
+        node.add("a", "Given", r#""team":"a","project":"r","share":1"#),
+        ClosedPermissions::default()
+    );
 }
 
 /// Returns a window with the same rows and no events.
@@ -148,13 +154,16 @@ fn a_window_closes_the_same_also_when_a_removed_row_comes_back() {
     node.add("x", "Left", r#""user":"cy","team":"a""#);
     node.add("x", "Left", "");
     let mut window = LogEngine::new(window_of(&node.views.engine));
-    assert!(Closed::of(&window.engine).has_member("bob", "q"), "it cannot read the stream yet");
+    assert!(
+        ClosedPermissions::of(&window.engine).has_member("bob", "q"),
+        "it cannot read the stream yet"
+    );
 
     let closed = node.add("y", "Joined", r#""user":"cy","team":"a""#);
     window.read(&mut node.log, 1).unwrap();
     window.engine.set_stream_reader(LogStreams(node.log.reader().unwrap().into()));
     assert_eq!(shown(&closed), "cy:p");
-    assert_eq!(Closed::of(&window.engine), closed);
+    assert_eq!(ClosedPermissions::of(&window.engine), closed);
 }
 
 #[test]
@@ -187,7 +196,7 @@ fn following_each_event_gives_the_same_as_starting_anew() {
 
             let mut window = window_of(&node.views.engine);
             window.set_stream_reader(LogStreams(node.log.reader().unwrap().into()));
-            let anew = Closed::of(&window);
+            let anew = ClosedPermissions::of(&window);
             assert_eq!(shown(&closed), shown(&anew), "seed {seed}");
         }
     }

@@ -11,13 +11,13 @@ use std::sync::Arc;
 use everview_core::Position;
 use everview_protocol::wire::SliceSum;
 
-use super::{Follower, Noted, Stream};
+use super::{IndexedStream, PendingChanges, SliceFollower};
 
 /// The length of the journal. A follower that is further behind has to connect again.
 pub(super) const MAX_CHANGES: usize = 1 << 16;
 
 #[derive(Debug, Default)]
-pub(super) struct Catalogue {
+pub(super) struct PublicStreams {
     /// The numbers of its streams, by the positions of their last events.
     streams: BTreeSet<(Position, usize)>,
     pub(super) sum: SliceSum,
@@ -39,15 +39,15 @@ struct CatalogueChange {
     event: Option<Position>,
 }
 
-impl Catalogue {
+impl PublicStreams {
     /// Changes a stream, which may be in the catalogue before or afterwards.
     pub(super) fn edit(
         &mut self,
         number: usize,
-        stream: &mut Stream,
-        edit: impl FnOnce(&mut Stream),
+        stream: &mut IndexedStream,
+        edit: impl FnOnce(&mut IndexedStream),
     ) {
-        let shared = |it: &Stream| if it.is_for_everyone() { it.version } else { 0 };
+        let shared = |it: &IndexedStream| if it.is_for_everyone() { it.version } else { 0 };
         let version = stream.version;
         let had = shared(stream);
         if had > 0 {
@@ -79,7 +79,7 @@ impl Catalogue {
     }
 
     /// Wakes the users among some followers, if the journal has grown.
-    pub(super) fn announce<'a>(&mut self, followers: impl Iterator<Item = &'a Follower>) {
+    pub(super) fn announce<'a>(&mut self, followers: impl Iterator<Item = &'a SliceFollower>) {
         if replace(&mut self.announced, self.changes) == self.changes {
             return;
         }
@@ -93,11 +93,11 @@ impl Catalogue {
     }
 
     /// Lets a user note the changes that they have not read. Returns false if some are dropped.
-    pub(super) fn catch_up(&self, follower: &mut Follower) -> bool {
+    pub(super) fn catch_up(&self, follower: &mut SliceFollower) -> bool {
         let unread = usize::try_from(self.changes - follower.journaled).unwrap_or(usize::MAX);
         let Some(first) = self.journal.len().checked_sub(unread) else { return false };
         for (journaled, change) in (follower.journaled..).zip(self.journal.range(first..)) {
-            let new = Noted { had: change.had, journaled, positions: Vec::new() };
+            let new = PendingChanges { had: change.had, journaled, positions: Vec::new() };
             let noted = follower.noted.entry(Arc::clone(&change.stream)).or_insert(new);
             // Only the earliest note says what the follower has.
             if journaled < noted.journaled {

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use everview_protocol::definitions::slices::{MEMBERS, READERS, STREAMS};
 
-use super::Index;
-use crate::slices::closing::Closed;
-use crate::slices::{ALL_USERS, Reach};
+use super::SliceIndex;
+use crate::slices::closing::ClosedPermissions;
+use crate::slices::{ALL_USERS, AccessScope};
 
-impl Index {
+impl SliceIndex {
     /// Returns the streams that may be closed now and open with `other`, or the reverse.
-    pub(super) fn streams_closed_otherwise(&self, other: &Closed) -> Vec<usize> {
+    pub(super) fn streams_closed_otherwise(&self, other: &ClosedPermissions) -> Vec<usize> {
         match self.closed.differing_streams(other) {
             Some(names) => names.iter().filter_map(|it| self.numbers.get(*it)).copied().collect(),
             None => self.numbers.values().copied().collect(),
@@ -18,13 +18,13 @@ impl Index {
     }
 
     /// Returns the groups of a user, with the closed ones.
-    fn all_groups<'a>(&'a self, user: &str, reach: &'a Reach) -> BTreeSet<&'a str> {
+    fn all_groups<'a>(&'a self, user: &str, reach: &'a AccessScope) -> BTreeSet<&'a str> {
         let rows = self.members.get(user).into_iter().flatten().map(|(group, _)| &**group);
         rows.chain(reach.groups.iter().map(String::as_str)).collect()
     }
 
     /// Returns true if a repair of the views may let a user write a stream.
-    pub(in crate::slices) fn may_open(&self, reach: &Reach, name: &str) -> bool {
+    pub(in crate::slices) fn may_open(&self, reach: &AccessScope, name: &str) -> bool {
         let Some(user) = &reach.user else { return false };
         let rows = self.stream(name).map_or(&[][..], |stream| &stream.rows);
         // With two groups that are certain, it is in no slice.

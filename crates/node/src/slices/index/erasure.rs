@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use everview_core::Delta;
 
-use super::{Index, Rows, count};
+use super::{RelationRows, SliceIndex, count};
 use crate::log::ERASED_STREAM;
 use crate::slices::ALL_USERS;
-use crate::slices::closing::{Closed, pair_of};
+use crate::slices::closing::{ClosedPermissions, pair_of};
 
 /// A right that an erasure would add.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -23,15 +23,15 @@ pub(crate) enum GainedRight {
 }
 
 /// The rights after an erasure, as changes of the relations.
-pub(crate) struct RightsAfter<'a> {
+pub(crate) struct PermissionsAfter<'a> {
     pub(crate) streams: Vec<&'a Delta>,
     pub(crate) members: Vec<&'a Delta>,
     pub(crate) readers: Vec<&'a Delta>,
-    pub(crate) closed: &'a Closed,
+    pub(crate) closed: &'a ClosedPermissions,
 }
 
-impl Index {
-    /// Takes an erased stream from the followers that have it. [`Index::settle`] must follow.
+impl SliceIndex {
+    /// Takes an erased stream from the followers that have it. [`SliceIndex::settle`] must follow.
     pub(crate) fn erase(&mut self, name: &str) {
         self.patterns.restart_scan();
         let Some(&number) = self.numbers.get(name) else { return };
@@ -49,7 +49,7 @@ impl Index {
     /// while it is closed, since it would show when the data is mended.
     pub(crate) fn gained_right(
         &self,
-        after: &RightsAfter<'_>,
+        after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
     ) -> Option<GainedRight> {
         self.gained_by_user(after)
@@ -59,7 +59,7 @@ impl Index {
 
     fn gained_by_reader(
         &self,
-        after: &RightsAfter<'_>,
+        after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
     ) -> Option<GainedRight> {
         let before = |name: &str| {
@@ -86,7 +86,7 @@ impl Index {
         })
     }
 
-    fn gained_by_user(&self, after: &RightsAfter<'_>) -> Option<GainedRight> {
+    fn gained_by_user(&self, after: &PermissionsAfter<'_>) -> Option<GainedRight> {
         let before = |user: &str| self.members.get(user).cloned().unwrap_or_default();
         let mut users = changed_rows(&after.members, before);
         let opens = |user: &str, group: &str| {
@@ -117,7 +117,7 @@ impl Index {
 
     fn gained_by_stream(
         &self,
-        after: &RightsAfter<'_>,
+        after: &PermissionsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
     ) -> Option<GainedRight> {
         let before = |name: &str| self.stream(name).map(|it| it.rows.clone()).unwrap_or_default();
@@ -135,14 +135,20 @@ impl Index {
     }
 
     /// Returns the streams that may be closed now and open afterwards.
-    fn reopened_streams<'a>(&'a self, after: &'a Closed) -> impl Iterator<Item = &'a str> {
+    fn reopened_streams<'a>(
+        &'a self,
+        after: &'a ClosedPermissions,
+    ) -> impl Iterator<Item = &'a str> {
         self.streams_closed_otherwise(after).into_iter().map(|it| &*self.streams[it].name)
     }
 }
 
 /// Returns the rows of each stream or user that some changes of a relation concern, after them.
-fn changed_rows(deltas: &[&Delta], before: impl Fn(&str) -> Rows) -> BTreeMap<String, Rows> {
-    let mut changed = BTreeMap::<String, Rows>::new();
+fn changed_rows(
+    deltas: &[&Delta],
+    before: impl Fn(&str) -> RelationRows,
+) -> BTreeMap<String, RelationRows> {
+    let mut changed = BTreeMap::<String, RelationRows>::new();
     for delta in deltas {
         for (row, is_added) in [(&delta.before, false), (&delta.after, true)] {
             if let Some((name, group)) = row.as_deref().and_then(pair_of) {

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use everview_core::Position;
 use tokio::sync::watch;
 
-use super::{Index, start_of};
+use super::{SliceIndex, start_of};
 use crate::slices::matches;
 
 /// How long a pattern stays loaded without users. A page makes several requests before it follows,
@@ -58,8 +58,8 @@ impl PatternLease {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Patterns {
-    all: BTreeMap<String, Pattern>,
+pub(super) struct StreamPatterns {
+    all: BTreeMap<String, StreamPattern>,
     /// The number of patterns with `*` for each length of the part before it.
     start_lengths: BTreeMap<usize, usize>,
     /// The patterns whose loading has not begun.
@@ -70,13 +70,13 @@ pub(super) struct Patterns {
 }
 
 #[derive(Debug)]
-struct Pattern {
+struct StreamPattern {
     /// Each lease has a receiver.
     result: watch::Sender<LoadResult>,
     unused_since: Option<Instant>,
 }
 
-impl Patterns {
+impl StreamPatterns {
     /// Returns true if a name matches any pattern, loaded or not.
     pub(super) fn has_match(&self, name: &str) -> bool {
         let mut starts = self.start_lengths.keys().filter_map(|length| name.get(..*length));
@@ -89,13 +89,13 @@ impl Patterns {
             if let Some(start) = text.strip_suffix('*') {
                 *self.start_lengths.entry(start.len()).or_default() += 1;
             }
-            Pattern { result: watch::Sender::new(None), unused_since: None }
+            StreamPattern { result: watch::Sender::new(None), unused_since: None }
         });
         pattern.unused_since = None;
         pattern.result.subscribe()
     }
 
-    fn remove(&mut self, text: &str) -> Option<Pattern> {
+    fn remove(&mut self, text: &str) -> Option<StreamPattern> {
         let pattern = self.all.remove(text)?;
         self.waiting.remove(text);
         self.scanned.remove(text);
@@ -121,7 +121,7 @@ impl Patterns {
 }
 
 /// Loading.
-impl Index {
+impl SliceIndex {
     /// Begins to load those of some patterns that the index lacks.
     pub(crate) fn lease(&mut self, patterns: &[String]) -> PatternLease {
         PatternLease(patterns.iter().map(|text| self.patterns.subscribe(text)).collect())
@@ -142,7 +142,7 @@ impl Index {
         !self.patterns.waiting.is_empty() || !self.patterns.scanned.is_empty()
     }
 
-    /// Returns the waiting patterns without `*`. [`Index::load_name`] must follow for each.
+    /// Returns the waiting patterns without `*`. [`SliceIndex::load_name`] must follow for each.
     pub(crate) fn waiting_names(&self) -> Vec<Arc<str>> {
         let names = self.patterns.waiting.iter().filter(|text| !text.ends_with('*'));
         names.map(|name| name.as_str().into()).collect()
@@ -210,7 +210,7 @@ impl Index {
 }
 
 /// Unloading.
-impl Index {
+impl SliceIndex {
     /// Unloads the patterns that have had no lease for a while.
     pub(crate) fn unload_unused(&mut self, now: Instant) {
         let mut expired = Vec::new();

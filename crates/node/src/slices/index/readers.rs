@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Index, Stream, count, pattern_followers};
-use crate::slices::{ALL_USERS, Reach};
+use super::{IndexedStream, SliceIndex, count, pattern_followers};
+use crate::slices::{ALL_USERS, AccessScope};
 
-impl Stream {
+impl IndexedStream {
     pub(super) fn is_for_everyone(&self) -> bool {
         self.readers.first().is_some_and(|group| **group == *ALL_USERS)
     }
@@ -27,21 +27,21 @@ fn contains(sorted: &[Arc<str>], group: &str) -> bool {
     sorted.binary_search_by(|it| (**it).cmp(group)).is_ok()
 }
 
-impl Index {
+impl SliceIndex {
     /// Returns true if a user is among the readers of a stream.
-    pub(in crate::slices) fn is_reader(&self, reach: &Reach, name: &str) -> bool {
+    pub(in crate::slices) fn is_reader(&self, reach: &AccessScope, name: &str) -> bool {
         reach.user.is_some()
             && self.stream(name).is_some_and(|it| it.is_read_by(&self.groups_of(reach)))
     }
 
     /// Returns true if the group of a stream is all that keeps a user from writing to it.
-    pub(in crate::slices) fn may_cross_to(&self, reach: &Reach, name: &str) -> bool {
+    pub(in crate::slices) fn may_cross_to(&self, reach: &AccessScope, name: &str) -> bool {
         reach.streams.is_empty()
             && self.stream(name).is_some_and(|stream| stream.group.is_some())
             && !self.is_reader(reach, name)
     }
 
-    /// Adds or removes a row that lets a group read a stream. [`Index::settle`] must follow.
+    /// Adds or removes a row that lets a group read a stream. [`SliceIndex::settle`] must follow.
     pub(crate) fn count_reader(&mut self, name: &str, group: &str, is_added: bool) {
         let Some(number) = self.enter_with_row(name) else { return };
         let rows = self.reader_rows.entry(number).or_default();
@@ -54,7 +54,7 @@ impl Index {
         self.unsettled_readers.insert(number);
     }
 
-    /// Removes the rows of readers with some groups. [`Index::settle`] must follow.
+    /// Removes the rows of readers with some groups. [`SliceIndex::settle`] must follow.
     pub(crate) fn clear_readers(&mut self, is_gone: fn(&str) -> bool) {
         self.unsettled_readers.extend(self.reader_rows.keys());
         self.reader_rows.retain(|_, rows| {

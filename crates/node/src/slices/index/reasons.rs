@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use everview_core::Position;
 
-use super::{Index, Stream};
+use super::{IndexedStream, SliceIndex};
 use crate::log::is_reserved;
-use crate::slices::{Reach, matches};
+use crate::slices::{AccessScope, matches};
 
 /// The most groups that a sentence names.
 const NAMED: usize = 10;
@@ -18,15 +18,15 @@ fn listed<'a>(groups: impl ExactSizeIterator<Item = &'a Arc<str>>) -> String {
     if more == 0 { named } else { format!("{named} and {more} more") }
 }
 
-impl Index {
+impl SliceIndex {
     /// Returns the number of streams with events in a slice.
-    pub(crate) fn count_streams(&self, reach: &Reach) -> u64 {
+    pub(crate) fn count_streams(&self, reach: &AccessScope) -> u64 {
         let groups = self.groups_of(reach);
         let streams = self.streams_of(reach, &groups, Position::START);
         streams.filter(|it| 0 < self.streams[*it].version).collect::<BTreeSet<_>>().len() as u64
     }
 
-    pub(crate) fn reasons(&self, reach: &Reach, name: &str) -> Vec<String> {
+    pub(crate) fn reasons(&self, reach: &AccessScope, name: &str) -> Vec<String> {
         if is_reserved(name) {
             return vec!["The node's own streams are in no slice.".into()];
         }
@@ -62,9 +62,9 @@ impl Index {
 
     fn by_own_group(
         &self,
-        Stream { name, rows, .. }: &Stream,
+        IndexedStream { name, rows, .. }: &IndexedStream,
         user: &str,
-        reach: &Reach,
+        reach: &AccessScope,
     ) -> String {
         let is_member =
             |group| self.members.get(user).into_iter().flatten().any(|(it, _)| it == group);
@@ -93,7 +93,7 @@ impl Index {
         }
     }
 
-    fn by_readers(&self, stream: &Stream, reach: &Reach) -> Option<String> {
+    fn by_readers(&self, stream: &IndexedStream, reach: &AccessScope) -> Option<String> {
         let groups = self.groups_of(reach);
         Some(match stream.readers.iter().find(|group| groups.contains(&***group)) {
             _ if stream.is_for_everyone() => "slices.everyone lets all users read it.".into(),

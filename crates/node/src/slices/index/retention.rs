@@ -11,7 +11,7 @@ use std::sync::Arc;
 use everview_core::Position;
 
 use super::catalogue::MAX_CHANGES;
-use super::{Index, Stream};
+use super::{IndexedStream, SliceIndex};
 use crate::log::is_reserved;
 
 /// The bytes of a stream without rows beside its name, roughly.
@@ -20,14 +20,14 @@ const PATTERN_STREAM_BYTES: u64 = 190;
 /// The number of streams that leave between two searches for followers that have stopped reading.
 const STALL_CHECK_STREAMS: usize = 4_096;
 
-impl Stream {
+impl IndexedStream {
     /// Returns the memory that it takes only for the sake of patterns, in bytes.
     pub(super) fn pattern_bytes(&self) -> u64 {
         if self.has_rows { 0 } else { PATTERN_STREAM_BYTES + self.name.len() as u64 }
     }
 }
 
-impl Index {
+impl SliceIndex {
     /// Returns the number of a stream, which enters if the index lacks it. The node's own streams are
     /// in no slice, and have none.
     pub(super) fn enter(&mut self, name: &str) -> Option<usize> {
@@ -38,12 +38,12 @@ impl Index {
             return None;
         }
         let name = Arc::<str>::from(name);
-        let stream = Stream {
+        let stream = IndexedStream {
             name: Arc::clone(&name),
             lacks_version: true,
             // The journal may still have changes from before the stream left.
             journaled: self.catalogue.changes,
-            ..Stream::default()
+            ..IndexedStream::default()
         };
         self.pattern_bytes += stream.pattern_bytes();
         let number = self.streams.insert(stream);
@@ -60,7 +60,7 @@ impl Index {
         Some(number)
     }
 
-    /// Returns true if [`Index::set_version`] may have an effect.
+    /// Returns true if [`SliceIndex::set_version`] may have an effect.
     pub(crate) fn wants_versions(&self) -> bool {
         !self.entering.is_empty() || self.has_patterns()
     }
@@ -75,7 +75,7 @@ impl Index {
     }
 
     /// Returns a stream if its version is not known. One that matches a pattern enters first.
-    pub(super) fn stream_without_version(&mut self, name: &str) -> Option<&mut Stream> {
+    pub(super) fn stream_without_version(&mut self, name: &str) -> Option<&mut IndexedStream> {
         let number = match self.numbers.get(name) {
             Some(number) => *number,
             None if self.patterns.has_match(name) => self.enter(name)?,

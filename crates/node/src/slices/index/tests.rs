@@ -35,7 +35,7 @@ impl Model {
         self.events.get(stream).map_or(0, |events| events.len() as u64)
     }
 
-    fn slice(&self, reach: &Reach) -> Events {
+    fn slice(&self, reach: &AccessScope) -> Events {
         let has = |stream: &str| {
             let Some(user) = reach.user.as_deref().filter(|_| !self.is_closed) else {
                 return false;
@@ -51,7 +51,7 @@ impl Model {
     }
 
     /// Changes some rights and adds an event, here and in an index.
-    fn commit(&mut self, index: &mut Index, rng: &mut Rng) {
+    fn commit(&mut self, index: &mut SliceIndex, rng: &mut Rng) {
         let toggle = |pairs: &mut Pairs, pair| !pairs.remove(&pair) && pairs.insert(pair);
         for _ in 0..rng.below(4) {
             let [stream, group, user] = [&STREAMS[..], &GROUPS, &USERS].map(|all| pick(rng, all));
@@ -75,7 +75,7 @@ impl Model {
         for name in index.take_entering() {
             index.set_version(&name, self.version(&name), index.position);
         }
-        index.settle(Closed { is_all: self.is_closed, ..Closed::default() });
+        index.settle(ClosedPermissions { is_all: self.is_closed, ..ClosedPermissions::default() });
         let stream = pick(rng, &STREAMS);
         if !self.erased.contains(stream) {
             append(index, stream, self.version(stream));
@@ -85,11 +85,11 @@ impl Model {
     }
 
     /// Applies a change to the events of a follower, and checks that they are its slice then.
-    fn apply(&self, change: SliceChange, reach: &Reach, held: &mut Events) {
+    fn apply(&self, change: SliceChange, reach: &AccessScope, held: &mut Events) {
         for stream in change.left {
             assert!(held.remove(&*stream).is_some());
         }
-        for Missing { stream, had, positions } in change.missing {
+        for MissingEvents { stream, had, positions } in change.missing {
             let own = held.entry(stream.to_string()).or_default();
             assert_eq!(had, own.len() as u64);
             own.extend(positions.unwrap_or_else(|| self.events[&*stream][own.len()..].to_vec()));
@@ -105,17 +105,17 @@ impl Model {
 }
 
 /// Adds an event to a stream that has a version.
-fn append(index: &mut Index, stream: &str, version: u64) {
+fn append(index: &mut SliceIndex, stream: &str, version: u64) {
     index.set_version(stream, version, index.position);
     index.position = index.position.next();
     index.add_event(stream, index.position);
 }
 
-fn reach(user: Option<&str>, pattern: &str) -> Arc<Reach> {
-    Arc::new(Reach {
+fn reach(user: Option<&str>, pattern: &str) -> Arc<AccessScope> {
+    Arc::new(AccessScope {
         user: user.map(Into::into),
         streams: vec![pattern.into()],
-        ..Reach::default()
+        ..AccessScope::default()
     })
 }
 
@@ -129,7 +129,7 @@ fn slow_and_returning_followers_get_exactly_what_they_lack() {
     ];
     for seed in 0..300 {
         let mut rng = Rng::new(seed);
-        let mut index = Index::default();
+        let mut index = SliceIndex::default();
         let _leases = reaches.each_ref().map(|reach| index.lease(&reach.streams));
         let mut model = Model::default();
         let mut all_held = vec![Events::new(); reaches.len()];
@@ -142,7 +142,7 @@ fn slow_and_returning_followers_get_exactly_what_they_lack() {
             if rng.below(8) == 0 {
                 index.unfollow(number);
             }
-            let change = if let Some(Follower { signal, .. }) = index.followers.get(&number) {
+            let change = if let Some(SliceFollower { signal, .. }) = index.followers.get(&number) {
                 let keeps_all = held.keys().all(|stream| slice.contains_key(stream));
                 assert!(keeps_all || signal.has_lost.load(Ordering::Acquire), "seed {seed}");
                 let is_woken = std::pin::pin!(signal.news.notified()).enable();
@@ -152,7 +152,7 @@ fn slow_and_returning_followers_get_exactly_what_they_lack() {
                 let counts = held.iter().map(|(stream, all)| (stream.clone(), all.len() as u64));
                 index.follow(
                     (number, Arc::clone(reach), Arc::default()),
-                    &Held::Listed(counts.collect()),
+                    &ClaimedEvents::Listed(counts.collect()),
                 )
             };
             model.apply(change, reach, held);
@@ -163,17 +163,17 @@ fn slow_and_returning_followers_get_exactly_what_they_lack() {
 /// With work for each pair of stream and follower, this would take a billion steps.
 #[test]
 fn a_large_catalogue_is_kept_once_for_all_followers() {
-    let mut index = Index::default();
-    let publish = |index: &mut Index, products: std::ops::Range<usize>| {
+    let mut index = SliceIndex::default();
+    let publish = |index: &mut SliceIndex, products: std::ops::Range<usize>| {
         for stream in products.map(|number| format!("product-{number}")) {
             index.count_reader(&stream, ALL_USERS, true);
-            index.settle(Closed::default());
+            index.settle(ClosedPermissions::default());
             append(index, &stream, 0);
         }
         index.announce();
     };
     publish(&mut index, 0..40_000);
-    let held = Held::UpTo(index.position.previous());
+    let held = ClaimedEvents::UpTo(index.position.previous());
     for number in 0..10_000 {
         let follower = (number, reach(Some(&number.to_string()), "-"), Arc::default());
         assert_eq!(index.follow(follower, &held).missing.len(), 1);
@@ -190,13 +190,13 @@ fn a_large_catalogue_is_kept_once_for_all_followers() {
 
 #[test]
 fn a_follower_that_reads_nothing_is_ended_before_it_has_noted_all_closed_streams() {
-    let mut index = Index::default();
+    let mut index = SliceIndex::default();
     index.count_member("ann", "north", true);
-    index.settle(Closed::default());
+    index.settle(ClosedPermissions::default());
     for number in 0..2 {
         index.follow(
             (number, reach(Some("ann"), "-"), Arc::default()),
-            &Held::UpTo(Position::START),
+            &ClaimedEvents::UpTo(Position::START),
         );
     }
 
@@ -206,7 +206,7 @@ fn a_follower_that_reads_nothing_is_ended_before_it_has_noted_all_closed_streams
             for name in index.take_entering() {
                 index.set_version(&name, 1, index.position);
             }
-            index.settle(Closed::default());
+            index.settle(ClosedPermissions::default());
         }
         assert!(index.take_change(0).is_some());
     }

@@ -11,7 +11,7 @@ use crate::feed::uniform;
 use crate::log::{LogReader, Record};
 use crate::slices::ENTRY_BYTES;
 use crate::slices::closing::RELATIONS;
-use crate::views::bounded_engine::Windowed;
+use crate::views::bounded_engine::BoundedEngine;
 use crate::views::usage::ViewsUsage;
 use crate::views::{LogEngine, WORK_BYTES};
 
@@ -38,7 +38,7 @@ pub(in crate::views) struct TrialFork {
 impl TrialFork {
     /// Returns a fork with the events of the serving engine. Reactions are about to take `expected` bytes.
     pub(super) fn at_head_of(
-        serving: &mut Windowed,
+        serving: &mut BoundedEngine,
         log: &mut dyn LogReader,
         expected: u64,
     ) -> Result<Self, String> {
@@ -74,7 +74,7 @@ impl TrialFork {
 
     /// Returns true if the serving engine has the same views, and all events of the fork. A group may
     /// have been refused after its admission, or another node may have written first.
-    fn matches(&self, serving: &Windowed) -> bool {
+    fn matches(&self, serving: &BoundedEngine) -> bool {
         let engine = serving.engine();
         let own = &self.folded.engine;
         let is_written = |(position, digest): (u64, &Digest)| {

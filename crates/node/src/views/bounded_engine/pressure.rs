@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 
-use super::{Chore, Windowed};
-use crate::views::Archive;
+use super::{BoundedEngine, MaintenanceJob};
+use crate::views::ViewArchive;
 use crate::views::usage::ViewsUsage;
 
 /// The use of a budget from which garbage is collected early, and the growth between two collections.
@@ -41,17 +41,17 @@ pub(super) struct LastCollection {
     time: Instant,
 }
 
-impl Windowed {
+impl BoundedEngine {
     pub(in crate::views) const fn pressure(&self) -> MemoryPressure {
         MemoryPressure { is_collecting: self.is_renewing(), ..self.pressure }
     }
 
     pub(super) const fn is_renewing(&self) -> bool {
-        matches!(self.chore, Some(Chore::Renewal(_)))
+        matches!(self.chore, Some(MaintenanceJob::Renewal(_)))
     }
 
     /// Measures the views after new events, and begins a collection if they are crowded.
-    pub(in crate::views) fn relieve(&mut self, archive: &Archive) {
+    pub(in crate::views) fn relieve(&mut self, archive: &ViewArchive) {
         let head = self.engine().head();
         self.trial_fork.take_if(|fork| !fork.is_close_to(head));
         self.measure();
@@ -61,7 +61,7 @@ impl Windowed {
     }
 
     /// Begins a collection after a write was refused, if that may help.
-    pub(in crate::views) fn make_room(&mut self, archive: &Archive) {
+    pub(in crate::views) fn make_room(&mut self, archive: &ViewArchive) {
         let head = self.engine().head();
         let is_old = |it: &LastCollection| it.head != head && RETRY_TIME < it.time.elapsed();
         if self.may_have_garbage() || self.last_collection.as_ref().is_some_and(is_old) {
@@ -86,7 +86,7 @@ impl Windowed {
         })
     }
 
-    fn collect(&mut self, archive: &Archive) {
+    fn collect(&mut self, archive: &ViewArchive) {
         if archive.keeps_all || self.is_renewing() || self.engine().building().is_some() {
             return;
         }

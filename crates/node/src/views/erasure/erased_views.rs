@@ -8,9 +8,9 @@ use everview_core::{Changeover, DefineError, Engine, EventParser, Position};
 use super::ErasurePlan;
 use super::effects::{ErasureEffect, effects};
 use crate::log::{LogError, LogReader, Record, erased_json};
-use crate::slices::closing::{Closed, has_rights};
-use crate::views::Archive;
-use crate::views::bounded_engine::Windowed;
+use crate::slices::closing::{ClosedPermissions, has_rights};
+use crate::views::ViewArchive;
+use crate::views::bounded_engine::BoundedEngine;
 use crate::views::replay_engine::{CATCHING_UP, has_more_failures, no_room};
 
 /// The most events that a step folds, and the most rows that it compares. Each request waits for one step.
@@ -28,21 +28,24 @@ pub(in crate::views) enum PrepareError {
 
 /// An engine without the data of some streams, and all that belongs to it.
 pub(in crate::views) struct ErasedViews {
-    pub(in crate::views) windowed: Windowed,
-    pub(in crate::views) archive: Archive,
+    pub(in crate::views) windowed: BoundedEngine,
+    pub(in crate::views) archive: ViewArchive,
     pub(in crate::views) changeover: Changeover,
     /// The rights that were closed when it last reached the head.
-    pub(in crate::views) closed: Closed,
+    pub(in crate::views) closed: ClosedPermissions,
 }
 
 impl ErasedViews {
-    pub(in crate::views) fn new(original: &Engine, archive: Archive) -> Result<Self, PrepareError> {
+    pub(in crate::views) fn new(
+        original: &Engine,
+        archive: ViewArchive,
+    ) -> Result<Self, PrepareError> {
         Ok(Self {
-            windowed: Windowed::new(original.blank()?, Some(CATCHING_UP))
+            windowed: BoundedEngine::new(original.blank()?, Some(CATCHING_UP))
                 .expecting(original.views_bytes()),
             archive,
             changeover: Changeover::of_all_views(),
-            closed: Closed::default(),
+            closed: ClosedPermissions::default(),
         })
     }
 
@@ -77,7 +80,7 @@ impl ErasedViews {
             return Ok(false);
         }
         let is_compared = self.changeover.step(original, engine, STEP_ROWS);
-        self.closed = Closed::of(engine);
+        self.closed = ClosedPermissions::of(engine);
         Ok(is_compared && !self.windowed.has_chore())
     }
 

@@ -19,7 +19,9 @@ use crate::log::{
     Draft, EventLog as _, LogError, LogKeys, LogReader, MemoryLog, Record, erased_json,
 };
 use crate::platform::traces::Spans;
-use crate::views::{Archive, ErasurePlan, LogEngine, MemoryBudget, Preparation, Views};
+use crate::views::{
+    ErasurePlan, ErasurePreparation, LogEngine, MemoryBudget, ViewArchive, ViewsHandle,
+};
 
 pub(super) const VIEWS: &str = r#"
 [upcasters.Old]
@@ -116,7 +118,7 @@ impl LogReader for CountedLog {
 }
 
 pub(crate) struct Rig {
-    pub(crate) views: Views,
+    pub(crate) views: ViewsHandle,
     pub(super) whole: LogEngine,
     pub(super) definitions: Definitions,
     pub(super) budget: MemoryBudget,
@@ -171,13 +173,14 @@ impl Rig {
         let file = folder.path().join("keys");
         LogKeys::add(&file).unwrap();
         let (log, budget) = (CountedLog::default(), MemoryBudget { bytes: 1 << 30, window });
-        let idle = Archive::new(
+        let idle = ViewArchive::new(
             (Box::new(log.clone()), History::default(), Position::START),
             None,
             None,
             budget,
         );
-        let (views, thread) = Views::start::<LogError>(idle, || Ok(Engine::default())).unwrap();
+        let (views, thread) =
+            ViewsHandle::start::<LogError>(idle, || Ok(Engine::default())).unwrap();
         let keys = is_sealed.then(|| Arc::new(LogKeys::read(&file).unwrap()));
         let whole = LogEngine::new(engine(&definitions, true));
         let mut rig =
@@ -202,12 +205,13 @@ impl Rig {
         std::mem::replace(&mut self.thread, std::thread::spawn(|| {})).join().unwrap();
         self.log.1.store(0, Ordering::Relaxed);
         let mut archive =
-            Archive::new(whole, Some(self.folder.path()), self.keys.as_ref(), self.budget);
+            ViewArchive::new(whole, Some(self.folder.path()), self.keys.as_ref(), self.budget);
         archive.spilling.bytes = 256 << 10;
         archive.ahead = Some(Box::new(self.log.clone()));
         let (definitions, has_code) = (self.definitions.clone(), self.has_code);
         (self.views, self.thread) =
-            Views::start::<LogError>(archive, move || Ok(engine(&definitions, has_code))).unwrap();
+            ViewsHandle::start::<LogError>(archive, move || Ok(engine(&definitions, has_code)))
+                .unwrap();
     }
 
     /// Returns the number of events that the views have read from the log since their start.
@@ -307,7 +311,7 @@ impl Rig {
     }
 
     /// Lets the views prepare an erasure. The log must have one term, since the next history has.
-    pub(super) fn prepare_erasure(&self, stream: &str) -> Preparation {
+    pub(super) fn prepare_erasure(&self, stream: &str) -> ErasurePreparation {
         let plan = ErasurePlan { slots: [(stream.into(), 0)].into() };
         self.views.prepare_erasure(&plan.into(), Box::new(self.log.clone()))
     }

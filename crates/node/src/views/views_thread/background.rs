@@ -4,13 +4,13 @@ use std::time::Instant;
 
 use everview_core::{DefineError, DefineProblem, Position};
 
-use super::{Folding, IDLE_TIME, give_back_memory};
+use super::{IDLE_TIME, ViewsThread, give_back_memory};
 use crate::platform::logging;
 use crate::views::far_past::KEEP_TIME;
-use crate::views::replay_engine::{Purpose, STEP_EVENTS, SecondEngine};
+use crate::views::replay_engine::{ReplayEngine, ReplayPurpose, STEP_EVENTS};
 use crate::views::{PastError, snapshot};
 
-impl Folding {
+impl ViewsThread {
     /// Drops what is no longer needed, and begins the chore that is due.
     pub(super) fn plan(&mut self) {
         let is_recent = |time: &Instant| time.elapsed() < KEEP_TIME;
@@ -26,8 +26,8 @@ impl Folding {
         let (engine, lacking) = (self.current.engine(), self.lacking());
         let whole =
             self.whole_needed.filter(|_| !engine.log().is_window()).map(|_| Position::START);
-        let is_outdated = |it: &mut SecondEngine| {
-            let serves = matches!((it.purpose, lacking), (Purpose::Whole(after), Some(wanted)) if after <= wanted);
+        let is_outdated = |it: &mut ReplayEngine| {
+            let serves = matches!((it.purpose, lacking), (ReplayPurpose::Whole(after), Some(wanted)) if after <= wanted);
             !serves || it.definitions != *engine.definitions()
         };
         let has_dropped = self.whole.take_if(is_outdated).is_some()
@@ -120,7 +120,7 @@ impl Folding {
 
     /// Returns the bytes of the engine that answers, and of those that are to replace it.
     fn bytes(&self) -> u64 {
-        let others = [&self.build, &self.whole].into_iter().flatten().map(SecondEngine::bytes);
+        let others = [&self.build, &self.whole].into_iter().flatten().map(ReplayEngine::bytes);
         let erased = self.erased_views().map_or(0, |it| it.windowed.bytes());
         self.current.bytes() + erased + others.sum::<u64>()
     }
@@ -174,14 +174,15 @@ impl Folding {
     /// Takes a step with an engine that is to replace the current one. Returns it, and true if it is at the head.
     fn advance(
         &mut self,
-        second: Option<SecondEngine>,
-        purpose: Purpose,
-    ) -> Result<(SecondEngine, bool), String> {
+        second: Option<ReplayEngine>,
+        purpose: ReplayPurpose,
+    ) -> Result<(ReplayEngine, bool), String> {
         let (engine, bytes) = (self.current.engine(), self.room(0));
-        let awaited = engine.awaited().filter(|_| purpose == Purpose::Build);
+        let awaited = engine.awaited().filter(|_| purpose == ReplayPurpose::Build);
         let views = (engine, awaited.unwrap_or(engine.definitions()));
-        let first = if let Purpose::Whole(position) = purpose { position } else { Position::START };
-        let begin = || SecondEngine::new(views, purpose, (first, bytes), &self.archive);
+        let first =
+            if let ReplayPurpose::Whole(position) = purpose { position } else { Position::START };
+        let begin = || ReplayEngine::new(views, purpose, (first, bytes), &self.archive);
         let mut second = second.map_or_else(begin, Ok)?;
         second.limit(bytes);
         let has_arrived = second.step(engine, engine.head(), &mut self.archive)?;
@@ -190,7 +191,7 @@ impl Folding {
 
     fn work_on_whole(&mut self, position: Position) {
         let whole = self.whole.take();
-        match self.advance(whole, Purpose::Whole(position)) {
+        match self.advance(whole, ReplayPurpose::Whole(position)) {
             Ok((whole, false)) => self.whole = Some(whole),
             Ok((whole, true)) => {
                 self.go_on_as(whole);
@@ -209,7 +210,7 @@ impl Folding {
 
     fn work_on_build(&mut self) {
         let build = self.build.take();
-        let advanced = self.advance(build, Purpose::Build);
+        let advanced = self.advance(build, ReplayPurpose::Build);
         let engine = &mut self.current.folded.engine;
         let (mut build, has_arrived) = match advanced {
             Ok(advanced) => advanced,
@@ -237,7 +238,7 @@ impl Folding {
         }
     }
 
-    fn go_on_as(&mut self, second: SecondEngine) {
+    fn go_on_as(&mut self, second: ReplayEngine) {
         if let Some(next) = second.into_windowed() {
             self.current.hand_over(next);
         }

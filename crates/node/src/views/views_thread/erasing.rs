@@ -8,14 +8,14 @@ use std::thread;
 use everview_core::Position;
 use tokio::sync::{oneshot, watch};
 
-use super::Folding;
+use super::ViewsThread;
 use crate::log::erased_name;
 use crate::platform::logging;
 use crate::slices::closing::{RELATIONS, has_rights};
 use crate::views::archive::remove_folder;
 use crate::views::erasure::erased_views::{ErasedLog, ErasedViews, PrepareError, STEP_EVENTS};
-use crate::views::erasure::{ErasurePlan, ErasureStep, Objection};
-use crate::views::{ErasureEffect, MAX_WAITING_EVENTS, Message};
+use crate::views::erasure::{ErasureObjection, ErasurePlan, ErasureStep};
+use crate::views::{ErasureEffect, MAX_WAITING_EVENTS, ViewsMessage};
 
 /// An erasure that is being prepared.
 pub(super) struct PreparedErasure {
@@ -51,7 +51,7 @@ impl Drop for ErasureFiles {
     }
 }
 
-impl Folding {
+impl ViewsThread {
     pub(super) fn handle_erasure(&mut self, plan: Arc<ErasurePlan>, step: ErasureStep) {
         match step {
             ErasureStep::Prepare { log, is_ready, effects } => {
@@ -120,40 +120,46 @@ impl Folding {
     fn preview_erasure(
         &mut self,
         plan: &Arc<ErasurePlan>,
-    ) -> Result<Vec<ErasureEffect>, Objection> {
+    ) -> Result<Vec<ErasureEffect>, ErasureObjection> {
         self.check_erasure(plan, self.current.engine().position())?;
-        let erasing = self.erasing.as_mut().ok_or(Objection::Outdated)?;
-        let views = erasing.views.as_mut().map_err(|it| Objection::Unchecked(it.to_string()))?;
+        let erasing = self.erasing.as_mut().ok_or(ErasureObjection::Outdated)?;
+        let views =
+            erasing.views.as_mut().map_err(|it| ErasureObjection::Unchecked(it.to_string()))?;
         if !*erasing.files.is_ready.borrow() {
-            return Err(Objection::Late);
+            return Err(ErasureObjection::Late);
         }
         Ok(views.effects(self.current.engine(), plan))
     }
 
-    fn check_erasure(&mut self, plan: &Arc<ErasurePlan>, head: Position) -> Result<(), Objection> {
+    fn check_erasure(
+        &mut self,
+        plan: &Arc<ErasurePlan>,
+        head: Position,
+    ) -> Result<(), ErasureObjection> {
         self.work_on_erasure();
         let erasing = self.erasing.as_ref().filter(|it| Arc::ptr_eq(&it.plan, plan));
-        let erasing = erasing.ok_or(Objection::Outdated)?;
+        let erasing = erasing.ok_or(ErasureObjection::Outdated)?;
         let engine = self.current.engine();
         if !has_rights(engine) {
             return Ok(());
         }
         if let Some(failure) = &self.state.borrow().failure {
-            return Err(Objection::Unchecked(failure.clone()));
+            return Err(ErasureObjection::Unchecked(failure.clone()));
         }
-        let views = erasing.views.as_ref().map_err(|it| Objection::Unchecked(it.to_string()))?;
+        let views =
+            erasing.views.as_ref().map_err(|it| ErasureObjection::Unchecked(it.to_string()))?;
         if !*erasing.files.is_ready.borrow() || engine.position() != head {
-            return Err(Objection::Late);
+            return Err(ErasureObjection::Late);
         }
         let is_unknown =
             |view: &&str| engine.view(view).is_some() && views.changeover.deltas(view).is_none();
         if let Some(view) = RELATIONS.into_iter().find(is_unknown) {
-            return Err(Objection::Unchecked(format!(
+            return Err(ErasureObjection::Unchecked(format!(
                 "the view `{view}` or a source of it has outgrown its budget"
             )));
         }
         let gained = self.relations.gained_right(plan, &views.changeover, &views.closed);
-        gained.map_or(Ok(()), |right| Err(Objection::Widens(right)))
+        gained.map_or(Ok(()), |right| Err(ErasureObjection::Widens(right)))
     }
 
     /// Goes on without the streams that have these names now. Returns false if that was not prepared.
@@ -185,7 +191,7 @@ impl Folding {
         self.update_slices();
         self.publish_state();
         self.state.send_modify(|state| state.is_current = true);
-        questions.for_each(|question| self.handle(Message::RunAt(question)));
+        questions.for_each(|question| self.handle(ViewsMessage::RunAt(question)));
         drop(files);
         true
     }

@@ -6,15 +6,15 @@ use std::{iter, thread};
 
 use everview_core::{Engine, Position};
 
-use super::{Folding, PAGE_EVENTS};
+use super::{PAGE_EVENTS, ViewsThread};
 use crate::log::{LogReader, Record};
-use crate::views::Archive;
+use crate::views::ViewArchive;
 use crate::views::snapshot::SnapshotReader;
 
 /// Gives an engine the rows of the latest snapshot, if there is one. Returns some pages of events,
 /// which are the next ones unless that snapshot was damaged.
-pub(super) fn restore(engine: &mut Engine, archive: &mut Archive) -> Vec<Vec<Record>> {
-    let Archive { log, snapshots, head, budget, .. } = archive;
+pub(super) fn restore(engine: &mut Engine, archive: &mut ViewArchive) -> Vec<Vec<Record>> {
+    let ViewArchive { log, snapshots, head, budget, .. } = archive;
     let Ok(blank) = engine.blank_tables(engine.definitions()) else { return Vec::new() };
     let mut reader = SnapshotReader::new(blank, snapshots, *head);
     if reader.position == Position::START {
@@ -41,7 +41,7 @@ pub(super) fn restore(engine: &mut Engine, archive: &mut Archive) -> Vec<Vec<Rec
     })
 }
 
-impl Folding {
+impl ViewsThread {
     /// Folds the log up to a position while another thread reads it, which takes as long as folding.
     /// The caller folds what is left.
     pub(super) fn fold_while_reading(&mut self, last: Position) {

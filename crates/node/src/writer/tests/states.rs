@@ -56,7 +56,7 @@ impl Decider for Account {
     }
 }
 
-fn deposits(first: u64, count: u64, stream: &str, event_type: &str) -> Append {
+fn deposits(first: u64, count: u64, stream: &str, event_type: &str) -> AppendRequest {
     let event = |id: u64| NewEvent {
         id: id.to_string(),
         source: "/import".into(),
@@ -66,7 +66,7 @@ fn deposits(first: u64, count: u64, stream: &str, event_type: &str) -> Append {
         data: "7".into(),
     };
     let events = (first..first + count).map(|id| as_line(&event(id)).unwrap());
-    Append { events: events.collect(), expected: None }
+    AppendRequest { events: events.collect(), expected: None }
 }
 
 #[tokio::test]

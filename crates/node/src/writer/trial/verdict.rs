@@ -11,7 +11,7 @@ use super::BrokenView;
 use crate::platform::logging;
 use crate::slices::Slice;
 use crate::slices::closing::{StaleRight, pair_of};
-use crate::writer::{Dispatch, WriteError};
+use crate::writer::{DispatchRequest, WriteError};
 
 /// The relations that bring a stream into the slices of a group.
 const PLACES: [&str; 3] = [STREAMS, READERS, EVERYONE];
@@ -26,16 +26,16 @@ pub(super) struct TrialCase {
 }
 
 pub(super) struct TriedCommand {
-    pub(super) dispatch: Arc<Dispatch>,
+    pub(super) dispatch: Arc<DispatchRequest>,
     /// Its events, each with its version.
     pub(super) events: Vec<(NewEvent, u64)>,
-    pub(super) tenant: Option<Tenant>,
+    pub(super) tenant: Option<TenantSlice>,
 }
 
 /// The slice of a user who may put streams only into their own groups.
-pub(super) struct Tenant(pub(super) Slice);
+pub(super) struct TenantSlice(pub(super) Slice);
 
-pub(super) struct Verdict {
+pub(super) struct TrialVerdict {
     /// The errors of commands, by their indexes.
     pub(super) refusals: BTreeMap<usize, WriteError>,
     /// The types of their events that no critical view reads.
@@ -44,7 +44,7 @@ pub(super) struct Verdict {
 
 impl TrialCase {
     /// Returns none if the views cannot tell yet.
-    pub(super) fn judge(&self, engine: &mut Engine) -> Option<Verdict> {
+    pub(super) fn judge(&self, engine: &mut Engine) -> Option<TrialVerdict> {
         if engine.head() != self.after {
             return None;
         }
@@ -70,7 +70,7 @@ impl TrialCase {
                 .map(|it| (it, WriteError::ViewsLate))
                 .collect();
         }
-        Some(Verdict { refusals, unread_types })
+        Some(TrialVerdict { refusals, unread_types })
     }
 
     /// Returns true if an engine with other definitions has the same critical views.
@@ -119,7 +119,7 @@ impl TrialCase {
     }
 }
 
-impl Tenant {
+impl TenantSlice {
     /// Returns an error if the last command has put a stream into a group that the user lacks now, or has
     /// shared it with one. `held` are the [`held_places`] before it.
     fn check(&self, trial: &Trial<'_>, held: &BTreeSet<StaleRight>) -> Result<(), WriteError> {

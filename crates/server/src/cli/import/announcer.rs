@@ -7,7 +7,7 @@ use everview_node::services::reactions::{ImportReceipt, ImportStage, ImportStep}
 use super::{EventTarget, ImportError};
 use crate::cli::progress::counted;
 
-pub(super) struct Announcer {
+pub(super) struct ImportAnnouncer {
     /// True if overdue rows are work.
     overdue: bool,
     /// The number of the import, from its first batch on.
@@ -16,7 +16,7 @@ pub(super) struct Announcer {
     is_heard: bool,
 }
 
-impl Announcer {
+impl ImportAnnouncer {
     pub(super) const fn new(overdue: bool) -> Self {
         Self { overdue, import: None, is_heard: false }
     }

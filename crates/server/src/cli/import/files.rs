@@ -12,9 +12,9 @@ use everview_node::writer::{check_unreserved, with_event};
 
 use super::tally::ImportTally;
 use super::{BATCH_BYTES, EventTarget, ImportError};
-use crate::cli::input::Input;
+use crate::cli::input::InputFile;
 use crate::cli::replay::{FileOptions, ReplayError};
-use crate::cli::report::Report;
+use crate::cli::report::ReplayReport;
 
 /// The attributes that every event is given. The stamp of a region holds only in that region's log.
 const WRITTEN: [&str; 7] = ["specversion", "id", "source", "type", "subject", "time", "data"];
@@ -26,7 +26,7 @@ pub(super) fn check(files: &[PathBuf]) -> Result<(), ReplayError> {
         return Err(ReplayError::StandardInputTwice);
     }
     let mut missing = files.iter().filter(|file| *file != "-" && !file.exists());
-    Ok(missing.try_for_each(|file| Input::open(file).map(drop))?)
+    Ok(missing.try_for_each(|file| InputFile::open(file).map(drop))?)
 }
 
 /// Appends the events of files.
@@ -36,12 +36,12 @@ pub(super) fn import(
     tally: &mut ImportTally,
 ) -> Result<(), ImportError> {
     let mut engine = Engine::new(Limits { record_bytes: options.max_record, ..Limits::default() });
-    let (mut report, mut batch) = (Report::new(true), EventBatch::new(target));
+    let (mut report, mut batch) = (ReplayReport::new(true), EventBatch::new(target));
     let size = |file: &PathBuf| Some(file.metadata().ok().filter(Metadata::is_file)?.len());
     tally.bar.begin("bytes", files.iter().map(size).sum());
     let (mut taken, mut problems) = (Position::START, 0);
     for file in files {
-        let input = Input::open_with(file, |bytes| tally.bar.counting(bytes));
+        let input = InputFile::open_with(file, |bytes| tally.bar.counting(bytes));
         let mut input = input.map_err(ReplayError::Read)?;
         let name = input.name().to_owned();
         let (mut reader, start) = options.begin(&mut input, engine.limits())?;

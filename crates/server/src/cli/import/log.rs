@@ -9,8 +9,8 @@ use everview_core::Position;
 use everview_node::log::metadata::SEED;
 use everview_node::log::transaction::MAX_BATCH_BYTES;
 use everview_node::log::{
-    Arrival, EventLog as _, LogError, MovedAnswer, MovedEvent, Salvage, SourceLog, Tombstones,
-    epoch_of_clock,
+    EventLog as _, ImportOutcome, LogError, MovedEvent, MovedReceipt, SalvageReport, SourceLog,
+    Tombstones, epoch_of_clock,
 };
 use everview_protocol::wire::transaction::is_end;
 use serde_json::{Value, json};
@@ -50,7 +50,7 @@ pub(super) fn import(
             let arrivals = target.append(events)?;
             tally.count(events, &arrivals);
             for (moved, arrival) in events.iter().zip(arrivals) {
-                if let (Some(from), Arrival::Stored { position, version, .. }) =
+                if let (Some(from), ImportOutcome::Stored { position, version, .. }) =
                     (moved.from, arrival)
                 {
                     places.insert(from.position.get(), (position, version));
@@ -237,7 +237,7 @@ fn move_answers(
 ) -> Result<u64, LogError> {
     tally.bar.begin("answers and memos", source.answer_count().ok());
     let (mut batch, mut bytes, mut seen, mut left_out) = (Vec::new(), 0, 0, 0);
-    let mut flush = |batch: Vec<MovedAnswer>| {
+    let mut flush = |batch: Vec<MovedReceipt>| {
         seen += batch.len() as u64;
         let (mut lacking, others) = target.log().lacking(batch)?;
         let count = lacking.len();
@@ -250,7 +250,7 @@ fn move_answers(
         tally.bar.show(seen);
         Ok::<_, LogError>(())
     };
-    let Salvage { damaged, has_gaps } = source.answers(|answer| {
+    let SalvageReport { damaged, has_gaps } = source.answers(|answer| {
         bytes += answer.text.len() + 64;
         batch.push(answer);
         if BATCH_BYTES < bytes {
@@ -266,7 +266,7 @@ fn move_answers(
 
 /// Gives the answer to a command the new positions of its events. Returns none for a memo, which may
 /// name positions in a form of its own, and if one of the events was not imported.
-fn renumber(answer: &mut MovedAnswer, shared: Position, places: &NewPlaces) -> Option<()> {
+fn renumber(answer: &mut MovedReceipt, shared: Position, places: &NewPlaces) -> Option<()> {
     let mut receipt: Value = serde_json::from_str(&answer.text).ok()?;
     receipt.get("command")?.as_u64()?;
     receipt.get("accepted").or(receipt.get("rejected"))?;

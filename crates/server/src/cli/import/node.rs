@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use everview_core::Position;
 use everview_node::log::transaction::halves;
-use everview_node::log::{Arrival, MovedEvent};
-use everview_node::platform::http_client::{self, Route};
+use everview_node::log::{ImportOutcome, MovedEvent};
+use everview_node::platform::http_client::{self, ProxyPolicy};
 use everview_node::platform::logging::printable;
 use everview_node::services::reactions::{ImportReceipt, ImportStep};
 use reqwest::blocking::{Client, Response};
@@ -55,7 +55,7 @@ impl RunningNode {
     }
 
     fn set_leader(&mut self, leader: String) -> Result<(), ImportError> {
-        if Route::to(&leader) != Route::to(&self.leader) {
+        if ProxyPolicy::to(&leader) != ProxyPolicy::to(&self.leader) {
             self.client = client_for(&leader, &self.tls)?;
         }
         self.leader = leader;
@@ -140,7 +140,7 @@ impl EventTarget for RunningNode {
         }
     }
 
-    fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError> {
+    fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<ImportOutcome>, ImportError> {
         let lines: Vec<&str> = events.iter().map(|moved| moved.json.as_str()).collect();
         let (status, answer) = self.post("/events", &lines.join("\n"))?;
         let detail = answer["detail"].as_str().unwrap_or("the answer is 413").to_owned();
@@ -150,7 +150,7 @@ impl EventTarget for RunningNode {
                 let stored = |position: &Value| {
                     let position = position.as_u64().unwrap_or_default();
                     let is_new = self.head < position;
-                    Arrival::Stored { position: Position::new(position), version: 0, is_new }
+                    ImportOutcome::Stored { position: Position::new(position), version: 0, is_new }
                 };
                 Ok(positions.iter().map(stored).collect())
             }
@@ -158,8 +158,10 @@ impl EventTarget for RunningNode {
                 let (first, second) = halves(events, |moved| &moved.json);
                 Ok([self.append(first)?, self.append(second)?].concat())
             }
-            (410, ..) => Ok(vec![Arrival::Erased]),
-            (409 | 422, ..) if answer["code"].is_string() => Ok(vec![Arrival::Refused(detail)]),
+            (410, ..) => Ok(vec![ImportOutcome::Erased]),
+            (409 | 422, ..) if answer["code"].is_string() => {
+                Ok(vec![ImportOutcome::Refused(detail)])
+            }
             (413, _, [moved]) => Err(ImportError::too_large(moved, &detail)),
             _ => Err(self.refused(status, &answer)),
         }
@@ -167,7 +169,7 @@ impl EventTarget for RunningNode {
 }
 
 fn client_for(node: &str, tls: &ClientConfig) -> Result<Client, ImportError> {
-    let builder = http_client::builder(tls.clone(), Route::to(node));
+    let builder = http_client::builder(tls.clone(), ProxyPolicy::to(node));
     http_client::blocking(builder, Some(PATIENCE)).map_err(|error| unreachable(node, &error))
 }
 

@@ -2,21 +2,21 @@
 
 use std::fmt::Display;
 
-use everview_node::log::{Arrival, MovedEvent};
+use everview_node::log::{ImportOutcome, MovedEvent};
 use everview_node::platform::logging::{eprint_line, printable};
 use everview_node::services::reactions::ImportStage;
 
-use super::announcer::Announcer;
+use super::announcer::ImportAnnouncer;
 use super::{EventTarget, ImportError};
-use crate::cli::progress::{Bar, counted};
+use crate::cli::progress::{TaskBar, counted};
 use crate::cli::replay::ReplayOutcome;
 
 /// How many refused events are listed one by one.
 const MAX_LISTED: u64 = 20;
 
 pub(super) struct ImportTally {
-    pub(super) bar: Bar,
-    announcer: Announcer,
+    pub(super) bar: TaskBar,
+    announcer: ImportAnnouncer,
     /// The numbers of events that are written, and that the target had before.
     pub(super) new: u64,
     pub(super) known: u64,
@@ -32,8 +32,8 @@ pub(super) struct ImportTally {
 }
 
 impl ImportTally {
-    pub(super) fn new(is_quiet: bool, announcer: Announcer) -> Self {
-        let bar = Bar::new(is_quiet);
+    pub(super) fn new(is_quiet: bool, announcer: ImportAnnouncer) -> Self {
+        let bar = TaskBar::new(is_quiet);
         Self {
             bar,
             announcer,
@@ -49,13 +49,13 @@ impl ImportTally {
     }
 
     /// Counts the outcomes for some events.
-    pub(super) fn count(&mut self, events: &[MovedEvent], arrivals: &[Arrival]) {
+    pub(super) fn count(&mut self, events: &[MovedEvent], arrivals: &[ImportOutcome]) {
         for (moved, arrival) in events.iter().zip(arrivals) {
             match arrival {
-                Arrival::Stored { is_new: true, .. } => self.new += 1,
-                Arrival::Stored { .. } => self.known += 1,
-                Arrival::Erased => self.erased += 1,
-                Arrival::Refused(reason) => {
+                ImportOutcome::Stored { is_new: true, .. } => self.new += 1,
+                ImportOutcome::Stored { .. } => self.known += 1,
+                ImportOutcome::Erased => self.erased += 1,
+                ImportOutcome::Refused(reason) => {
                     self.refuse(&moved.event.source, &moved.event.id, reason);
                 }
             }

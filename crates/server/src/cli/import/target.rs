@@ -9,8 +9,8 @@ use everview_node::cluster::check_not_in_cluster;
 use everview_node::log::metadata::{IMPORTS, JOURNAL, memo_key};
 use everview_node::log::transaction::halves;
 use everview_node::log::{
-    Arrival, EventLog as _, LogError, LogKeys, MovedAnswer, MovedEvent, MovedRows, SourceLog,
-    SqliteLog, StoredDefinitions, Tombstones, new_term,
+    EventLog as _, ImportOutcome, LogError, LogKeys, MovedEvent, MovedReceipt, MovedRows,
+    SourceLog, SqliteLog, StoredDefinitions, Tombstones, new_term,
 };
 use everview_node::platform::clock;
 use everview_node::services::reactions::{ImportReceipt, ImportRecord, ImportStep};
@@ -103,7 +103,7 @@ impl LogTarget {
         &mut self,
         events: &[MovedEvent],
         is_whole: bool,
-    ) -> Result<Vec<Arrival>, ImportError> {
+    ) -> Result<Vec<ImportOutcome>, ImportError> {
         let own = events.first().and_then(|first| first.from).filter(|_| is_whole);
         let after = own.map(|own| own.position.previous());
         match (self.write_at_once(events, after), events) {
@@ -164,7 +164,7 @@ impl LogTarget {
     }
 
     /// Writes answers that the log lacks.
-    pub(super) fn write_answers(&mut self, answers: &[MovedAnswer]) -> Result<(), LogError> {
+    pub(super) fn write_answers(&mut self, answers: &[MovedReceipt]) -> Result<(), LogError> {
         let written = match self {
             _ if answers.is_empty() => Ok(()),
             Self::Folder { log, .. } => log.write_answers(answers),
@@ -204,7 +204,7 @@ impl LogTarget {
 }
 
 impl EventTarget for LogTarget {
-    fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError> {
+    fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<ImportOutcome>, ImportError> {
         let tables = sources::parse(&self.definitions()?.unwrap_or_default())?;
         if let Some(table) = events.iter().find_map(|moved| table_of(&moved.event, &tables)) {
             return Err(ImportError::Arguments(WriteError::SourceTable(table.into()).to_string()));
@@ -226,7 +226,7 @@ impl EventTarget for LogTarget {
                 step: step.clone(),
             };
             let text = serde_json::to_string(&record).map_err(|it| LogError::Other(it.into()))?;
-            self.write_answers(&[MovedAnswer::memo(&name, text.clone(), head)])?;
+            self.write_answers(&[MovedReceipt::memo(&name, text.clone(), head)])?;
             // Another import may have taken the number.
             if self.memo(&name)? == Some(text) {
                 return Ok(ImportReceipt { has_reactions: true, skipped: None });

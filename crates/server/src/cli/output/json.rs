@@ -5,12 +5,12 @@ use std::io;
 use everview_core::Position;
 use everview_node::platform::quoting::quoted;
 
-use super::Listing;
+use super::RowListing;
 
 /// Writes the position, and each view with its digest and rows.
 pub(super) fn write(
     position: Position,
-    views: Vec<Listing<'_>>,
+    views: Vec<RowListing<'_>>,
     out: &mut impl io::Write,
 ) -> io::Result<()> {
     write!(out, "{{\"position\":{},\"views\":{{", position.get())?;
@@ -24,7 +24,7 @@ pub(super) fn write(
     out.write_all(b"}}\n")
 }
 
-fn write_rows(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+fn write_rows(view: RowListing<'_>, out: &mut impl io::Write) -> io::Result<()> {
     let mut line = String::new();
     for (index, row) in view.rows.enumerate() {
         line.clear();
@@ -36,7 +36,7 @@ fn write_rows(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
 }
 
 /// Writes each row as a line.
-pub(super) fn write_lines(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+pub(super) fn write_lines(view: RowListing<'_>, out: &mut impl io::Write) -> io::Result<()> {
     let mut line = String::new();
     for row in view.rows {
         line.clear();

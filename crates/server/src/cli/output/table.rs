@@ -6,12 +6,12 @@ use comfy_table::{Cell, CellAlignment, Table, presets};
 use everview_core::{Position, Value};
 use everview_node::platform::logging::printable;
 
-use super::Listing;
+use super::RowListing;
 
 /// Writes a table for each view.
 pub(super) fn write(
     position: Position,
-    views: Vec<Listing<'_>>,
+    views: Vec<RowListing<'_>>,
     out: &mut impl io::Write,
 ) -> io::Result<()> {
     for view in views {
@@ -34,7 +34,7 @@ pub(super) fn write(
 /// Writes each cell in a line of its own, after the name of its column.
 pub(super) fn write_turned(
     position: Position,
-    views: Vec<Listing<'_>>,
+    views: Vec<RowListing<'_>>,
     out: &mut impl io::Write,
 ) -> io::Result<()> {
     for view in views {
@@ -52,7 +52,11 @@ pub(super) fn write_turned(
     Ok(())
 }
 
-fn write_title(position: Position, view: &Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+fn write_title(
+    position: Position,
+    view: &RowListing<'_>,
+    out: &mut impl io::Write,
+) -> io::Result<()> {
     let rows = if view.len == 1 { "row" } else { "rows" };
     let name = printable(view.name);
     writeln!(out, "{name}: {} {rows} at {position}, digest {}", view.len, view.digest)

@@ -10,9 +10,9 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::rustls::ClientConfig;
 
-use super::server_urls::Address;
+use super::server_urls::NatsServers;
 use crate::cluster::store::{
-    CONNECT_TIMEOUT, Encryption, StoreAddress, TLS_OPTIONS, not_connected, reason,
+    CONNECT_TIMEOUT, StoreAddress, TLS_OPTIONS, TlsRequirements, not_connected, reason,
 };
 use crate::log::LogError;
 
@@ -20,19 +20,19 @@ use crate::log::LogError;
 const GREETING: Duration = Duration::from_millis(250);
 
 /// The latest thing that a server has denied. NATS says so beside the call, which just gets no answer.
-pub(super) type Denial = watch::Receiver<Option<String>>;
+pub(super) type PermissionDenial = watch::Receiver<Option<String>>;
 
 /// Connects to the server of this `attempt`.
 pub(super) async fn connect(
     store: &StoreAddress,
-    address: &Address,
+    address: &NatsServers,
     attempt: usize,
-) -> Result<(Client, Denial), LogError> {
+) -> Result<(Client, PermissionDenial), LogError> {
     let settings = &store.settings;
     let mut ways = vec![None];
     let has_tls = address.has_tls || store.has_trust() || settings.log_certificate.is_some();
     if has_tls {
-        ways = store.tls(&Encryption::default())?.into_iter().map(Some).collect();
+        ways = store.tls(&TlsRequirements::default())?.into_iter().map(Some).collect();
     } else {
         address.servers.iter().try_for_each(|(server, _)| store.check_guarded(server.host()))?;
     }

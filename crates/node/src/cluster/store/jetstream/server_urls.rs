@@ -10,7 +10,7 @@ use crate::log::LogError;
 
 /// The servers of an address, and its settings.
 #[derive(Debug, Default)]
-pub(super) struct Address {
+pub(super) struct NatsServers {
     /// Each with its login, which may be empty.
     pub(super) servers: Vec<(ServerAddr, UserInfo)>,
     /// True if one of them begins with `tls://`.
@@ -38,7 +38,7 @@ fn is_name(text: &str) -> bool {
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
-impl Address {
+impl NatsServers {
     pub(super) fn read(mut text: &str) -> Result<Self, LogError> {
         let mut found = Self::default();
         // A password may have a bare comma, so only a scheme begins another login.
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     fn shown(text: &str) -> String {
-        let Address { servers, name, has_tls, .. } = Address::read(text).unwrap();
+        let NatsServers { servers, name, has_tls, .. } = NatsServers::read(text).unwrap();
         let server = |(server, login): &(ServerAddr, UserInfo)| {
             format!("{}@{}:{}", login.join("+"), server.host(), server.port())
         };
@@ -144,7 +144,7 @@ mod tests {
             "a?pass=hush",
             "a?inbox=>",
         ] {
-            let text = Address::read(&format!("nats://u:hush@{rest}")).unwrap_err().to_string();
+            let text = NatsServers::read(&format!("nats://u:hush@{rest}")).unwrap_err().to_string();
             assert!(text.contains("expected") && !text.contains("hush"), "{rest}: {text}");
         }
     }

@@ -53,14 +53,14 @@ const UNSUPPORTED: [&str; 4] = ["PGSSLCRL", "PGSSLCRLDIR", "PGREQUIREAUTH", "PGR
 
 /// The parameters of a connection, by their names.
 #[derive(Default)]
-pub(super) struct Parameters {
+pub(super) struct ConnectionParameters {
     values: BTreeMap<&'static str, String>,
     home: Option<PathBuf>,
 }
 
 /// One of the servers that the parameters name.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Host {
+pub(super) struct PostgresHost {
     /// A name, an IP address, or the folder of a socket.
     pub(super) name: String,
     /// The IP address to use instead of looking the name up, or an empty text.
@@ -68,7 +68,7 @@ pub(super) struct Host {
     pub(super) port: u16,
 }
 
-impl Host {
+impl PostgresHost {
     pub(super) fn is_socket(&self) -> bool {
         self.address.is_empty() && self.name.starts_with('/')
     }
@@ -78,7 +78,7 @@ pub(super) fn unsuitable(problem: impl Into<String>) -> LogError {
     LogError::Unsuitable(problem.into())
 }
 
-impl Parameters {
+impl ConnectionParameters {
     /// Reads a URL, or `NAME=VALUE` with spaces between.
     pub(super) fn read(
         address: &str,
@@ -127,7 +127,7 @@ impl Parameters {
     }
 
     /// Returns the servers. Without a name, it is the socket of this machine.
-    pub(super) fn hosts(&self) -> Result<Vec<Host>, LogError> {
+    pub(super) fn hosts(&self) -> Result<Vec<PostgresHost>, LogError> {
         let list = |name| self.get(name).map_or(Vec::new(), |all| all.split(',').collect());
         let (names, addresses, ports) = (list("host"), list("hostaddr"), list("port"));
         let count = names.len().max(addresses.len()).max(1);
@@ -147,13 +147,17 @@ impl Parameters {
                 ));
             };
             let name = [name, address].into_iter().find(|name| !name.is_empty());
-            Ok(Host { name: name.unwrap_or_else(usual_host).into(), address: address.into(), port })
+            Ok(PostgresHost {
+                name: name.unwrap_or_else(usual_host).into(),
+                address: address.into(),
+                port,
+            })
         };
         (0..count).map(host).collect()
     }
 
     /// Returns the password of a user, if need be from the file of passwords.
-    pub(super) fn password(&self, host: &Host, user: &str) -> Option<String> {
+    pub(super) fn password(&self, host: &PostgresHost, user: &str) -> Option<String> {
         if let Some(password) = self.get("password") {
             return Some(password.into());
         }
@@ -288,9 +292,9 @@ fn take_until(rest: &mut &str, is_end: impl Fn(char) -> bool) -> (String, bool) 
 mod tests {
     use super::*;
 
-    fn read(address: &str, variables: &[(&str, &str)]) -> Result<Parameters, LogError> {
+    fn read(address: &str, variables: &[(&str, &str)]) -> Result<ConnectionParameters, LogError> {
         let variables: BTreeMap<_, _> = variables.iter().copied().collect();
-        Parameters::read(address, |name| variables.get(name).map(|value| (*value).into()))
+        ConnectionParameters::read(address, |name| variables.get(name).map(|value| (*value).into()))
     }
 
     /// Returns the parameters but for hosts, then each host.

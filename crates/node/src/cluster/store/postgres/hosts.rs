@@ -17,12 +17,13 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::AsyncMessage;
 
-use super::connection_string::Parameters;
+use super::connection_string::ConnectionParameters;
 use super::login::HostLogin;
-use super::tables::Schema;
-use super::{Postgres, pooler};
+use super::tables::StoreSchema;
+use super::{PostgresStore, pooler};
 use crate::cluster::store::{
-    CONNECT_TIMEOUT, Hear, Store as _, StoreAddress, Timeline, unavailable,
+    CONNECT_TIMEOUT, GossipHandler, PostgresTimeline, SharedLogStore as _, StoreAddress,
+    unavailable,
 };
 use crate::log::LogError;
 
@@ -46,21 +47,21 @@ const WATCH_PAUSE: Duration = Duration::from_secs(5);
 
 /// One host of an address.
 #[derive(Clone)]
-struct Candidate {
+struct CandidateHost {
     login: HostLogin,
     schema: Option<String>,
     writes: bool,
-    hear: Hear,
+    hear: GossipHandler,
 }
 
 /// A connection to a host that takes writes, and the means to end it.
-type Primary = (Postgres, AbortHandle);
+type PrimaryConnection = (PostgresStore, AbortHandle);
 
 /// Connects to the primary with the latest timeline, or else with the longest log.
 pub(in crate::cluster) async fn connect(
     address: &StoreAddress,
-    hear: Hear,
-) -> Result<Postgres, LogError> {
+    hear: GossipHandler,
+) -> Result<PostgresStore, LogError> {
     let mut candidates = candidates(address, &hear)?;
     if !address.keeps_sessions.load(Ordering::Relaxed) {
         answers(candidates.iter().map(|host| pooler::check(&host.login)).collect()).await?;
@@ -82,19 +83,22 @@ pub(in crate::cluster) async fn connect(
     Ok(primary)
 }
 
-fn candidates(address: &StoreAddress, hear: &Hear) -> Result<Vec<Candidate>, LogError> {
-    let parameters = Parameters::read(&address.settings.log, |name| env::var(name).ok())?;
+fn candidates(
+    address: &StoreAddress,
+    hear: &GossipHandler,
+) -> Result<Vec<CandidateHost>, LogError> {
+    let parameters = ConnectionParameters::read(&address.settings.log, |name| env::var(name).ok())?;
     let candidate = |host| {
         let (login, schema) =
             (HostLogin::new(address, &parameters, host)?, parameters.get("schema"));
         let (schema, writes) = (schema.map(String::from), address.writes());
-        Ok(Candidate { login, schema, writes, hear: Arc::clone(hear) })
+        Ok(CandidateHost { login, schema, writes, hear: Arc::clone(hear) })
     };
     parameters.hosts()?.iter().map(candidate).collect()
 }
 
 /// Returns the newest primary with its index.
-async fn newest(candidates: &[Candidate]) -> Result<(usize, Primary), LogError> {
+async fn newest(candidates: &[CandidateHost]) -> Result<(usize, PrimaryConnection), LogError> {
     let asked = FuturesUnordered::new();
     for (index, candidate) in candidates.iter().enumerate() {
         asked.push(async move {
@@ -135,7 +139,7 @@ async fn answers<T>(
 }
 
 /// Returns when one of the hosts is a primary that has replaced the one with this timeline.
-async fn wait_for_promotion(others: &[Candidate], own: Timeline) {
+async fn wait_for_promotion(others: &[CandidateHost], own: PostgresTimeline) {
     loop {
         sleep(WATCH_PAUSE).await;
         for other in others {
@@ -148,8 +152,8 @@ async fn wait_for_promotion(others: &[Candidate], own: Timeline) {
     }
 }
 
-impl Candidate {
-    async fn open(&self) -> Result<Primary, LogError> {
+impl CandidateHost {
+    async fn open(&self) -> Result<PrimaryConnection, LogError> {
         let (client, mut connection) = self.login.connect().await?;
         let (mut tasks, hear) = (JoinSet::new(), Arc::clone(&self.hear));
         let end = tasks.spawn(async move {
@@ -167,20 +171,23 @@ impl Candidate {
         });
         let (session, schema, timeline) = join3(
             client.batch_execute(SESSION),
-            Schema::find(&client, self.schema.as_deref()),
+            StoreSchema::find(&client, self.schema.as_deref()),
             client.query_typed(TIMELINE, &[]),
         )
         .await;
         session.map_err(unavailable)?;
         let timeline = match timeline {
             Ok(rows) => rows.first().and_then(|row| {
-                Some(Timeline { system: row.try_get(0).ok()?, number: row.try_get(1).ok()? })
+                Some(PostgresTimeline {
+                    system: row.try_get(0).ok()?,
+                    number: row.try_get(1).ok()?,
+                })
             }),
             // Hosted services may lack these functions.
             Err(error) if error.as_db_error().is_some() => None,
             Err(error) => return Err(unavailable(error)),
         };
         let (schema, writes) = (schema?, self.writes);
-        Ok((Postgres { client, schema, writes, timeline, has_other_hosts: false, tasks }, end))
+        Ok((PostgresStore { client, schema, writes, timeline, has_other_hosts: false, tasks }, end))
     }
 }

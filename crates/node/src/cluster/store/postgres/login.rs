@@ -11,11 +11,13 @@ use tokio_postgres::{Client, Config, Connection, Error, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls::ClientConfig;
 
-use super::connection_string::{Host, Parameters, unsuitable};
+use super::connection_string::{ConnectionParameters, PostgresHost, unsuitable};
 use crate::cluster::SharedLog;
-use crate::cluster::store::{CONNECT_TIMEOUT, Encryption, StoreAddress, not_connected, reason};
+use crate::cluster::store::{
+    CONNECT_TIMEOUT, StoreAddress, TlsRequirements, not_connected, reason,
+};
 use crate::log::LogError;
-use crate::platform::tls::Check;
+use crate::platform::tls::CertificateCheck;
 
 const MODES: [&str; 6] = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"];
 
@@ -48,14 +50,14 @@ impl HostLogin {
     pub(crate) fn of_source(url: &str, is_unguarded: bool) -> Result<Vec<Self>, LogError> {
         let mut address = StoreAddress::new(&SharedLog::new(url), None, is_unguarded);
         address.tls_options = ["?sslrootcert=FILE", "?sslcert=FILE&sslkey=FILE"];
-        let parameters = Parameters::read(url, |name| std::env::var(name).ok())?;
+        let parameters = ConnectionParameters::read(url, |name| std::env::var(name).ok())?;
         parameters.hosts()?.iter().map(|host| Self::new(&address, &parameters, host)).collect()
     }
 
     pub(super) fn new(
         address: &StoreAddress,
-        parameters: &Parameters,
-        host: &Host,
+        parameters: &ConnectionParameters,
+        host: &PostgresHost,
     ) -> Result<Self, LogError> {
         parameters.choice("gssencmode", &["disable", "prefer"])?;
         let (modes, encryption) = encryption(address, parameters, host)?;
@@ -100,7 +102,7 @@ fn is_of_encryption(error: &Error) -> bool {
         || matches!(kind, Some(io::ErrorKind::InvalidData | io::ErrorKind::ConnectionReset))
 }
 
-fn config(parameters: &Parameters, host: &Host) -> Result<Config, LogError> {
+fn config(parameters: &ConnectionParameters, host: &PostgresHost) -> Result<Config, LogError> {
     let pair = |name: &str, value: &str| {
         let name = if name == "keepalives_count" { "keepalives_retries" } else { name };
         format!("{name}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"))
@@ -123,9 +125,9 @@ fn config(parameters: &Parameters, host: &Host) -> Result<Config, LogError> {
 /// Returns the modes to try, and the settings of TLS.
 fn encryption(
     address: &StoreAddress,
-    parameters: &Parameters,
-    host: &Host,
-) -> Result<(&'static [SslMode], Encryption), LogError> {
+    parameters: &ConnectionParameters,
+    host: &PostgresHost,
+) -> Result<(&'static [SslMode], TlsRequirements), LogError> {
     let (mode, roots) = (parameters.choice("sslmode", &MODES)?, parameters.get("sslrootcert"));
     let certificate = match (parameters.get("sslcert"), parameters.get("sslkey")) {
         (None, None) => None,
@@ -143,28 +145,30 @@ fn encryption(
         address.check_guarded(if host.address.is_empty() { &host.name } else { &host.address });
     let required: &[_] = &[SslMode::Require];
     let (modes, check): (&[_], _) = match mode.unwrap_or("prefer") {
-        _ if host.is_socket() => (&[SslMode::Disable], Check::Nothing),
-        "verify-ca" if address.has_trust() => (required, Check::Signer),
-        _ if address.has_trust() => (required, Check::Name),
-        "disable" => guarded.map(|()| (&[SslMode::Disable][..], Check::Nothing))?,
-        "verify-full" => (required, Check::Name),
+        _ if host.is_socket() => (&[SslMode::Disable], CertificateCheck::Nothing),
+        "verify-ca" if address.has_trust() => (required, CertificateCheck::Signer),
+        _ if address.has_trust() => (required, CertificateCheck::Name),
+        "disable" => guarded.map(|()| (&[SslMode::Disable][..], CertificateCheck::Nothing))?,
+        "verify-full" => (required, CertificateCheck::Name),
         // Anybody can get a certificate from a public authority, so only its name says something.
-        _ if roots == Some("system") => (required, Check::Name),
-        "require" | "verify-ca" if trusted.is_none() => (required, Check::Name),
-        "require" | "verify-ca" => (required, Check::Signer),
-        _ if guarded.is_err() && roots.is_some() => (required, Check::Signer),
-        "allow" => guarded.map(|()| (&[SslMode::Disable, SslMode::Require][..], Check::Nothing))?,
-        _ => guarded.map(|()| (&[SslMode::Prefer, SslMode::Disable][..], Check::Nothing))?,
+        _ if roots == Some("system") => (required, CertificateCheck::Name),
+        "require" | "verify-ca" if trusted.is_none() => (required, CertificateCheck::Name),
+        "require" | "verify-ca" => (required, CertificateCheck::Signer),
+        _ if guarded.is_err() && roots.is_some() => (required, CertificateCheck::Signer),
+        "allow" => guarded
+            .map(|()| (&[SslMode::Disable, SslMode::Require][..], CertificateCheck::Nothing))?,
+        _ => guarded
+            .map(|()| (&[SslMode::Prefer, SslMode::Disable][..], CertificateCheck::Nothing))?,
     };
-    Ok((modes, Encryption { trusted, check, certificate, needs_1_3 }))
+    Ok((modes, TlsRequirements { trusted, check, certificate, needs_1_3 }))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn first_host(address: &str) -> (Parameters, Host) {
-        let parameters = Parameters::read(address, |_| None).unwrap();
+    fn first_host(address: &str) -> (ConnectionParameters, PostgresHost) {
+        let parameters = ConnectionParameters::read(address, |_| None).unwrap();
         let host = parameters.hosts().unwrap().remove(0);
         (parameters, host)
     }
@@ -196,12 +200,12 @@ mod tests {
             ("sslmode=allow", None),
             ("sslmode=disable sslrootcert=file", None),
             ("host=localhost hostaddr=192.0.2.1", None),
-            ("sslmode=require", Some(Check::Name)),
-            ("sslmode=verify-ca", Some(Check::Name)),
-            ("sslrootcert=system", Some(Check::Name)),
-            ("sslmode=verify-full sslrootcert=file", Some(Check::Name)),
-            ("sslmode=require sslrootcert=file", Some(Check::Signer)),
-            ("sslrootcert=file", Some(Check::Signer)),
+            ("sslmode=require", Some(CertificateCheck::Name)),
+            ("sslmode=verify-ca", Some(CertificateCheck::Name)),
+            ("sslrootcert=system", Some(CertificateCheck::Name)),
+            ("sslmode=verify-full sslrootcert=file", Some(CertificateCheck::Name)),
+            ("sslmode=require sslrootcert=file", Some(CertificateCheck::Signer)),
+            ("sslrootcert=file", Some(CertificateCheck::Signer)),
         ] {
             assert_eq!(check(settings), expected, "{settings}");
         }

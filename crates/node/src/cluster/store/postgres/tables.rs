@@ -54,7 +54,7 @@ const TABLE: &str = "
         )
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = $1 AND relname = $2";
 
-struct Table {
+struct StoreTable {
     name: &'static str,
     /// The first is the primary key.
     columns: &'static [&'static str],
@@ -62,13 +62,13 @@ struct Table {
     rights: &'static str,
 }
 
-static TABLES: [Table; 2] = [
-    Table {
+static TABLES: [StoreTable; 2] = [
+    StoreTable {
         name: "everview_log",
         columns: &["number bigint", "entry bytea"],
         rights: "SELECT, INSERT",
     },
-    Table {
+    StoreTable {
         name: "everview_secrets",
         columns: &["block bigint", "revision bigint", "secrets bytea"],
         rights: "SELECT, INSERT, UPDATE",
@@ -76,7 +76,7 @@ static TABLES: [Table; 2] = [
 ];
 
 /// The schema that has the tables, or gets them.
-pub(super) struct Schema {
+pub(super) struct StoreSchema {
     name: String,
     /// The name as it is written in a statement.
     pub(super) quoted: String,
@@ -90,7 +90,7 @@ fn get<'a, T: FromSql<'a>>(row: &'a Row, column: usize) -> Result<T, LogError> {
     row.try_get(column).map_err(unavailable)
 }
 
-impl Schema {
+impl StoreSchema {
     /// Returns the schema that is `wanted`, or else that of the tables, or else the current one.
     pub(super) async fn find(client: &Client, wanted: Option<&str>) -> Result<Self, LogError> {
         let found = client.query_typed(FIND_SCHEMA, &[(&wanted, Type::TEXT)]).await;
@@ -125,7 +125,7 @@ impl Schema {
         }
         let missing = TABLES.iter().zip(&found).filter(|(_, row)| row.is_none());
         let missing: Vec<_> = missing.map(|(table, _)| table).collect();
-        if let Some(Table { name, .. }) = missing.first() {
+        if let Some(StoreTable { name, .. }) = missing.first() {
             if !get::<bool>(&rights, 3)? {
                 return Err(unsuitable(format!(
                     "there is no table {schema}.{name}, and {user} may not create it: name a schema \
@@ -160,7 +160,7 @@ impl Schema {
     async fn describe(
         &self,
         client: &Client,
-        table: &Table,
+        table: &StoreTable,
         writes: bool,
     ) -> Result<Option<Row>, LogError> {
         let rights = if writes { table.rights } else { "SELECT" };
@@ -178,14 +178,14 @@ impl Schema {
     async fn create(
         &self,
         client: &Client,
-        tables: &[&Table],
+        tables: &[&StoreTable],
         (has_schema, others): (bool, &str),
     ) -> Result<(), LogError> {
         let schema = &self.quoted;
         // The lock keeps nodes that start together from creating the tables twice.
         let mut statements = vec!["SELECT pg_advisory_xact_lock(hashtext('everview'))".to_owned()];
         statements.extend((!has_schema).then(|| format!("CREATE SCHEMA IF NOT EXISTS {schema}")));
-        for Table { name, columns, .. } in tables {
+        for StoreTable { name, columns, .. } in tables {
             let (key, rest) = (columns[0], columns[1..].join(" NOT NULL, "));
             statements.push(format!(
                 "CREATE TABLE IF NOT EXISTS {schema}.{name} ({key} PRIMARY KEY, {rest} NOT NULL);
@@ -205,7 +205,7 @@ impl Schema {
     }
 }
 
-impl Table {
+impl StoreTable {
     /// Checks a row of [`TABLE`].
     fn check(
         &self,

@@ -25,7 +25,7 @@ fn listen(requests: &Arc<Semaphore>) -> (DuplexStream, JoinHandle<()>) {
         .route("/large", get(async || vec![7; LARGE_BYTES]))
         .route("/endless", get(async move || Body::from_stream(endless())));
     let (near, far) = duplex(64 << 10);
-    let limits = Limits { requests: Arc::clone(requests), idle: IDLE, blocked: BLOCKED };
+    let limits = Http2Limits { requests: Arc::clone(requests), idle: IDLE, blocked: BLOCKED };
     let serving = tokio::spawn(async move {
         let (_running, mut stop) = watch::channel(());
         serve(far, routes, limits, &mut stop).await;

@@ -7,7 +7,7 @@ use axum::extract::MatchedPath;
 use axum::http::request::Parts;
 
 use crate::http::cloudevents;
-use crate::http::middleware::authorization::{Caller, Limited};
+use crate::http::middleware::authorization::{CallerName, IsLimited};
 
 /// The copies of a body's bytes on their way through the writer, the log and the views.
 const COPIES: usize = 8;
@@ -32,7 +32,7 @@ pub(super) fn estimate(request: &Parts, body: &[u8]) -> usize {
         route @ ("/events" | "/streams/{stream}/events") => {
             // The node writes the stream of the URL and the sender's name into each event.
             let stream = request.uri.path().len().saturating_sub(route.len());
-            let caller = request.extensions.get::<Caller>().and_then(|it| it.0.as_ref());
+            let caller = request.extensions.get::<CallerName>().and_then(|it| it.0.as_ref());
             let added = COPIES * (stream + caller.map_or(0, String::len));
             let size = cloudevents::size(&request.headers, body);
             let parts = size
@@ -40,7 +40,7 @@ pub(super) fn estimate(request: &Parts, body: &[u8]) -> usize {
                 .saturating_mul(EVENT_BYTES + added)
                 .saturating_add(COPIES * size.escapes);
             // Admission holds further copies of the events of a limited key.
-            let is_limited = request.extensions.get::<Limited>().is_some_and(|it| it.0);
+            let is_limited = request.extensions.get::<IsLimited>().is_some_and(|it| it.0);
             parts.saturating_add(if is_limited { parts.midpoint(COPIES * body.len()) } else { 0 })
         }
         "/definitions" => TOKEN_BYTES.saturating_mul(count(u8::is_ascii_punctuation)),

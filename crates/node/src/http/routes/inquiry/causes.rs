@@ -11,7 +11,7 @@ use everview_protocol::inquiry::rows::text;
 use everview_protocol::session::{HistoryPage, HistoryQuery, WhyPage, WhyQuery};
 use everview_protocol::wire::Merger;
 
-use super::{Inquired, unanswerable};
+use super::{InquiryTarget, unanswerable};
 use crate::http::Problem;
 use crate::log::Record;
 use crate::slices::closing::fold;
@@ -46,7 +46,7 @@ impl OwnStreams {
     }
 }
 
-impl Inquired {
+impl InquiryTarget {
     pub(super) async fn why(&self, query: WhyQuery) -> Result<WhyPage, Problem> {
         let asked = query.clone();
         let found = self.run(move |engine| {

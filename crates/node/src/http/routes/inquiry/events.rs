@@ -18,7 +18,7 @@ use crate::http::Problem;
 use crate::log::{BlockingReader, ERASED_STREAM, LogError, LogReader};
 use crate::node::Node;
 use crate::slices::closing::fold;
-use crate::views::Stopped;
+use crate::views::NodeStopped;
 
 /// The most events that are looked at for one answer.
 const STRETCH: u64 = 8_192;
@@ -27,7 +27,7 @@ const STRETCH: u64 = 8_192;
 const OF_STREAM: usize = 200;
 
 /// The events of a node.
-enum Events<'a> {
+enum NodeEvents<'a> {
     /// The log of an engine that has all of them. With two regions, only it has their order.
     Whole(&'a Log),
     /// The log on disk up to a position, and an engine with the stretch that was read last.
@@ -47,7 +47,7 @@ pub(super) async fn answer(node: &Arc<Node>, question: Question) -> Result<Findi
     let asked = question.clone();
     let whole = node.views.run_on_latest(move |engine| match engine.log() {
         log if log.is_window() => Err(log.head().get()),
-        log => Ok(Events::Whole(log).answer(asked)),
+        log => Ok(NodeEvents::Whole(log).answer(asked)),
     });
     let head = match whole.await? {
         Ok(found) => return found,
@@ -55,11 +55,11 @@ pub(super) async fn answer(node: &Arc<Node>, question: Question) -> Result<Findi
     };
     // It borrows a reader for each read, so followers get their turns.
     let reader = BlockingReader(node.readers.clone(), Handle::current());
-    let stored = move || Events::Stored(reader, head, Box::default()).answer(question);
-    tokio::task::spawn_blocking(stored).await.map_err(|_| Stopped)?
+    let stored = move || NodeEvents::Stored(reader, head, Box::default()).answer(question);
+    tokio::task::spawn_blocking(stored).await.map_err(|_| NodeStopped)?
 }
 
-impl Events<'_> {
+impl NodeEvents<'_> {
     fn answer(mut self, question: Question) -> Result<Finding, Problem> {
         let head = self.head();
         Ok(match question {

@@ -8,7 +8,7 @@ use everview_protocol::inquiry::rows::definition;
 use everview_protocol::inquiry::saved;
 use everview_protocol::session::{DiffPage, DiffQuery, RowsQuery, ViewPage, ViewQuery};
 
-use super::{Inquired, unanswerable};
+use super::{InquiryTarget, unanswerable};
 use crate::http::Problem;
 use crate::reads;
 use crate::views::PointInTime;
@@ -16,7 +16,7 @@ use crate::views::PointInTime;
 /// The most events between the two positions of a difference.
 const COMPARED: u64 = 100_000;
 
-impl Inquired {
+impl InquiryTarget {
     pub(super) async fn page(&self, mut query: ViewQuery) -> Result<Option<ViewPage>, Problem> {
         query.count = query.count.min(MOST_ASKED.try_into().unwrap_or(u32::MAX));
         let (asked, rows) = (query.clone(), grid::rows(&query));

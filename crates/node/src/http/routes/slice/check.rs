@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::http::Problem;
-use crate::http::middleware::authorization::{Limited, Within};
+use crate::http::middleware::authorization::{IsLimited, WithinScope};
 use crate::node::Node;
 
 /// The most event types for which signatures are computed, since that runs on the views thread.
@@ -63,8 +63,8 @@ pub(in crate::http) struct SliceCheckResponse {
 )]
 pub(in crate::http) async fn check_slice(
     State(node): State<Arc<Node>>,
-    Limited(is_limited): Limited,
-    Within(reach): Within,
+    IsLimited(is_limited): IsLimited,
+    WithinScope(reach): WithinScope,
     Json(request): Json<SliceCheckRequest>,
 ) -> Result<Json<SliceCheckResponse>, Problem> {
     let SliceCheckRequest { position, sum, definitions, types, mut views } = request;

@@ -13,16 +13,16 @@ use everview_protocol::wire::{
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::feed::{Followed, for_followers, lineage_at};
+use crate::feed::{FollowerKind, for_followers, lineage_at};
 use crate::http::event_stream;
-use crate::http::middleware::authorization::Limited;
+use crate::http::middleware::authorization::IsLimited;
 use crate::http::routes::following::{heartbeat, spread, until_next_history};
 use crate::http::routes::status::NewFollower;
 use crate::log::LogError;
 use crate::node::{Node, PAGE_BYTES, Pager};
 use crate::platform::metrics::FollowerGuard;
-use crate::services::status::Connected;
-use crate::slices::{Following, Missing, SliceChange};
+use crate::services::status::FollowerRegistration;
+use crate::slices::{MissingEvents, SliceChange, SliceSubscription};
 
 /// The most events in a piece. It also ends after [`PAGE_BYTES`].
 const PIECE_EVENTS: usize = 2_000;
@@ -31,11 +31,11 @@ const PIECE_EVENTS: usize = 2_000;
 const LARGE_STREAMS: usize = 10_000;
 
 /// The state of a follower's connection.
-pub(super) struct Sending {
+pub(super) struct SliceStream {
     node: Arc<Node>,
     /// The history that the follower was told. The connection ends with it.
     history: History,
-    following: Following,
+    following: SliceSubscription,
     pager: Pager,
     /// True if the follower reads pieces.
     pub(super) takes_pieces: bool,
@@ -56,15 +56,15 @@ pub(super) struct Sending {
     /// Counts this follower while it is connected.
     #[expect(dead_code, reason = "it is kept to be dropped")]
     followed: FollowerGuard,
-    connected: Connected,
+    connected: FollowerRegistration,
 }
 
-impl Sending {
+impl SliceStream {
     /// Creates the events for a follower that is at a position, and may claim a sum.
     pub(super) fn new(
         node: Arc<Node>,
         (history, position, claim): (History, Position, Option<SliceSum>),
-        (following, change): (Following, SliceChange),
+        (following, change): (SliceSubscription, SliceChange),
         pause: Duration,
         new_follower: NewFollower,
     ) -> Self {
@@ -103,12 +103,13 @@ impl Sending {
         let alive =
             stream::unfold((Box::pin(pieces), Arc::clone(&node)), move |mut state| async move {
                 let piece = timeout(patience, state.0.next()).await;
-                let beat =
-                    || heartbeat(&state.1, Followed::Slice, Limited(true), PulseNotes::default());
+                let beat = || {
+                    heartbeat(&state.1, FollowerKind::Slice, IsLimited(true), PulseNotes::default())
+                };
                 Some((piece.unwrap_or_else(|_| Some(beat()))?, state))
             });
         let pieces = stream::iter([first.into()]).chain(alive);
-        until_next_history(node, Followed::Slice, &history, Limited(true), pieces)
+        until_next_history(node, FollowerKind::Slice, &history, IsLimited(true), pieces)
     }
 
     /// Returns the next bytes to send, or none to end the connection.
@@ -118,12 +119,12 @@ impl Sending {
             self.pager.release();
             if let Err(error) = self.step(&mut text).await {
                 self.is_ended = true;
-                text = event_stream::problem(error.into(), Limited(true));
+                text = event_stream::problem(error.into(), IsLimited(true));
             }
         }
         self.connected.reach(self.unsent.last().map_or(self.position, |(next, _)| next.previous()));
         // The events may be those of a term that this follower was not told.
-        (!text.is_empty() && self.node.feed.lineage(Followed::Slice) == self.history.lineage())
+        (!text.is_empty() && self.node.feed.lineage(FollowerKind::Slice) == self.history.lineage())
             .then(|| text.into())
     }
 
@@ -163,7 +164,7 @@ impl Sending {
             let mut notes = PulseNotes::default();
             notes.is_closed = self.following.is_closed();
             (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
-            let beat = heartbeat(&self.node, Followed::Slice, Limited(true), notes);
+            let beat = heartbeat(&self.node, FollowerKind::Slice, IsLimited(true), notes);
             text.push_str(&String::from_utf8_lossy(&beat));
         } else if self.unsent.is_empty() && self.lacks_end && self.takes_pieces {
             text.push_str(transaction::END);
@@ -201,7 +202,7 @@ impl Sending {
     ) -> Result<bool, LogError> {
         let SliceChange { position, left, missing, sum } = change;
         let (mut unknown, mut before) = (Vec::new(), sum);
-        for Missing { stream, had, positions } in missing {
+        for MissingEvents { stream, had, positions } in missing {
             match positions {
                 Some(all) => {
                     self.unsent.extend(all.into_iter().map(|it| (it, Arc::clone(&stream))));

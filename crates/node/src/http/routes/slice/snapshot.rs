@@ -15,10 +15,10 @@ use futures_util::stream;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-use crate::feed::{Followed, cursor_at};
+use crate::feed::{FollowerKind, cursor_at};
 use crate::http::Problem;
-use crate::http::middleware::authorization::{Limited, Within};
-use crate::http::middleware::gzip::Dense;
+use crate::http::middleware::authorization::{IsLimited, WithinScope};
+use crate::http::middleware::gzip::HighCompression;
 use crate::http::routes::state::snapshot_headers;
 use crate::node::Node;
 use crate::reads::slice::snapshot::NoSnapshot;
@@ -47,12 +47,12 @@ pub(in crate::http) struct SnapshotQuery {
 pub(in crate::http) async fn slice_snapshot(
     State(node): State<Arc<Node>>,
     Query(query): Query<SnapshotQuery>,
-    Limited(is_limited): Limited,
-    Within(reach): Within,
+    IsLimited(is_limited): IsLimited,
+    WithinScope(reach): WithinScope,
 ) -> Result<Response, Problem> {
     let slice = super::of(&node, reach.unwrap_or_else(super::all_streams))?;
     // Read first: after a failover in between, the cursor is outdated instead of the rows.
-    let history = node.feed.history_of(Followed::Slice);
+    let history = node.feed.history_of(FollowerKind::Slice);
     super::wait_for_rights(&node).await?;
     if !node.is_in_touch() {
         return Err(super::not_ready("the node does not know the latest rights"));
@@ -70,7 +70,8 @@ pub(in crate::http) async fn slice_snapshot(
     let bytes = Bytes::from(snapshot.bytes);
     let pieces: Vec<Result<Bytes, Infallible>> =
         bytes.chunks(PIECE_BYTES).map(|piece| Ok(bytes.slice_ref(piece))).collect();
-    Ok((headers, Extension(Dense), Body::from_stream(stream::iter(pieces))).into_response())
+    Ok((headers, Extension(HighCompression), Body::from_stream(stream::iter(pieces)))
+        .into_response())
 }
 
 impl From<NoSnapshot> for Problem {

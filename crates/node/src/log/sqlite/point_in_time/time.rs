@@ -2,7 +2,7 @@
 
 use everview_core::{AtTime, Position, Timestamp};
 
-use super::Moment;
+use super::RestorePoint;
 use crate::log::metadata::{BOARDS, VERSIONS};
 use crate::log::sqlite::salvage::unless_damaged;
 use crate::log::{LogError, SourceLog};
@@ -13,7 +13,7 @@ impl SourceLog {
         &self,
         time: Timestamp,
         mut tell: impl FnMut(String),
-    ) -> Result<Option<Moment>, LogError> {
+    ) -> Result<Option<RestorePoint>, LogError> {
         if !self.is_readable() {
             let problem = "its times are encrypted: name its keys with --log-keys".into();
             return Err(LogError::Keys { file: self.file.display().to_string(), problem });
@@ -51,7 +51,7 @@ impl SourceLog {
         if 0 < left_out && end != saved {
             tell(AtTime::new(last, left_out).to_string());
         }
-        Ok(end.map(|position| Moment { position, time: Some(time) }))
+        Ok(end.map(|position| RestorePoint { position, time: Some(time) }))
     }
 
     /// Returns the last event before the first definitions or boards that were saved after a time.

@@ -12,18 +12,18 @@ use rusqlite::Connection;
 use serde_json::Value;
 
 use super::Tombstones;
-use crate::log::sqlite::reader::Shared;
+use crate::log::sqlite::reader::SharedReadState;
 use crate::log::sqlite::{event, salvage};
 use crate::log::{ERASED_STREAM, LogError, LogKeys};
 
 /// An erasure as the audit has it.
-struct Audited {
+struct AuditedErasure {
     position: Position,
     slot: u32,
     events: u64,
 }
 
-impl Audited {
+impl AuditedErasure {
     fn parse(position: Position, data: &Value) -> Option<Self> {
         let slot = data["stream"].as_str()?.strip_prefix(ERASED_STREAM)?.parse().ok()?;
         Some(Self { position, slot, events: data["events"].as_u64()? })
@@ -34,7 +34,7 @@ impl Tombstones {
     /// Returns the erasures that the secrets or the audit show. If there are any, it reads all rows.
     pub(in crate::log::sqlite) fn derive(
         log: &Connection,
-        shared: &Shared,
+        shared: &SharedReadState,
         keys: &LogKeys,
     ) -> Result<Self, LogError> {
         let audited = read_audit(log, shared, keys)?;
@@ -60,7 +60,7 @@ impl Tombstones {
             *undone.entry(row.version).or_default() -= 1;
         }
         // An older file of secrets lacks the latest ones.
-        for Audited { position, slot, events } in audited.into_iter().rev() {
+        for AuditedErasure { position, slot, events } in audited.into_iter().rev() {
             let last = last_rows.get(&slot);
             let fits = last.is_some_and(|row| row.version == events && row.position < position);
             let undone = undone.entry(events).or_default();
@@ -80,7 +80,11 @@ impl Tombstones {
 }
 
 /// Returns the erasures in the terms that nodes have led. Others were appended by an import.
-fn read_audit(log: &Connection, shared: &Shared, keys: &LogKeys) -> Result<Vec<Audited>, LogError> {
+fn read_audit(
+    log: &Connection,
+    shared: &SharedReadState,
+    keys: &LogKeys,
+) -> Result<Vec<AuditedErasure>, LogError> {
     let stream = keys.hide(event::stream_of(AUDIT_STREAM));
     let whole = (Position::START, shared.head());
     let mut led = None;
@@ -102,7 +106,7 @@ fn read_audit(log: &Connection, shared: &Shared, keys: &LogKeys) -> Result<Vec<A
             Some("LogTakenOver") if event["data"]["epoch"] == epoch => led = Some(epoch),
             Some("LeaderChanged") => led = Some(epoch),
             Some("SubjectErased") if led == Some(epoch) => {
-                audited.extend(Audited::parse(position, &event["data"]));
+                audited.extend(AuditedErasure::parse(position, &event["data"]));
             }
             _ => {}
         }

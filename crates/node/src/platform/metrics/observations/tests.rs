@@ -45,10 +45,13 @@ fn the_order_of_merging_does_not_matter() {
         intervals.rotate_left(1);
         let mut set = IntervalSet::default();
         for (from_ms, to_ms) in intervals {
-            set.add(Interval::new(from_ms, to_ms));
+            set.add(TimeInterval::new(from_ms, to_ms));
         }
 
-        assert_eq!(set.all(), [Interval::new(0, 30), Interval::new(35, 60), Interval::at(70)]);
+        assert_eq!(
+            set.all(),
+            [TimeInterval::new(0, 30), TimeInterval::new(35, 60), TimeInterval::at(70)]
+        );
     }
 }
 
@@ -57,12 +60,12 @@ fn forgetting_cuts_all_facts_at_the_same_time() {
     let down = || Fact::Down { cause: String::new() };
     let mut observations = Observations::default();
     for start in (0..MAX_INTERVALS as u64 + 3).map(|index| index * 10) {
-        observations.add(Fact::Up, Interval::new(start, start + 5));
+        observations.add(Fact::Up, TimeInterval::new(start, start + 5));
     }
 
     observations.forget_before(observations.horizon_at(1_000_000));
-    observations.add(down(), Interval::new(0, 45));
+    observations.add(down(), TimeInterval::new(0, 45));
 
     let outages = observations.of(&down()).without(observations.of(&Fact::Up));
-    assert_eq!(outages, [Interval::new(35, 40)]);
+    assert_eq!(outages, [TimeInterval::new(35, 40)]);
 }

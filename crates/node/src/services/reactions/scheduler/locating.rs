@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use everview_core::{Key, Row};
 
-use super::{Agenda, AgendaStage, Turn};
-use crate::services::reactions::id::Id;
-use crate::services::reactions::ledger::{LedgerChange, Outcome, Work, WorkState, WorkTrouble};
+use super::{Scheduler, SchedulerContext, SchedulerStage};
+use crate::services::reactions::id::HashedId;
+use crate::services::reactions::ledger::{
+    JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState,
+};
 use crate::services::reactions::missing::MissingRows;
-use crate::services::reactions::view_poll::{Cause, key_id};
+use crate::services::reactions::view_poll::{CausingEvent, key_id};
 
 /// The journal has this text, and such work is recognised by it.
 const LOST: &str = "its row cannot be found since the definitions changed: restore the view and \
@@ -21,16 +23,16 @@ const LATE: &str =
 const UNANSWERED: &str = "its row has left after a request was sent, and the rules have got no response: \
                           look for this id at the receiver, then discard it";
 
-impl Agenda {
+impl Scheduler {
     /// Gives all open work its row.
     pub(super) fn locate(
         &mut self,
-        turn: &mut Turn<'_>,
-        found: &BTreeMap<Id, (Key, Row)>,
+        turn: &mut SchedulerContext<'_>,
+        found: &BTreeMap<HashedId, (Key, Row)>,
         missing: &MissingRows,
     ) {
         let open = &turn.journal.ledger(&self.name).open;
-        let unknown: Vec<Id> =
+        let unknown: Vec<HashedId> =
             open.keys().filter(|id| !self.rows.contains_key(id)).copied().collect();
         self.replies.retain(|id, _| open.contains_key(id));
         self.lost.clear();
@@ -50,7 +52,7 @@ impl Agenda {
                         turn,
                         LedgerChange::Trouble(
                             id,
-                            is_late.then(|| WorkTrouble::new(WorkState::Failed, LATE)),
+                            is_late.then(|| JobFailure::new(WorkState::Failed, LATE)),
                         ),
                     );
                 }
@@ -77,45 +79,55 @@ impl Agenda {
             }
         }
         self.stage =
-            if self.needs_census(turn) { AgendaStage::Located } else { AgendaStage::Counted };
+            if self.needs_census(turn) { SchedulerStage::Located } else { SchedulerStage::Counted };
         self.is_under_way = !self.lost.is_empty();
     }
 
     /// Ends the work for a missing row that turns out to be a known one under another key.
-    fn drop_if_twin(&mut self, turn: &mut Turn<'_>, id: Id, found: &BTreeMap<Id, (Key, Row)>) {
+    fn drop_if_twin(
+        &mut self,
+        turn: &mut SchedulerContext<'_>,
+        id: HashedId,
+        found: &BTreeMap<HashedId, (Key, Row)>,
+    ) {
         let work = self.work(turn, id).filter(|it| it.is_stale() && it.identity.is_none());
         let row = work.and_then(|work| found.get(&work.key?));
         let identity = row.and_then(|(_, row)| self.columns.identity_id(&turn.salt, row));
         if identity.is_some_and(|identity| self.knows(turn, identity)) {
-            self.finish(turn, id, Outcome::Left);
+            self.finish(turn, id, JobOutcome::Left);
         }
     }
 
     /// Ends work that was not done. If other definitions bring its row back, that has had no work.
-    pub(super) fn end_without_row(&mut self, turn: &mut Turn<'_>, id: Id) {
+    pub(super) fn end_without_row(&mut self, turn: &mut SchedulerContext<'_>, id: HashedId) {
         let Some(work) = self.work(turn, id) else { return };
         self.forget_names(turn, work.key.into_iter().chain(work.identity));
-        let trouble = Some(WorkTrouble::new(WorkState::Failed, UNANSWERED));
+        let trouble = Some(JobFailure::new(WorkState::Failed, UNANSWERED));
         if work.delivery.is_none() {
-            self.finish(turn, id, Outcome::Left);
+            self.finish(turn, id, JobOutcome::Left);
         } else if work.trouble != trouble {
             self.unplan(turn, id);
-            self.record(turn, LedgerChange::Note(id, Work { key: None, trouble, ..work }));
+            self.record(turn, LedgerChange::Note(id, ReactionJob { key: None, trouble, ..work }));
         }
     }
 
-    fn lose(&self, turn: &mut Turn<'_>, id: Id, work: &Work) {
+    fn lose(&self, turn: &mut SchedulerContext<'_>, id: HashedId, work: &ReactionJob) {
         self.forget_names(turn, work.key.into_iter().chain(work.identity));
         self.record(
             turn,
-            LedgerChange::Trouble(id, Some(WorkTrouble::new(WorkState::Failed, LOST))),
+            LedgerChange::Trouble(id, Some(JobFailure::new(WorkState::Failed, LOST))),
         );
     }
 
     /// Gives lost work the row that its event makes appear now, if there is no doubt which that is.
-    pub(super) fn find_again(&mut self, turn: &mut Turn<'_>, cause: Cause, keys: &[Key]) {
+    pub(super) fn find_again(
+        &mut self,
+        turn: &mut SchedulerContext<'_>,
+        cause: CausingEvent,
+        keys: &[Key],
+    ) {
         let lost = self.lost.remove(&cause.position).unwrap_or_default();
-        let names: BTreeSet<Id> = keys.iter().map(|key| key_id(&turn.salt, key)).collect();
+        let names: BTreeSet<HashedId> = keys.iter().map(|key| key_id(&turn.salt, key)).collect();
         for &id in &lost {
             let Some(work) = self.work(turn, id) else { continue };
             // Events that were quarantined before have removed its row, or kept it from appearing.
@@ -130,9 +142,9 @@ impl Agenda {
                         self.end_without_row(turn, id);
                         continue;
                     }
-                    let work = Work { key: Some(name), view: self.view, ..work };
+                    let work = ReactionJob { key: Some(name), view: self.view, ..work };
                     self.record(turn, LedgerChange::Note(id, work));
-                    self.stage = AgendaStage::Unlocated;
+                    self.stage = SchedulerStage::Unlocated;
                 }
                 _ => self.lose(turn, id, &work),
             }

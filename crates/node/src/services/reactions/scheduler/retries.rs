@@ -5,13 +5,13 @@ use std::sync::Arc;
 use everview_core::{Row, Stale};
 use everview_protocol::definitions::reactions::Reaction;
 
-use super::{Agenda, AgendaStage, STALE_MILLIS, Turn};
-use crate::services::reactions::action::{DueWork, Ending};
-use crate::services::reactions::id::Id;
+use super::{STALE_MILLIS, Scheduler, SchedulerContext, SchedulerStage};
+use crate::services::reactions::action::{AttemptResult, DueWork};
+use crate::services::reactions::id::HashedId;
 use crate::services::reactions::ledger::{
-    Delivery, LedgerChange, Outcome, Work, WorkState, WorkTrouble, shortened,
+    DeliveryState, JobFailure, JobOutcome, LedgerChange, ReactionJob, WorkState, shortened,
 };
-use crate::services::reactions::ordering::Lanes;
+use crate::services::reactions::ordering::DeliveryLanes;
 
 /// The pause after the first failure, which doubles with each one, and the longest.
 const FIRST_PAUSE_MILLIS: i64 = 1_000;
@@ -23,19 +23,19 @@ const POSTPONED_MILLIS: i64 = 100;
 /// The most responses that wait for their commands in memory. Other work asks its receiver again.
 const MAX_REPLIES: usize = 256;
 
-impl Agenda {
+impl Scheduler {
     /// Returns the task for a piece of work, if it is due by its row at the head.
     pub(super) fn start(
         &mut self,
-        turn: &mut Turn<'_>,
+        turn: &mut SchedulerContext<'_>,
         reaction: &Arc<Reaction>,
-        id: Id,
+        id: HashedId,
         row: Result<Option<Row>, Stale>,
     ) -> Option<DueWork> {
         let key = Arc::clone(&self.rows.get(&id)?.0);
         let Some(row) = row.map_err(|stale| self.hold(turn, id, &stale)).ok()? else {
             self.unplan(turn, id);
-            self.stage = AgendaStage::Unlocated;
+            self.stage = SchedulerStage::Unlocated;
             return None;
         };
         let time = self.plan(turn, id, Arc::clone(&key), &row)?;
@@ -47,7 +47,7 @@ impl Agenda {
         self.flights.insert(id, work.key?);
         turn.lanes.start(id);
         if reaction.webhook.on_response.is_some() {
-            self.note_delivery(turn, id, work.delivery.or(Some(Delivery::Sent)));
+            self.note_delivery(turn, id, work.delivery.or(Some(DeliveryState::Sent)));
         }
         Some(DueWork {
             reaction: Arc::clone(reaction),
@@ -61,14 +61,23 @@ impl Agenda {
         })
     }
 
-    fn note_delivery(&self, turn: &mut Turn<'_>, id: Id, delivery: Option<Delivery>) {
+    fn note_delivery(
+        &self,
+        turn: &mut SchedulerContext<'_>,
+        id: HashedId,
+        delivery: Option<DeliveryState>,
+    ) {
         if let Some(work) = self.work(turn, id).filter(|work| work.delivery != delivery) {
-            self.record(turn, LedgerChange::Note(id, Work { delivery, ..work }));
+            self.record(turn, LedgerChange::Note(id, ReactionJob { delivery, ..work }));
         }
     }
 
     /// Notes that work is no longer under way.
-    pub(in crate::services::reactions) fn release(&mut self, lanes: &mut Lanes, id: Id) {
+    pub(in crate::services::reactions) fn release(
+        &mut self,
+        lanes: &mut DeliveryLanes,
+        id: HashedId,
+    ) {
         self.flights.remove(&id);
         lanes.land(id);
     }
@@ -76,23 +85,24 @@ impl Agenda {
     /// Records how an attempt has ended.
     pub(in crate::services::reactions) fn land(
         &mut self,
-        turn: &mut Turn<'_>,
+        turn: &mut SchedulerContext<'_>,
         task: &DueWork,
-        ending: &Ending,
+        ending: &AttemptResult,
     ) {
         let id = task.id;
         turn.journal.note_response(&task.reaction, ending, turn.now);
         let mut next = turn.now;
         match (ending, self.work(turn, id)) {
             (_, None) => {}
-            (Ending::Done, _) => self.finish(turn, id, Outcome::Done),
-            (Ending::Rejected(reason), _) => {
+            (AttemptResult::Done, _) => self.finish(turn, id, JobOutcome::Done),
+            (AttemptResult::Rejected(reason), _) => {
                 self.record(turn, LedgerChange::Rejection(shortened(reason)));
-                self.finish(turn, id, Outcome::Rejected);
+                self.finish(turn, id, JobOutcome::Rejected);
             }
             (_, Some(work)) => {
-                let is_turned_away = matches!(ending, Ending::Throttled { .. } | Ending::Gone(_));
-                if is_turned_away || task.work.delivery == Some(Delivery::Accepted) {
+                let is_turned_away =
+                    matches!(ending, AttemptResult::Throttled { .. } | AttemptResult::Gone(_));
+                if is_turned_away || task.work.delivery == Some(DeliveryState::Accepted) {
                     self.note_delivery(turn, id, task.work.delivery);
                 }
                 if work.key.is_none() {
@@ -108,7 +118,7 @@ impl Agenda {
         for open in keys.iter().flatten().filter_map(|key| ledger.by_key.get(key)) {
             self.enqueue(*open, Some((next, ledger.open[open].position)));
             if !self.rows.contains_key(open) {
-                self.stage = AgendaStage::Unlocated;
+                self.stage = SchedulerStage::Unlocated;
             }
         }
     }
@@ -117,9 +127,9 @@ impl Agenda {
     /// next attempt.
     fn note_setback(
         &mut self,
-        turn: &mut Turn<'_>,
+        turn: &mut SchedulerContext<'_>,
         task: &DueWork,
-        ending: &Ending,
+        ending: &AttemptResult,
         failures: u32,
     ) -> i64 {
         let id = task.id;
@@ -127,24 +137,24 @@ impl Agenda {
             self.replies.extend(task.reply.clone().map(|reply| (id, reply)));
         }
         let trouble = match ending {
-            Ending::Done | Ending::Rejected(_) => return 0,
-            Ending::Postponed => return POSTPONED_MILLIS,
-            Ending::Stale(stale) => {
+            AttemptResult::Done | AttemptResult::Rejected(_) => return 0,
+            AttemptResult::Postponed => return POSTPONED_MILLIS,
+            AttemptResult::Stale(stale) => {
                 self.hold(turn, id, stale);
                 return STALE_MILLIS;
             }
-            Ending::Throttled { reason, .. } | Ending::Gone(reason) => WorkTrouble {
+            AttemptResult::Throttled { reason, .. } | AttemptResult::Gone(reason) => JobFailure {
                 attempts: failures,
                 next: turn.now,
-                ..WorkTrouble::new(WorkState::Retrying, reason)
+                ..JobFailure::new(WorkState::Retrying, reason)
             },
-            Ending::Failed { reason, wait, .. } => {
+            AttemptResult::Failed { reason, wait, .. } => {
                 let attempts = failures + 1;
                 let wait = wait.filter(|_| !task.is_last);
                 let state = if wait.is_some() { WorkState::Retrying } else { WorkState::Failed };
                 let pause =
                     pause(id, attempts).max(wait.unwrap_or_default()).min(LONGEST_PAUSE_MILLIS);
-                WorkTrouble { attempts, next: turn.now + pause, ..WorkTrouble::new(state, reason) }
+                JobFailure { attempts, next: turn.now + pause, ..JobFailure::new(state, reason) }
             }
         };
         let pause = trouble.next - turn.now;
@@ -155,7 +165,7 @@ impl Agenda {
 
 /// Returns the milliseconds to wait after a number of failures. Up to a quarter is added by the
 /// work's name, so that all which failed together does not come back together.
-fn pause(id: Id, attempts: u32) -> i64 {
+fn pause(id: HashedId, attempts: u32) -> i64 {
     let pause = FIRST_PAUSE_MILLIS << attempts.saturating_sub(1).min(20);
     pause + pause * i64::from(id.0.to_le_bytes()[0]) / 1_024
 }

@@ -3,12 +3,12 @@
 use everview_core::json::Json;
 use url::form_urlencoded::Serializer;
 
-use super::template::{self, Inputs, RowError, Template, text_of};
+use super::template::{self, RowError, Template, TemplateInputs, text_of};
 use crate::platform::quoting::quoted;
-use crate::services::reactions::settings::Unfit;
+use crate::services::reactions::settings::InvalidReaction;
 
 #[derive(Debug)]
-pub(super) enum Body {
+pub(super) enum WebhookBody {
     Json(JsonTemplate),
     Form(JsonTemplate),
     Text(Template),
@@ -23,21 +23,21 @@ pub(super) enum JsonTemplate {
     Object(Vec<(String, Self)>),
 }
 
-impl Body {
-    pub(super) fn parse(json: &str, content_type: &str) -> Result<Self, Unfit> {
+impl WebhookBody {
+    pub(super) fn parse(json: &str, content_type: &str) -> Result<Self, InvalidReaction> {
         let json = Json::parse(json).map_err(|error| {
-            Unfit::new("body", format!("expected only values of JSON: {error}"))
+            InvalidReaction::new("body", format!("expected only values of JSON: {error}"))
         })?;
         let body = Self::encoded(JsonTemplate::parse(json)?, content_type)?;
         if let Some(name) = body.templates().into_iter().flat_map(Template::secrets).next() {
             let problem = format!("only the URL and headers may have a secret, found `{name}`");
-            return Err(Unfit::new("body", problem));
+            return Err(InvalidReaction::new("body", problem));
         }
         Ok(body)
     }
 
     /// Returns the body of Standard Webhooks.
-    pub(super) fn standard(reaction: &str, content_type: &str) -> Result<Self, Unfit> {
+    pub(super) fn standard(reaction: &str, content_type: &str) -> Result<Self, InvalidReaction> {
         let members = vec![
             ("type".into(), JsonTemplate::Fixed(quoted(reaction))),
             ("timestamp".into(), JsonTemplate::Text(Template::parse("body", "{{timestamp}}")?)),
@@ -46,7 +46,7 @@ impl Body {
         Self::encoded(JsonTemplate::Object(members), content_type)
     }
 
-    fn encoded(value: JsonTemplate, content_type: &str) -> Result<Self, Unfit> {
+    fn encoded(value: JsonTemplate, content_type: &str) -> Result<Self, InvalidReaction> {
         let kind = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         let is_markup = kind.ends_with("xml") || kind == "text/html";
         let is_form = kind == "application/x-www-form-urlencoded";
@@ -56,7 +56,7 @@ impl Body {
             JsonTemplate::Text(text) if kind == "text/plain" => Ok(Self::Text(text)),
             JsonTemplate::Object(_) if is_form => Ok(Self::Form(value)),
             _ if is_value && kind.contains("json") => Ok(Self::Json(value)),
-            _ => Err(Unfit::new(
+            _ => Err(InvalidReaction::new(
                 "body",
                 format!(
                     "it does not fit the content-type `{kind}`: expected an object for JSON or a \
@@ -73,7 +73,7 @@ impl Body {
         }
     }
 
-    pub(super) fn render(&self, inputs: &Inputs<'_>) -> Result<String, RowError> {
+    pub(super) fn render(&self, inputs: &TemplateInputs<'_>) -> Result<String, RowError> {
         match self {
             Self::Json(value) => value.render(inputs),
 
@@ -105,7 +105,7 @@ fn add_field(form: &mut Serializer<'_, String>, name: &str, value: Json<'_>) {
 }
 
 impl JsonTemplate {
-    fn parse(json: Json<'_>) -> Result<Self, Unfit> {
+    fn parse(json: Json<'_>) -> Result<Self, InvalidReaction> {
         if let Some(text) = json.as_str() {
             Template::parse("body", &text).map(Self::Text)
         } else if json.text().starts_with('[') {
@@ -113,7 +113,10 @@ impl JsonTemplate {
         } else if json.text().starts_with('{') {
             let members = json.members().map(|(name, value)| {
                 if name.contains("{{") {
-                    return Err(Unfit::new("body", format!("the name `{name}` has a placeholder")));
+                    return Err(InvalidReaction::new(
+                        "body",
+                        format!("the name `{name}` has a placeholder"),
+                    ));
                 }
                 Ok((name.into_owned(), Self::parse(value)?))
             });
@@ -132,7 +135,7 @@ impl JsonTemplate {
         }
     }
 
-    fn render(&self, inputs: &Inputs<'_>) -> Result<String, RowError> {
+    fn render(&self, inputs: &TemplateInputs<'_>) -> Result<String, RowError> {
         match self {
             Self::Fixed(json) => Ok(json.clone()),
             Self::Text(text) => text.render_json(inputs),

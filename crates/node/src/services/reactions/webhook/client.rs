@@ -5,7 +5,7 @@ use std::time::Duration;
 use reqwest::{Client, Request};
 
 use super::NoResponse;
-use crate::platform::http_client::{self, Route};
+use crate::platform::http_client::{self, ProxyPolicy};
 
 #[derive(Clone)]
 pub(in crate::services::reactions) struct WebhookClient {
@@ -19,16 +19,16 @@ impl WebhookClient {
         let tls =
             http_client::tls(None, None).map_err(|it| NoResponse::NotReached(it.to_string()))?;
         let build = |route| http_client::builder(tls.clone(), route).timeout(timeout).build();
-        Ok(Self { proxied: build(Route::Proxied)?, direct: build(Route::Direct)? })
+        Ok(Self { proxied: build(ProxyPolicy::Proxied)?, direct: build(ProxyPolicy::Direct)? })
     }
 
     pub(in crate::services::reactions) async fn send(
         &self,
         request: Request,
     ) -> Result<reqwest::Response, NoResponse> {
-        let client = match Route::to(request.url().as_str()) {
-            Route::Direct => &self.direct,
-            Route::Proxied => &self.proxied,
+        let client = match ProxyPolicy::to(request.url().as_str()) {
+            ProxyPolicy::Direct => &self.direct,
+            ProxyPolicy::Proxied => &self.proxied,
         };
         Ok(client.execute(request).await?)
     }

@@ -42,7 +42,7 @@ impl From<reqwest::Error> for NoResponse {
 }
 
 #[derive(Debug)]
-pub(in crate::services::reactions) struct Response {
+pub(in crate::services::reactions) struct WebhookResponse {
     pub(in crate::services::reactions) status: StatusCode,
     /// The milliseconds of `Retry-After`.
     pub(in crate::services::reactions) retry_after: Option<i64>,
@@ -50,7 +50,7 @@ pub(in crate::services::reactions) struct Response {
     pub(in crate::services::reactions) body: Result<Value, NoResponse>,
 }
 
-impl Response {
+impl WebhookResponse {
     pub(in crate::services::reactions) async fn read(
         mut response: reqwest::Response,
         secrets: &NamedSecrets,

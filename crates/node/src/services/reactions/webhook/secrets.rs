@@ -11,7 +11,7 @@ use url::{Host, Url};
 
 use super::RESERVED;
 use super::template::escape_markup;
-use crate::services::reactions::settings::{Unfit, address_of, is_at};
+use crate::services::reactions::settings::{InvalidReaction, address_of, is_at};
 
 /// A shorter value would be found, and replaced, in responses that do not repeat it.
 const MIN_LENGTH: usize = 8;
@@ -110,9 +110,14 @@ impl NamedSecrets {
     }
 
     /// Returns the secret that a field of a reaction names.
-    pub(super) fn get(&self, field: &'static str, name: &str) -> Result<&NamedSecret, Unfit> {
+    pub(super) fn get(
+        &self,
+        field: &'static str,
+        name: &str,
+    ) -> Result<&NamedSecret, InvalidReaction> {
         let hint = "put it into the file of --reaction-secrets";
-        let missing = || Unfit::new(field, format!("the node has no secret `{name}`: {hint}"));
+        let missing =
+            || InvalidReaction::new(field, format!("the node has no secret `{name}`: {hint}"));
         self.0.get(name).ok_or_else(missing)
     }
 
@@ -122,7 +127,7 @@ impl NamedSecrets {
         field: &'static str,
         name: &str,
         url: Option<&Url>,
-    ) -> Result<(), Unfit> {
+    ) -> Result<(), InvalidReaction> {
         let hosts = &self.get(field, name)?.hosts;
         let is_its = |host: &String| {
             url.is_some_and(|url| {
@@ -140,7 +145,7 @@ impl NamedSecrets {
             "the secret `{name}` may go only to {hosts}, and by https unless that has a port. \
              The URL in `post` leads elsewhere"
         );
-        Err(Unfit::new(field, problem))
+        Err(InvalidReaction::new(field, problem))
     }
 
     /// Returns a value of a response without the secrets that it repeats.

@@ -6,12 +6,12 @@ use reqwest::header::HeaderName;
 
 use super::NamedSecrets;
 use crate::platform::quoting::quoted;
-use crate::services::reactions::id::Id;
-use crate::services::reactions::settings::Unfit;
+use crate::services::reactions::id::HashedId;
+use crate::services::reactions::settings::InvalidReaction;
 
 /// The values of the placeholders for one piece of work.
-pub(in crate::services::reactions) struct Inputs<'a> {
-    pub(in crate::services::reactions) id: Id,
+pub(in crate::services::reactions) struct TemplateInputs<'a> {
+    pub(in crate::services::reactions) id: HashedId,
     pub(in crate::services::reactions) timestamp: Timestamp,
     pub(in crate::services::reactions) row: Json<'a>,
     pub(in crate::services::reactions) secrets: &'a NamedSecrets,
@@ -29,18 +29,18 @@ pub(in crate::services::reactions) enum RowError {
     #[error("the row is nested too deeply")]
     Depth,
     #[error(transparent)]
-    Unfit(#[from] Unfit),
+    Unfit(#[from] InvalidReaction),
 }
 
 #[derive(Debug)]
 pub(super) struct Template {
     /// The field of the reaction that has it.
     pub(super) field: &'static str,
-    pub(super) parts: Vec<Part>,
+    pub(super) parts: Vec<TemplatePart>,
 }
 
 #[derive(Debug)]
-pub(super) enum Part {
+pub(super) enum TemplatePart {
     Text(String),
     Secret(String),
     Data { source: DataSource, is_html: bool },
@@ -54,7 +54,7 @@ pub(super) enum DataSource {
     Column(String),
 }
 
-impl Part {
+impl TemplatePart {
     fn parse(placeholder: &str) -> Option<Self> {
         let (name, is_html) = match placeholder.rsplit_once('|') {
             Some((name, filter)) if filter.trim() == "html" => (name.trim(), true),
@@ -78,7 +78,7 @@ impl Part {
 }
 
 impl DataSource {
-    fn json(&self, inputs: &Inputs<'_>) -> String {
+    fn json(&self, inputs: &TemplateInputs<'_>) -> String {
         match self {
             Self::Id => format!("\"{}\"", inputs.id),
             Self::Timestamp => format!("\"{}\"", inputs.timestamp),
@@ -89,31 +89,34 @@ impl DataSource {
 }
 
 impl Template {
-    pub(super) fn parse(field: &'static str, mut text: &str) -> Result<Self, Unfit> {
+    pub(super) fn parse(field: &'static str, mut text: &str) -> Result<Self, InvalidReaction> {
         let mut parts = Vec::new();
         while let Some((before, rest)) = text.split_once("{{") {
             let closed = rest.split_once("}}");
             let Some((part, after)) =
-                closed.and_then(|(it, after)| Some((Part::parse(it)?, after)))
+                closed.and_then(|(it, after)| Some((TemplatePart::parse(it)?, after)))
             else {
                 let expected = "{{row.COLUMN}}, {{row.COLUMN | html}}, {{row}}, {{id}}, {{timestamp}} \
                                 or {{secrets.NAME}}";
                 let end = text.len() - closed.map_or(0, |(_, after)| after.len());
                 let found = &text[before.len()..end];
-                return Err(Unfit::new(field, format!("expected {expected}, found `{found:.60}`")));
+                return Err(InvalidReaction::new(
+                    field,
+                    format!("expected {expected}, found `{found:.60}`"),
+                ));
             };
-            parts.extend((!before.is_empty()).then(|| Part::Text(before.into())));
+            parts.extend((!before.is_empty()).then(|| TemplatePart::Text(before.into())));
             parts.push(part);
             text = after;
         }
-        parts.extend((!text.is_empty()).then(|| Part::Text(text.into())));
+        parts.extend((!text.is_empty()).then(|| TemplatePart::Text(text.into())));
         Ok(Self { field, parts })
     }
 
     /// Returns it with all values escaped, as by `| html`.
     pub(super) fn into_markup(mut self) -> Self {
         for part in &mut self.parts {
-            if let Part::Data { is_html, .. } = part {
+            if let TemplatePart::Data { is_html, .. } = part {
                 *is_html = true;
             }
         }
@@ -122,19 +125,19 @@ impl Template {
 
     /// Returns true if it is one value, without any text.
     pub(super) fn is_placeholder(&self) -> bool {
-        matches!(self.parts[..], [Part::Data { .. }])
+        matches!(self.parts[..], [TemplatePart::Data { .. }])
     }
 
     pub(super) fn columns(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match part {
-            Part::Data { source: DataSource::Column(name), .. } => Some(&**name),
+            TemplatePart::Data { source: DataSource::Column(name), .. } => Some(&**name),
             _ => None,
         })
     }
 
     pub(super) fn secrets(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match part {
-            Part::Secret(name) => Some(&**name),
+            TemplatePart::Secret(name) => Some(&**name),
             _ => None,
         })
     }
@@ -142,15 +145,15 @@ impl Template {
     /// Returns the text. `escape` gets each value of the row.
     pub(super) fn render(
         &self,
-        inputs: &Inputs<'_>,
+        inputs: &TemplateInputs<'_>,
         escape: fn(&str) -> String,
     ) -> Result<String, RowError> {
         let mut out = String::new();
         for part in &self.parts {
             match part {
-                Part::Text(text) => out += text,
-                Part::Secret(name) => out += inputs.secrets.get(self.field, name)?.value(),
-                Part::Data { source, is_html } => {
+                TemplatePart::Text(text) => out += text,
+                TemplatePart::Secret(name) => out += inputs.secrets.get(self.field, name)?.value(),
+                TemplatePart::Data { source, is_html } => {
                     let text = text_of(parse(&source.json(inputs))?);
                     out += &escape(&if *is_html { escape_markup(&text) } else { text });
                 }
@@ -160,9 +163,9 @@ impl Template {
     }
 
     /// Returns a JSON text, or the value with its own type if it is only a placeholder.
-    pub(super) fn render_json(&self, inputs: &Inputs<'_>) -> Result<String, RowError> {
+    pub(super) fn render_json(&self, inputs: &TemplateInputs<'_>) -> Result<String, RowError> {
         match &self.parts[..] {
-            [Part::Data { source, is_html: false }] => Ok(source.json(inputs)),
+            [TemplatePart::Data { source, is_html: false }] => Ok(source.json(inputs)),
             _ => Ok(quoted(&self.render(inputs, str::to_owned)?)),
         }
     }

@@ -5,7 +5,7 @@ use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use serde_json::json;
 
 use super::*;
-use crate::services::reactions::id::Id;
+use crate::services::reactions::id::HashedId;
 
 const SECRETS: &str = "KEY = { hosts = ['a.example'], value = 'made+up/key' }
 CHAT = { hosts = ['a.example'], value = 'https://a.example/hooks/MadeUpToken0123' }";
@@ -27,8 +27,8 @@ fn request(fields: &str, value: &str) -> Result<Request, String> {
     let webhook = Webhook::of(&all[0]).map_err(|it| it.problem)?.unwrap();
     webhook.check(&settings).map_err(|it| it.problem)?;
     let row = format!(r#"{{"v":{},"n":9007199254740993.10,"no":null}}"#, json!(value));
-    let inputs = Inputs {
-        id: Id(1),
+    let inputs = TemplateInputs {
+        id: HashedId(1),
         timestamp: Timestamp::from_millis(0),
         row: Json::parse(&row).unwrap(),
         secrets: &settings.named_secrets,

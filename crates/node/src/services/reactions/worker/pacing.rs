@@ -2,17 +2,17 @@
 
 use everview_protocol::definitions::reactions::Reaction;
 
-use super::Worker;
-use crate::services::reactions::journal::Journal;
+use super::ReactionWorker;
+use crate::services::reactions::journal::ReactionJournal;
 use crate::services::reactions::receiver_backoff::receiver_of;
-use crate::services::reactions::scheduler::Agenda;
+use crate::services::reactions::scheduler::Scheduler;
 
 /// The most work of a reaction that is under way at a time. Each command may need a commit of its own,
 /// and the writes of clients wait behind them.
 const AT_ONCE: usize = 16;
 
 /// The work that a reaction may begin.
-pub(super) struct Allowance {
+pub(super) struct JobAllowance {
     /// The earliest time, in milliseconds since 1970.
     pub(super) from: i64,
     pub(super) most: usize,
@@ -20,14 +20,14 @@ pub(super) struct Allowance {
     pub(super) is_shared: bool,
 }
 
-impl Worker {
+impl ReactionWorker {
     /// Returns none if the reaction waits for something else than a time.
     pub(super) fn allowance(
         &self,
         reaction: &Reaction,
-        journal: &Journal,
+        journal: &ReactionJournal,
         now: i64,
-    ) -> Option<Allowance> {
+    ) -> Option<JobAllowance> {
         let free = AT_ONCE.saturating_sub(self.agendas.get(&reaction.name)?.flying());
         let is_stopped = self.services.reactions.problem(reaction, journal).is_some();
         if free == 0 || is_stopped || journal.pause(&self.services, &reaction.name, now).is_some() {
@@ -45,7 +45,7 @@ impl Worker {
             return None;
         }
         let backoff = journal.backoff(reaction).and_then(|it| it.until);
-        if backoff.is_some() && 0 < agendas.clone().map(Agenda::flying).sum::<usize>() {
+        if backoff.is_some() && 0 < agendas.clone().map(Scheduler::flying).sum::<usize>() {
             return None;
         }
         let gap = sharing.filter_map(|it| it.webhook.gap).max();
@@ -53,13 +53,13 @@ impl Worker {
             started.saturating_add(gap.as_millis().try_into().unwrap_or(i64::MAX)).saturating_add(1)
         });
         Some(match backoff.max(by_rate) {
-            Some(from) => Allowance { from, most: 1, is_shared: true },
-            None => Allowance { from: i64::MIN, most: free, is_shared: false },
+            Some(from) => JobAllowance { from, most: 1, is_shared: true },
+            None => JobAllowance { from: i64::MIN, most: free, is_shared: false },
         })
     }
 
     /// Returns the time at which a turn has something to do without further events, if there is one.
-    pub(super) fn next_turn(&self, journal: &Journal, now: i64) -> Option<i64> {
+    pub(super) fn next_turn(&self, journal: &ReactionJournal, now: i64) -> Option<i64> {
         let of = |reaction: &Reaction| {
             let agenda = self.agendas.get(&reaction.name)?;
             if agenda.is_busy() {

@@ -9,8 +9,8 @@ use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
 use super::guard::CatalogGuard;
-use super::progress::{Cursor, SourceState, Stored, TableState};
-use super::table::{Cell, FollowedTable, source_of};
+use super::progress::{LatestRecord, SourceState, TableState, WalCursor};
+use super::table::{FollowedTable, SourceCell, source_of};
 use crate::log::metadata::{SOURCE_CURSORS, SOURCE_STATES};
 use crate::log::{LogError, LogReader, Record, is_reserved};
 use crate::services::Services;
@@ -33,10 +33,10 @@ pub(super) struct OpenBatch {
     /// The most bytes of a row.
     pub(super) max_row_bytes: usize,
     /// The progress after the collected events.
-    pub(super) cursor: Cursor,
+    pub(super) cursor: WalCursor,
     pub(super) state: SourceState,
-    stored_cursor: Stored<Cursor>,
-    stored_state: Stored<SourceState>,
+    stored_cursor: LatestRecord<WalCursor>,
+    stored_state: LatestRecord<SourceState>,
     pub(super) stored_at: Instant,
     events: Vec<SourceEvent>,
     bytes: usize,
@@ -57,10 +57,10 @@ impl OpenBatch {
     ) -> Result<Self, SourceError> {
         services.node.writer.in_cluster(ClusterJob::CatchUp).await?;
         // The cursor comes first. If another node writes in between, its next number is taken.
-        let stored_cursor: Stored<Cursor> =
-            Stored::read(&services.node.writer, SOURCE_CURSORS).await?;
-        let stored_state: Stored<SourceState> =
-            Stored::read(&services.node.writer, SOURCE_STATES).await?;
+        let stored_cursor: LatestRecord<WalCursor> =
+            LatestRecord::read(&services.node.writer, SOURCE_CURSORS).await?;
+        let stored_state: LatestRecord<SourceState> =
+            LatestRecord::read(&services.node.writer, SOURCE_STATES).await?;
         let definitions = Arc::clone(&services.source.tables.borrow());
         let batch = Self {
             reader: services.node.writer.reader().await?,
@@ -122,7 +122,7 @@ impl OpenBatch {
     pub(super) fn event_in(
         &mut self,
         table: &mut FollowedTable,
-        cells: &[Cell<'_>],
+        cells: &[SourceCell<'_>],
     ) -> Option<NewEvent> {
         let notices = &mut self.state.tables.get_mut(table.name())?.notices;
         let mut event = table.event(cells, self.max_row_bytes, notices)?;
@@ -187,7 +187,7 @@ impl OpenBatch {
     }
 
     /// Ends the transaction of the collected events. While a table is stale, it goes on instead.
-    pub(super) fn commit(&mut self, cursor: Cursor) {
+    pub(super) fn commit(&mut self, cursor: WalCursor) {
         let is_end = !self.has_stale();
         if let Some(last) = self.events.last_mut() {
             last.is_end |= is_end;
@@ -200,7 +200,7 @@ impl OpenBatch {
     pub(super) async fn write_committed(&mut self) -> Result<(), SourceError> {
         let stored = self.stored_cursor.value;
         if 0 < self.committed || 0 < stored.changes && stored.last != self.cursor.last {
-            self.write_first(self.committed, Cursor { changes: 0, ..self.cursor }).await?;
+            self.write_first(self.committed, WalCursor { changes: 0, ..self.cursor }).await?;
         }
         Ok(())
     }
@@ -215,7 +215,7 @@ impl OpenBatch {
         if self.state == self.stored_state.value { Ok(()) } else { self.write().await }
     }
 
-    async fn write_first(&mut self, count: usize, cursor: Cursor) -> Result<(), SourceError> {
+    async fn write_first(&mut self, count: usize, cursor: WalCursor) -> Result<(), SourceError> {
         self.check_catalog().await?;
         let rest = self.events.split_off(count);
         let events = std::mem::take(&mut self.events);

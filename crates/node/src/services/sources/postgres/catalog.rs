@@ -7,7 +7,7 @@ use everview_protocol::definitions::sources::SourceTable;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::table::FollowedTable;
 use super::values::CatalogColumn;
@@ -65,7 +65,7 @@ pub(super) fn chosen_columns(definition: &SourceTable) -> Result<Vec<String>, So
     Ok(all)
 }
 
-impl Database {
+impl SourceDatabase {
     pub(super) async fn entry(
         &self,
         definition: &SourceTable,

@@ -3,10 +3,10 @@
 use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::definitions::sources::SourceTable;
 
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
-use super::progress::{SourceState, Stored};
-use super::replication::Replication;
+use super::progress::{LatestRecord, SourceState};
+use super::replication::ReplicationConnection;
 use crate::cluster::store::block_on;
 use crate::log::metadata::SOURCE_STATES;
 use crate::platform::logging;
@@ -40,14 +40,14 @@ impl SourceCheck {
         source: &Source,
         definitions: &[SourceTable],
     ) -> Result<(), SourceError> {
-        let database = Database::connect(source).await?;
+        let database = SourceDatabase::connect(source).await?;
         let server = &database.server;
         self.passed.push(format!(
             "the source answers: {} on PostgreSQL {}",
             server.database, server.version
         ));
         self.failures.extend(database.check_server().err());
-        self.failures.extend(Replication::connect(&database).await.err());
+        self.failures.extend(ReplicationConnection::connect(&database).await.err());
         let has_slot = database.slot().await?.is_some();
         let needed = if has_slot { 1 } else { 2 };
         if has_slot {
@@ -96,11 +96,12 @@ pub(crate) async fn check_draft(
         return Ok(());
     };
     let checked = async {
-        let state: SourceState = Stored::read(&services.node.writer, SOURCE_STATES).await?.value;
+        let state: SourceState =
+            LatestRecord::read(&services.node.writer, SOURCE_STATES).await?.value;
         for table in &tables {
             state.tables.get(&table.name).map(|known| known.check_key(table)).transpose()?;
         }
-        let database = Database::connect(source).await?;
+        let database = SourceDatabase::connect(source).await?;
         database.publishing_sql(&database.tables(&tables).await?).await
     };
     match checked.await {
@@ -121,7 +122,7 @@ pub(crate) async fn check_draft(
 /// Drops the slot and the publications, and calls `dropped` for each that there was. The call blocks.
 pub fn remove(source: &Source, mut dropped: impl FnMut(String)) -> Result<(), SourceError> {
     block_on(async {
-        let database = Database::connect(source).await?;
+        let database = SourceDatabase::connect(source).await?;
         if database.free_slot().await?.is_some() {
             database.drop_slot().await?;
             dropped(format!("the slot {}", database.slot_name()));

@@ -60,7 +60,7 @@ pub(super) struct ServerFacts {
     pub(super) free_slots: i32,
 }
 
-pub(super) struct Database {
+pub(super) struct SourceDatabase {
     pub(super) client: Client,
     pub(super) login: HostLogin,
     pub(super) server: ServerFacts,
@@ -87,7 +87,7 @@ fn logins(source: &Source) -> Result<Vec<HostLogin>, SourceError> {
     HostLogin::of_source(&source.url, source.is_unguarded).map_err(SourceError::of_login)
 }
 
-impl Database {
+impl SourceDatabase {
     /// Connects to the primary with the latest timeline.
     pub(super) async fn connect(source: &Source) -> Result<Self, SourceError> {
         let hosts = logins(source)?.into_iter().map(|login| Self::open(login, source.prefix()));

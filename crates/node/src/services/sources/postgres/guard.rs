@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use tokio::time::sleep;
 
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::table::FollowedTable;
 
@@ -35,7 +35,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(1);
 const LONGEST_PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) struct CatalogGuard {
-    database: Arc<Database>,
+    database: Arc<SourceDatabase>,
     /// The OIDs of the tables with their partitions, as an array of SQL.
     parts: String,
     /// The same for the tables with their schemas and the types of their columns.
@@ -61,7 +61,7 @@ fn array<'a>(oids: impl Iterator<Item = &'a u32>) -> String {
 impl CatalogGuard {
     /// Begins to guard tables, unless they have changed already.
     pub(super) async fn new(
-        database: Arc<Database>,
+        database: Arc<SourceDatabase>,
         tables: &[FollowedTable],
     ) -> Result<Self, SourceError> {
         let mut guard = Self {

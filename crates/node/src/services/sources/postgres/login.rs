@@ -20,12 +20,12 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use x509_cert::der::Decode as _;
 
 use super::error::SourceError;
-use super::replication::{Replication, Transport};
+use super::replication::{ReplicationConnection, ReplicationTransport};
 use crate::cluster::store::postgres::HostLogin;
 
 /// A connection before the login.
-struct Channel {
-    socket: Box<dyn Transport>,
+struct LoginChannel {
+    socket: Box<dyn ReplicationTransport>,
     /// The hash of the server's certificate, to which SCRAM binds the login.
     binding: Option<Vec<u8>>,
 }
@@ -33,7 +33,7 @@ struct Channel {
 /// Tries the ways to a host in their order. The error is that of the first.
 pub(super) async fn log_in(
     HostLogin { config, ways, .. }: &HostLogin,
-) -> Result<Replication, SourceError> {
+) -> Result<ReplicationConnection, SourceError> {
     let mut first_error = None;
     for (mode, tls) in ways {
         let attempt = async { start(config, open(config, *mode, tls).await?).await };
@@ -45,7 +45,7 @@ pub(super) async fn log_in(
     Err(first_error.unwrap_or(SourceError::Unexpected("a login")))
 }
 
-async fn open(config: &Config, mode: SslMode, tls: &ClientConfig) -> io::Result<Channel> {
+async fn open(config: &Config, mode: SslMode, tls: &ClientConfig) -> io::Result<LoginChannel> {
     let ([host], &[port]) = (config.get_hosts(), config.get_ports()) else {
         return Err(io::Error::other("expected one host"));
     };
@@ -54,7 +54,7 @@ async fn open(config: &Config, mode: SslMode, tls: &ClientConfig) -> io::Result<
         #[cfg(unix)]
         Host::Unix(folder) => {
             let socket = tokio::net::UnixStream::connect(folder.join(format!(".s.PGSQL.{port}")));
-            return Ok(Channel { socket: Box::new(socket.await?), binding: None });
+            return Ok(LoginChannel { socket: Box::new(socket.await?), binding: None });
         }
     };
     let address = config.get_hostaddrs().first().map_or_else(|| name.clone(), ToString::to_string);
@@ -65,13 +65,13 @@ async fn open(config: &Config, mode: SslMode, tls: &ClientConfig) -> io::Result<
         if mode == SslMode::Require {
             return Err(io::Error::other("the server has no TLS"));
         }
-        return Ok(Channel { socket: Box::new(socket), binding: None });
+        return Ok(LoginChannel { socket: Box::new(socket), binding: None });
     }
     let name = ServerName::try_from(name.clone()).map_err(io::Error::other)?;
     let socket = TlsConnector::from(Arc::new(tls.clone())).connect(name, socket).await?;
     let binding =
         socket.get_ref().1.peer_certificates().and_then(|chain| binding_of(chain.first()?));
-    Ok(Channel { socket: Box::new(socket), binding })
+    Ok(LoginChannel { socket: Box::new(socket), binding })
 }
 
 async fn offers_tls(socket: &mut TcpStream) -> io::Result<bool> {
@@ -95,9 +95,9 @@ fn binding_of(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
 
 async fn start(
     config: &Config,
-    Channel { socket, binding }: Channel,
-) -> Result<Replication, SourceError> {
-    let mut connection = Replication::new(socket);
+    LoginChannel { socket, binding }: LoginChannel,
+) -> Result<ReplicationConnection, SourceError> {
+    let mut connection = ReplicationConnection::new(socket);
     let parameters = [
         ("replication", Some("database")),
         ("client_encoding", Some("UTF8")),
@@ -114,7 +114,7 @@ async fn start(
 }
 
 async fn authenticate(
-    connection: &mut Replication,
+    connection: &mut ReplicationConnection,
     config: &Config,
     binding: Option<Vec<u8>>,
 ) -> Result<(), SourceError> {
@@ -155,7 +155,7 @@ async fn authenticate(
 }
 
 async fn exchange(
-    Replication { sender, receiver, .. }: &mut Replication,
+    ReplicationConnection { sender, receiver, .. }: &mut ReplicationConnection,
     mechanism: &str,
     mut scram: ScramSha256,
 ) -> Result<(), SourceError> {

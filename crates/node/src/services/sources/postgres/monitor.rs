@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use everview_protocol::wire::{SourcePhase, SourceStatus};
 use tokio::time::{sleep, timeout};
 
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::slot::ReplicationSlot;
 use crate::platform::logging;
@@ -24,7 +24,7 @@ const WAL_PAGE_BYTES: u64 = 8 << 10;
 
 /// The place at which the slot stands.
 #[derive(Debug, Clone, Copy)]
-struct Standstill {
+struct StalledSlot {
     confirmed: u64,
     /// The end of the WAL when that was first seen.
     since: u64,
@@ -47,9 +47,9 @@ pub(super) async fn run(services: &Services, source: &Source) -> Infallible {
 async fn watch(
     services: &Services,
     source: &Source,
-    standstill: &mut Option<Standstill>,
+    standstill: &mut Option<StalledSlot>,
 ) -> Result<Infallible, SourceError> {
-    let database = Database::connect(source).await?;
+    let database = SourceDatabase::connect(source).await?;
     loop {
         let asked = Instant::now();
         services.source.wal.send_modify(|wal| _ = wal.unanswered.get_or_insert(asked));
@@ -67,7 +67,7 @@ async fn watch(
         *standstill = slot.map(|ReplicationSlot { confirmed, .. }| {
             standstill
                 .filter(|it| it.confirmed == confirmed)
-                .unwrap_or(Standstill { confirmed, since: lsn })
+                .unwrap_or(StalledSlot { confirmed, since: lsn })
         });
         if slot.is_some_and(|slot| is_unread(&slot, &status))
             && standstill.is_some_and(|it| source.max_wal_bytes() < lsn.saturating_sub(it.since))

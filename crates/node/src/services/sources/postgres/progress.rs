@@ -9,14 +9,14 @@ use serde_json::json;
 
 use super::catalog::unfit;
 use super::error::SourceError;
-use super::table::Notices;
+use super::table::TableNotices;
 use crate::log::LogError;
-use crate::log::metadata::NumberedMemos;
+use crate::log::metadata::MetadataSeries;
 use crate::writer::Writer;
 
 /// The place in the stream. It is stored with each group of events.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Cursor {
+pub(super) struct WalCursor {
     /// The log has all transactions that have committed before this LSN.
     pub(super) lsn: u64,
     /// The number of changes that it has of the next one.
@@ -53,7 +53,7 @@ pub(super) struct TableState {
     pub(super) shape: Option<String>,
     /// True once its first copy is complete. A restored log makes that of a plain table again.
     pub(super) is_copied: bool,
-    pub(super) notices: Notices,
+    pub(super) notices: TableNotices,
 }
 
 impl TableState {
@@ -72,14 +72,14 @@ impl TableState {
 
 /// The last of some numbered memos.
 #[derive(Debug)]
-pub(super) struct Stored<T> {
-    memos: NumberedMemos,
+pub(super) struct LatestRecord<T> {
+    memos: MetadataSeries,
     pub(super) number: u64,
     pub(super) value: T,
 }
 
-impl<T: Default + Serialize + DeserializeOwned> Stored<T> {
-    pub(super) async fn read(writer: &Writer, memos: NumberedMemos) -> Result<Self, SourceError> {
+impl<T: Default + Serialize + DeserializeOwned> LatestRecord<T> {
+    pub(super) async fn read(writer: &Writer, memos: MetadataSeries) -> Result<Self, SourceError> {
         let Some((number, text)) = writer.last_memo(memos).await? else {
             return Ok(Self { memos, number: 0, value: T::default() });
         };

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use toml::Value;
 
 use super::catalog::chosen_columns;
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
 
 const TABLES: &str = "
@@ -33,7 +33,7 @@ struct ProposedTable {
     columns: Vec<String>,
 }
 
-impl Database {
+impl SourceDatabase {
     /// Returns lines of TOML that name every table with all its columns, or say why it cannot be named.
     pub(super) async fn proposal(&self) -> Result<Vec<String>, SourceError> {
         let mut lines = Vec::new();

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use everview_protocol::definitions::sources::SourceTable;
 use serde::Deserialize;
 
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::table::FollowedTable;
 use crate::platform::logging;
@@ -41,7 +41,7 @@ pub(super) struct CatalogPublication {
     tables: Vec<(u32, String)>,
 }
 
-impl Database {
+impl SourceDatabase {
     pub(super) fn publication_names(&self) -> [String; 2] {
         ["tables", "events"].map(|kind| format!("{}_{kind}", self.prefix))
     }

@@ -15,11 +15,11 @@ use tokio_postgres::SimpleQueryMessage;
 
 use super::batch::{OpenBatch, is_deletion};
 use super::catalog::unfit;
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
-use super::progress::Cursor;
-use super::session::Session;
-use super::table::{Cell, FollowedTable, source_of};
+use super::progress::WalCursor;
+use super::session::SourceSession;
+use super::table::{FollowedTable, SourceCell, source_of};
 use crate::platform::{clock, logging};
 use crate::services::reactions::{ImportStage, ImportStep};
 use crate::writer::WriteError;
@@ -34,7 +34,7 @@ const WAITER: &str = "
 /// The number of events that are read from the log at a time, and of rows between two reports.
 const PAGE: usize = 1_000;
 
-impl Session {
+impl SourceSession {
     /// Brings all tables to one moment of the database, as a single transaction.
     pub(super) async fn reconcile(&mut self) -> Result<(), SourceError> {
         self.enter(SourcePhase::Copying);
@@ -56,7 +56,7 @@ impl Session {
         }
     }
 
-    async fn compare(&mut self, snapshot: &Database, lsn: u64) -> Result<(), SourceError> {
+    async fn compare(&mut self, snapshot: &SourceDatabase, lsn: u64) -> Result<(), SourceError> {
         self.adopt(snapshot.tables(&self.batch.definitions).await?)?;
         let mut locked = BTreeSet::new();
         for table in self.tables.iter().filter(|table| self.batch.is_stale(table.name())) {
@@ -81,7 +81,7 @@ impl Session {
             has_first_copy |= !std::mem::replace(&mut state.is_copied, true);
         }
         let is_restored = std::mem::take(&mut batch.state.is_restored);
-        batch.commit(Cursor { changes: 0, ..batch.cursor });
+        batch.commit(WalCursor { changes: 0, ..batch.cursor });
         batch.write().await?;
         if has_first_copy {
             batch
@@ -94,7 +94,7 @@ impl Session {
 }
 
 /// Fails when DDL waits for the process of a copy. All queries of the application would queue behind it.
-async fn make_way(database: &Database, pid: i32) -> Result<Infallible, SourceError> {
+async fn make_way(database: &SourceDatabase, pid: i32) -> Result<Infallible, SourceError> {
     loop {
         sleep(WAITER_PAUSE).await;
         if let Some(waiter) = database.ask(WAITER, &[&pid.to_string()]).await? {
@@ -105,7 +105,7 @@ async fn make_way(database: &Database, pid: i32) -> Result<Infallible, SourceErr
 
 async fn copy(
     table: &mut FollowedTable,
-    snapshot: &Database,
+    snapshot: &SourceDatabase,
     batch: &mut OpenBatch,
 ) -> Result<(), SourceError> {
     let time = clock::now();
@@ -123,7 +123,8 @@ async fn copy(
         if count % PAGE == 0 {
             batch.services.source.report(|status| status.copied_rows += PAGE as u64);
         }
-        let cell = |index| row.try_get(index).map(|text| text.map_or(Cell::Null, Cell::Text));
+        let cell =
+            |index| row.try_get(index).map(|text| text.map_or(SourceCell::Null, SourceCell::Text));
         let cells: Vec<_> = (0..table.columns.len()).map(cell).collect::<Result<_, _>>()?;
         let event = if table.has_events() {
             batch.event_in(table, &cells)
@@ -151,7 +152,7 @@ async fn copy(
 /// Returns the event that a row needs, unless the log has it as it is.
 fn difference(
     table: &FollowedTable,
-    cells: &[Cell<'_>],
+    cells: &[SourceCell<'_>],
     unseen: &mut BTreeSet<Key>,
     batch: &mut OpenBatch,
 ) -> Result<Option<NewEvent>, SourceError> {

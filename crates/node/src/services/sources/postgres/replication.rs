@@ -15,7 +15,7 @@ use tokio::time::{interval, timeout};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::fallible_iterator::FallibleIterator as _;
 
-use super::database::{ANSWER_TIMEOUT, Database, LOGIN_TIMEOUT, SETTINGS};
+use super::database::{ANSWER_TIMEOUT, LOGIN_TIMEOUT, SETTINGS, SourceDatabase};
 use super::error::SourceError;
 use super::login::log_in;
 
@@ -33,11 +33,11 @@ const COPY_BOTH: u8 = b'W';
 /// The bytes before the content of `XLogData`: a tag, two LSNs and a time.
 const CHANGE_HEADER: usize = 25;
 
-pub(super) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
+pub(super) trait ReplicationTransport: AsyncRead + AsyncWrite + Send + Unpin {}
 
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> ReplicationTransport for T {}
 
-pub(super) struct Replication {
+pub(super) struct ReplicationConnection {
     pub(super) receiver: MessageReceiver,
     pub(super) sender: MessageSender,
     /// The process that serves it.
@@ -45,11 +45,11 @@ pub(super) struct Replication {
 }
 
 pub(super) struct MessageReceiver {
-    socket: ReadHalf<Box<dyn Transport>>,
+    socket: ReadHalf<Box<dyn ReplicationTransport>>,
     bytes: BytesMut,
 }
 
-pub(super) struct MessageSender(WriteHalf<Box<dyn Transport>>);
+pub(super) struct MessageSender(WriteHalf<Box<dyn ReplicationTransport>>);
 
 /// A message of a stream.
 pub(super) enum WalMessage {
@@ -59,8 +59,8 @@ pub(super) enum WalMessage {
     Keepalive { lsn: u64, wants_reply: bool },
 }
 
-impl Replication {
-    pub(super) fn new(socket: Box<dyn Transport>) -> Self {
+impl ReplicationConnection {
+    pub(super) fn new(socket: Box<dyn ReplicationTransport>) -> Self {
         let (socket, sender) = tokio::io::split(socket);
         Self {
             receiver: MessageReceiver { socket, bytes: BytesMut::new() },
@@ -70,7 +70,7 @@ impl Replication {
     }
 
     /// Connects to the host of another connection.
-    pub(super) async fn connect(database: &Database) -> Result<Self, SourceError> {
+    pub(super) async fn connect(database: &SourceDatabase) -> Result<Self, SourceError> {
         let connecting = async {
             let mut connection = log_in(&database.login).await?;
             connection.run(SETTINGS).await?;
@@ -119,7 +119,7 @@ impl Replication {
     }
 
     /// Takes the slot, and begins its stream at the LSN that was confirmed last.
-    pub(super) async fn start(&mut self, database: &Database) -> Result<(), SourceError> {
+    pub(super) async fn start(&mut self, database: &SourceDatabase) -> Result<(), SourceError> {
         let command = format!(
             "START_REPLICATION SLOT {} LOGICAL 0/0 \
              (proto_version '1', publication_names '{}', messages 'true')",

@@ -9,18 +9,18 @@ use everview_protocol::wire::SourcePhase;
 use pg_walstream::format_lsn;
 
 use super::batch::OpenBatch;
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::guard::CatalogGuard;
-use super::progress::{Cursor, TableState};
-use super::replication::Replication;
+use super::progress::{TableState, WalCursor};
+use super::replication::ReplicationConnection;
 use super::slot::ReplicationSlot;
 use super::table::FollowedTable;
 use crate::platform::logging;
 use crate::services::sources::Source;
 
-pub(super) struct Session {
-    pub(super) database: Arc<Database>,
+pub(super) struct SourceSession {
+    pub(super) database: Arc<SourceDatabase>,
     pub(super) tables: Vec<FollowedTable>,
     pub(super) batch: OpenBatch,
 }
@@ -29,8 +29,8 @@ pub(super) struct Session {
 pub(super) async fn run(mut batch: OpenBatch) -> Result<Infallible, SourceError> {
     forget_unnamed(&mut batch).await?;
     let source = batch.services.source.settings.clone().ok_or(SourceError::NoDatabase)?;
-    let database = Arc::new(Database::connect(&source).await?);
-    let mut session = Session { database, tables: Vec::new(), batch };
+    let database = Arc::new(SourceDatabase::connect(&source).await?);
+    let mut session = SourceSession { database, tables: Vec::new(), batch };
     session.prepare(&source).await?;
     while session.batch.has_stale() {
         session.reconcile().await?;
@@ -57,7 +57,7 @@ async fn forget_unnamed(batch: &mut OpenBatch) -> Result<(), SourceError> {
     batch.write_state().await
 }
 
-impl Session {
+impl SourceSession {
     pub(super) fn enter(&self, phase: SourcePhase) {
         self.batch.services.source.report(|status| {
             status.phase = phase;
@@ -120,7 +120,7 @@ impl Session {
 
     /// Refuses another database than the log has, since its rows would replace all others.
     async fn identify(&mut self, source: &Source) -> Result<(), SourceError> {
-        let system = Replication::connect(&self.database).await?.system().await?;
+        let system = ReplicationConnection::connect(&self.database).await?.system().await?;
         let found = format!("{system}/{}", self.database.server.database);
         let known = &self.batch.state.database;
         if !known.is_empty() && *known != found {
@@ -181,7 +181,7 @@ impl Session {
             logging::warn!("{}", self.database.wal_warning());
         }
         let lsn = self.database.create_slot(&self.batch.services.source).await?;
-        self.batch.cursor = Cursor { lsn, ..Cursor::default() };
+        self.batch.cursor = WalCursor { lsn, ..WalCursor::default() };
         self.batch.state.publications = publications;
         self.batch.write().await
     }

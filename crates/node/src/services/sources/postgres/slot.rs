@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
-use super::replication::Replication;
+use super::replication::ReplicationConnection;
 use crate::services::sources::SourceWatch;
 
 const SLOT: &str = "
@@ -41,10 +41,10 @@ pub(super) struct NewSlot {
     pub(super) lsn: u64,
     /// The name of the snapshot, which lasts as long as the connection.
     pub(super) snapshot: String,
-    _connection: Replication,
+    _connection: ReplicationConnection,
 }
 
-impl Database {
+impl SourceDatabase {
     /// Returns the name of the slot. All databases of a server share these names.
     pub(super) fn slot_name(&self) -> String {
         format!("{}_{}", self.prefix, self.server.database_oid)
@@ -105,7 +105,7 @@ impl Database {
     }
 
     async fn create(&self, slot: &str, watch: &SourceWatch) -> Result<NewSlot, SourceError> {
-        let mut connection = Replication::connect(self).await?;
+        let mut connection = ReplicationConnection::connect(self).await?;
         let pid = connection.pid.to_string();
         let command = format!("CREATE_REPLICATION_SLOT {slot}");
         let values = {

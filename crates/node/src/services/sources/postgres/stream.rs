@@ -15,9 +15,9 @@ use tokio::time::timeout;
 
 use super::database::ANSWER_TIMEOUT;
 use super::error::SourceError;
-use super::progress::{CommitRecord, Cursor};
-use super::replication::{MessageReceiver, Replication, WalMessage};
-use super::session::Session;
+use super::progress::{CommitRecord, WalCursor};
+use super::replication::{MessageReceiver, ReplicationConnection, WalMessage};
+use super::session::SourceSession;
 use crate::platform::logging;
 use change::SentChange;
 
@@ -38,7 +38,7 @@ const MAX_KEY_BYTES: usize = 255;
 const POSTGRES_EPOCH: i64 = 946_684_800_000_000;
 
 struct SlotReader<'a> {
-    session: &'a mut Session,
+    session: &'a mut SourceSession,
     /// The LSN of the snapshot at which it ends, if it does.
     until: Option<u64>,
     /// The end of the WAL at its beginning, until it has got there.
@@ -53,13 +53,13 @@ struct SlotReader<'a> {
     /// The relation that was described last, until the next change or commit. The first change of a
     /// partition follows its description, although it names only the table.
     described: Option<u32>,
-    transaction: Option<Transaction>,
+    transaction: Option<SourceTransaction>,
     catalog_asked: Instant,
     /// The LSN in the status.
     reported: u64,
 }
 
-struct Transaction {
+struct SourceTransaction {
     commit: CommitRecord,
     /// The number of its changes so far.
     changes: u64,
@@ -67,11 +67,11 @@ struct Transaction {
     key: Option<(String, u64)>,
 }
 
-impl Session {
+impl SourceSession {
     /// Collects the transactions before an LSN. Without one, it writes them until a table is stale.
     pub(super) async fn stream(&mut self, until: Option<u64>) -> Result<(), SourceError> {
         self.database.free_slot().await?;
-        let mut connection = Replication::connect(&self.database).await?;
+        let mut connection = ReplicationConnection::connect(&self.database).await?;
         connection.start(&self.database).await?;
         // Another reader may have moved it before this one had it.
         let slot = self.database.slot().await?;
@@ -220,8 +220,11 @@ impl SlotReader<'_> {
                     guard.note_transaction(xid);
                 }
                 self.pass(lsn).await?;
-                self.transaction =
-                    Some(Transaction { commit: CommitRecord { lsn, time }, changes: 0, key: None });
+                self.transaction = Some(SourceTransaction {
+                    commit: CommitRecord { lsn, time },
+                    changes: 0,
+                    key: None,
+                });
             }
             Message::Commit { end_lsn, .. } => {
                 self.described = None;
@@ -229,7 +232,7 @@ impl SlotReader<'_> {
                 if self.is_repeating {
                     self.repeated = last;
                 } else {
-                    self.session.batch.commit(Cursor { lsn: end_lsn, changes: 0, last });
+                    self.session.batch.commit(WalCursor { lsn: end_lsn, changes: 0, last });
                 }
                 // A busy stream never pauses.
                 if *self.confirmed.borrow() != self.session.batch.stored_lsn() {
@@ -263,7 +266,7 @@ impl SlotReader<'_> {
                 .await?;
             }
             Message::Truncate { relation_ids, .. } => {
-                let Session { tables, batch, .. } = &mut *self.session;
+                let SourceSession { tables, batch, .. } = &mut *self.session;
                 for table in tables.iter().filter(|table| relation_ids.contains(&table.oid)) {
                     batch.state_of(table).shape = None;
                 }
@@ -289,7 +292,7 @@ impl SlotReader<'_> {
     }
 
     async fn change(&mut self, relation: u32, change: SentChange<'_>) -> Result<(), SourceError> {
-        let Session { tables, batch, .. } = &mut *self.session;
+        let SourceSession { tables, batch, .. } = &mut *self.session;
         let transaction =
             self.transaction.as_mut().ok_or(SourceError::Unexpected("a transaction"))?;
         let columns = self.relations.get(&relation).ok_or(SourceError::Unexpected("a relation"))?;

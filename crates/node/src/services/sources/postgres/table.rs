@@ -8,7 +8,7 @@ use everview_core::{EventParser, NewEvent, RefuseReason, Value, quote_name};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::error::SourceError;
-use super::values::{CatalogColumn, Loss, json_in};
+use super::values::{CatalogColumn, ConversionLoss, json_in};
 
 /// The most bytes of the id, the type or the stream of an event.
 const MAX_NAME_BYTES: usize = 8 << 10;
@@ -37,7 +37,7 @@ pub(super) struct FollowedTable {
 
 /// The value of a column in a row.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Cell<'a> {
+pub(super) enum SourceCell<'a> {
     Null,
     /// The text that `PostgreSQL` has sent.
     Text(&'a str),
@@ -46,7 +46,7 @@ pub(super) enum Cell<'a> {
 }
 
 /// The reasons why the events of a table differ from its rows.
-pub(super) type Notices = BTreeSet<String>;
+pub(super) type TableNotices = BTreeSet<String>;
 
 impl FollowedTable {
     pub(super) fn name(&self) -> &str {
@@ -86,11 +86,11 @@ impl FollowedTable {
     /// Returns a row as JSON. The largest values give way until it has at most `max_bytes`.
     pub(super) fn row(
         &self,
-        cells: &[Cell<'_>],
+        cells: &[SourceCell<'_>],
         max_bytes: usize,
-        notices: &mut Notices,
+        notices: &mut TableNotices,
     ) -> String {
-        let mut note = |column: &CatalogColumn, loss: Loss| {
+        let mut note = |column: &CatalogColumn, loss: ConversionLoss| {
             notices.insert(format!("`{}` has had {loss}", column.name));
         };
         let mut json = String::with_capacity(32 * cells.len());
@@ -101,30 +101,34 @@ impl FollowedTable {
             json.push(':');
             let start = json.len();
             match cell {
-                Cell::Null => json.push_str("null"),
-                Cell::Kept(value) => json.push_str(value.text()),
-                Cell::Text(text) => {
+                SourceCell::Null => json.push_str("null"),
+                SourceCell::Kept(value) => json.push_str(value.text()),
+                SourceCell::Text(text) => {
                     if let Some(loss) = column.write(text, &mut json) {
                         note(column, loss);
                     }
                 }
             }
-            if self.definition.key.len() <= index && !matches!(cell, Cell::Null) {
+            if self.definition.key.len() <= index && !matches!(cell, SourceCell::Null) {
                 largest = largest.max(Some((json.len() - start, index)));
             }
         }
         json.push('}');
         let Some((_, index)) = largest.filter(|_| max_bytes < json.len()) else { return json };
-        note(&self.columns[index], Loss::TooLarge);
+        note(&self.columns[index], ConversionLoss::TooLarge);
         let mut fewer = cells.to_vec();
-        fewer[index] = Cell::Null;
+        fewer[index] = SourceCell::Null;
         self.row(&fewer, max_bytes, notices)
     }
 
     /// Returns the key of a row as its view has it, unless that would be another value.
-    pub(super) fn key(&self, cells: &[Cell<'_>], notices: &mut Notices) -> Option<Vec<Value>> {
-        let part = |column: &CatalogColumn, cell: &Cell<'_>| {
-            let Cell::Text(text) = cell else { return None };
+    pub(super) fn key(
+        &self,
+        cells: &[SourceCell<'_>],
+        notices: &mut TableNotices,
+    ) -> Option<Vec<Value>> {
+        let part = |column: &CatalogColumn, cell: &SourceCell<'_>| {
+            let SourceCell::Text(text) = cell else { return None };
             let mut json = String::new();
             let is_exact = text.len() <= MAX_NAME_BYTES && column.write(text, &mut json).is_none();
             Value::from_json(Json::parse(&json).ok().filter(|_| is_exact)?)
@@ -186,14 +190,14 @@ impl FollowedTable {
     /// Returns the event that a row of an event table is, if it is one.
     pub(super) fn event(
         &mut self,
-        cells: &[Cell<'_>],
+        cells: &[SourceCell<'_>],
         max_bytes: usize,
-        notices: &mut Notices,
+        notices: &mut TableNotices,
     ) -> Option<NewEvent> {
         let layout = self.definition.layout.as_ref()?;
         let text = |name: &str| match cells.get(self.columns.iter().position(|it| it.name == name)?)
         {
-            Some(Cell::Text(text)) => Some(*text),
+            Some(SourceCell::Text(text)) => Some(*text),
             _ => None,
         };
         if layout.only.is_some_and(|(column, value)| text(column) != Some(value)) {

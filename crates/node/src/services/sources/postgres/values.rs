@@ -63,7 +63,7 @@ impl From<u32> for ValueKind {
 
 /// The reason why a view has another value than the table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Loss {
+pub(super) enum ConversionLoss {
     #[error("numbers that views round to 38 digits, 18 of them after the point")]
     Rounded,
     #[error("NaN, infinity or numbers from 1e309 on, which became NULL")]
@@ -91,11 +91,11 @@ impl CatalogColumn {
     }
 
     /// Appends a value as JSON, and returns what it loses on its way into a view.
-    pub(super) fn write(&self, text: &str, out: &mut String) -> Option<Loss> {
+    pub(super) fn write(&self, text: &str, out: &mut String) -> Option<ConversionLoss> {
         self.write_within(self.arrays, text, out)
     }
 
-    fn write_within(&self, arrays: u8, text: &str, out: &mut String) -> Option<Loss> {
+    fn write_within(&self, arrays: u8, text: &str, out: &mut String) -> Option<ConversionLoss> {
         let mut loss = None;
         if 0 < arrays {
             array::write(text, self.delimiter, out, &mut |element, out| {
@@ -105,7 +105,7 @@ impl CatalogColumn {
             out.push_str("null");
             loss = Some(lost);
         } else if self.kind == ValueKind::Number && self.arrays == 0 && is_rounded(text) {
-            loss = Some(Loss::Rounded);
+            loss = Some(ConversionLoss::Rounded);
         }
         loss
     }
@@ -113,18 +113,21 @@ impl CatalogColumn {
 
 impl ValueKind {
     /// Appends a value as JSON, or nothing.
-    fn write(self, text: &str, out: &mut String) -> Result<(), Loss> {
+    fn write(self, text: &str, out: &mut String) -> Result<(), ConversionLoss> {
         match self {
             Self::Boolean => out.push_str(if text == "t" { "true" } else { "false" }),
             Self::Number => {
-                text.parse::<Decimal>().map_err(|_| Loss::Number)?;
+                text.parse::<Decimal>().map_err(|_| ConversionLoss::Number)?;
                 out.push_str(text);
             }
-            Self::Json => json_in(text).ok_or(Loss::Json)?.write_compact(out),
-            Self::Date if text.len() != "2026-01-02".len() => return Err(Loss::Time),
+            Self::Json => json_in(text).ok_or(ConversionLoss::Json)?.write_compact(out),
+            Self::Date if text.len() != "2026-01-02".len() => return Err(ConversionLoss::Time),
             Self::Time => {
                 let utc = text.trim_end_matches("+00").replacen(' ', "T", 1) + "Z";
-                quote(&utc.parse::<Timestamp>().map_err(|_| Loss::Time)?.to_string(), out);
+                quote(
+                    &utc.parse::<Timestamp>().map_err(|_| ConversionLoss::Time)?.to_string(),
+                    out,
+                );
             }
             Self::Date | Self::Text => quote(text, out),
         }

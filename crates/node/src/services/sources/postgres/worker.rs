@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::batch::OpenBatch;
-use super::database::Database;
+use super::database::SourceDatabase;
 use super::error::SourceError;
 use super::{monitor, session};
 use crate::cluster::store::block_on;
@@ -142,7 +142,7 @@ impl SourceWorker {
 
     async fn propose(&self) {
         let Some(source) = &self.services.source.settings else { return };
-        match async { Database::connect(source).await?.proposal().await }.await {
+        match async { SourceDatabase::connect(source).await?.proposal().await }.await {
             Ok(lines) => {
                 logging::warn!(
                     "the definitions name no table. Add what followers may see of these lines:"

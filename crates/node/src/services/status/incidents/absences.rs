@@ -5,7 +5,7 @@
 
 use everview_protocol::wire::{AbsenceReason, NodeAbsence};
 
-use crate::platform::metrics::{Fact, Interval, Observations};
+use crate::platform::metrics::{Fact, Observations, TimeInterval};
 use crate::services::status::MAX_GAP_MS;
 
 /// Returns the absences of all nodes, by name and time.
@@ -36,10 +36,10 @@ pub(super) fn is_confirmed(absence: &NodeAbsence) -> bool {
 fn absence_after(
     observations: &Observations,
     node: &str,
-    heard: Interval,
+    heard: TimeInterval,
     back_ms: Option<u64>,
 ) -> NodeAbsence {
-    let silence = Interval::new(heard.to_ms + 1, back_ms.unwrap_or(u64::MAX) - 1);
+    let silence = TimeInterval::new(heard.to_ms + 1, back_ms.unwrap_or(u64::MAX) - 1);
     let mut absence = NodeAbsence::default();
     absence.node = node.into();
     absence.last_heard_ms = heard.to_ms;
@@ -63,12 +63,13 @@ fn absence_after(
 fn reason(
     observations: &Observations,
     node: &str,
-    heard: Interval,
-    silence: Interval,
+    heard: TimeInterval,
+    silence: TimeInterval,
 ) -> AbsenceReason {
     let last_ms =
         |fact, window| observations.of(&fact).overlapping(window).last().map(|it| it.to_ms);
-    let until_silent = Interval::new(heard.from_ms, silence.to_ms.min(heard.to_ms + MAX_GAP_MS));
+    let until_silent =
+        TimeInterval::new(heard.from_ms, silence.to_ms.min(heard.to_ms + MAX_GAP_MS));
     let stopped_ms = last_ms(Fact::Stopped { node: node.into() }, until_silent);
     if last_ms(Fact::Started { node: node.into() }, heard) < stopped_ms {
         return AbsenceReason::Stopped;
@@ -79,7 +80,7 @@ fn reason(
         (Fact::CutOff { node: node.into() }, AbsenceReason::CutOff),
     ];
     // Only the report about the beginning of the silence explains it.
-    let beginning = Interval::new(silence.from_ms, until_silent.to_ms);
+    let beginning = TimeInterval::new(silence.from_ms, until_silent.to_ms);
     let starts = reports.into_iter().filter_map(|(fact, reason)| {
         Some((observations.of(&fact).overlapping(beginning).first()?.from_ms, reason))
     });
@@ -104,7 +105,7 @@ impl FollowerMoves {
 pub(in crate::services::status) fn follower_moves(
     observations: &Observations,
     node: &str,
-    silence: Interval,
+    silence: TimeInterval,
 ) -> Option<FollowerMoves> {
     let counts = observations.during(silence).filter_map(|fact| match fact {
         Fact::Followers { node: lost, had, moved } if lost == node => {

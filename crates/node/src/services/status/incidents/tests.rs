@@ -1,5 +1,5 @@
 use super::*;
-use crate::services::status::recorder::{ClusterSample, Recorder, no_writes};
+use crate::services::status::recorder::{ClusterSample, ObservationRecorder, no_writes};
 
 /// A time at which every node has settled.
 const LATER: u64 = 1_000_000;
@@ -24,8 +24,8 @@ fn run(
     find: impl Fn(u64) -> Vec<Fact>,
 ) {
     let times: Vec<u64> = tenths.into_iter().map(|tenth| tenth * 100).collect();
-    observations.add(Fact::Started { node: node.into() }, Interval::at(times[0]));
-    let mut recorder = Recorder::new(node.into(), times[0]);
+    observations.add(Fact::Started { node: node.into() }, TimeInterval::at(times[0]));
+    let mut recorder = ObservationRecorder::new(node.into(), times[0]);
     for pair in times.windows(2) {
         let now_ms = pair[1];
         let facts = find(now_ms).into_iter().map(|fact| (fact, now_ms)).collect();
@@ -53,7 +53,8 @@ fn a_failover_lasts_from_the_last_heartbeat_until_another_node_leads() {
         _ => [writing(&["B"]), vec![missed("A", "B")]].concat(),
     });
     let takeover = r#"{ "at_ms": 16390, "from": "A", "to": "B", "claimed_ms": 16350 }"#;
-    observations.add(Fact::TookOver(serde_json::from_str(takeover).unwrap()), Interval::at(16_390));
+    observations
+        .add(Fact::TookOver(serde_json::from_str(takeover).unwrap()), TimeInterval::at(16_390));
 
     assert_eq!(stories(&observations, 20_000), ["15000 A fell silent, B took over: 900 to 1400"]);
     let absence = &incidents(&observations, 20_000)[0].absences[0];
@@ -80,13 +81,13 @@ fn the_bounds_of_a_time_without_nodes_narrow_as_the_nodes_report() {
     let mut observations = Observations::default();
     run(&mut observations, "A", 100..=120, |_| writing(&["A", "B"]));
     run(&mut observations, "C", 460..=500, |_| writing(&["C"]));
-    observations.add(no_writes(), Interval::new(12_000, 46_000));
+    observations.add(no_writes(), TimeInterval::new(12_000, 46_000));
     assert_eq!(stories(&observations, LATER), ["12000 No node is known to have run: 0 to 34100"]);
 
-    observations.add(Fact::NotRunning { node: "A".into() }, Interval::new(12_000, 60_000));
+    observations.add(Fact::NotRunning { node: "A".into() }, TimeInterval::new(12_000, 60_000));
     assert_eq!(stories(&observations, LATER), ["12000 No node ran: 31100 to 34100"]);
 
-    observations.add(Fact::NotRunning { node: "B".into() }, Interval::new(12_000, 60_000));
+    observations.add(Fact::NotRunning { node: "B".into() }, TimeInterval::new(12_000, 60_000));
     assert_eq!(stories(&observations, LATER), ["12000 No node ran: 32850 to 34100"]);
 }
 
@@ -97,12 +98,12 @@ fn the_store_is_blamed_only_when_it_has_failed_every_node() {
         ..=12_000 => writing(&["A", "B"]),
         _ => Vec::new(),
     });
-    observations.add(Fact::CutOff { node: "A".into() }, Interval::new(12_000, 20_000));
+    observations.add(Fact::CutOff { node: "A".into() }, TimeInterval::new(12_000, 20_000));
     assert_eq!(stories(&observations, 20_000), ["12000 The log did not answer A: 0 to 8000"]);
 
     let mut broken_line = observations.clone();
     run(&mut broken_line, "B", 100..=200, |_| writing(&["B"]));
-    observations.add(Fact::CutOff { node: "B".into() }, Interval::new(12_000, 20_000));
+    observations.add(Fact::CutOff { node: "B".into() }, TimeInterval::new(12_000, 20_000));
 
     assert_eq!(stories(&broken_line, 20_000), ["12000 A fell silent, B carried on"]);
     assert_eq!(stories(&observations, 20_000), ["12000 The log did not answer: 7500 to 8000"]);
@@ -111,7 +112,7 @@ fn the_store_is_blamed_only_when_it_has_failed_every_node() {
 #[test]
 fn a_clock_that_is_set_is_no_outage() {
     let mut observations = Observations::default();
-    let mut recorder = Recorder::new("A".into(), 10_000);
+    let mut recorder = ObservationRecorder::new("A".into(), 10_000);
     for now_ms in [10_100, 10_200, 900_000, 900_100, 5_000, 5_100] {
         let facts = writing(&["A"]).into_iter().map(|fact| (fact, now_ms)).collect();
         recorder
@@ -136,8 +137,8 @@ fn an_outage_of_an_earlier_release_keeps_its_cause_and_its_unknown_time_stays_un
 #[test]
 fn a_loss_that_two_nodes_notice_counts_once() {
     let mut observations = Observations::default();
-    observations.add(Fact::Lost { position: 8, epoch: 2, events: 9 }, Interval::at(1_000));
-    observations.add(Fact::Lost { position: 8, epoch: 2, events: 10 }, Interval::at(60_000));
+    observations.add(Fact::Lost { position: 8, epoch: 2, events: 9 }, TimeInterval::at(1_000));
+    observations.add(Fact::Lost { position: 8, epoch: 2, events: 10 }, TimeInterval::at(60_000));
 
     assert_eq!(stories(&observations, LATER), ["1000 The log lost its latest events"]);
     assert_eq!(incidents(&observations, LATER)[0].lost_events, 10);

@@ -14,10 +14,12 @@ use tempfile::TempDir;
 use super::whole::WholeIndex;
 use super::{GROUPS, USERS, pick, reach};
 use crate::log::{Draft, EventLog as _, LogReader as _, MemoryLog};
-use crate::slices::closing::Closed;
-use crate::slices::{ALL_USERS, Following, Held, PatternLease, Reach, SliceChange, Slices};
-use crate::views::slice_relations::Relations;
-use crate::views::{Archive, LogEngine, MemoryBudget};
+use crate::slices::closing::ClosedPermissions;
+use crate::slices::{
+    ALL_USERS, AccessScope, ClaimedEvents, PatternLease, SliceChange, SliceSubscription, Slices,
+};
+use crate::views::slice_relations::SliceRelations;
+use crate::views::{LogEngine, MemoryBudget, ViewArchive};
 
 /// An event gives or takes a right, which may be that of another stream than its own.
 const VIEWS: &str = r#"
@@ -44,25 +46,25 @@ struct Node {
     log: MemoryLog,
     folder: TempDir,
     views: LogEngine,
-    archive: Archive,
+    archive: ViewArchive,
     slices: Arc<Slices>,
-    relations: Relations,
+    relations: SliceRelations,
     rights: BTreeSet<Right>,
     oracle: WholeIndex,
 }
 
 #[derive(Default)]
 struct Client {
-    reach: Arc<Reach>,
+    reach: Arc<AccessScope>,
     lease: Option<PatternLease>,
-    following: Option<Following>,
+    following: Option<SliceSubscription>,
     position: Position,
     versions: BTreeMap<String, u64>,
 }
 
-fn archive(log: &MemoryLog, folder: &TempDir) -> Archive {
+fn archive(log: &MemoryLog, folder: &TempDir) -> ViewArchive {
     let whole = (log.reader().unwrap(), log.history().clone(), log.head());
-    Archive::new(whole, Some(folder.path()), None, MemoryBudget::new(None))
+    ViewArchive::new(whole, Some(folder.path()), None, MemoryBudget::new(None))
 }
 
 fn random_stream(rng: &mut Rng) -> String {
@@ -80,7 +82,7 @@ impl Node {
         Self {
             archive: archive(&log, &folder),
             views: LogEngine::new(engine),
-            relations: Relations::new(Arc::clone(&slices)),
+            relations: SliceRelations::new(Arc::clone(&slices)),
             rights: BTreeSet::new(),
             oracle: WholeIndex::default(),
             log,
@@ -132,7 +134,7 @@ impl Node {
         }
         let before = self.views.engine.head();
         while self.views.read(&mut self.log, usize::MAX).unwrap() {}
-        self.oracle.settle(Closed::default());
+        self.oracle.settle(ClosedPermissions::default());
         for event in self.views.engine.log().after(before) {
             self.oracle.add_events(event.subject, 1, event.position);
         }
@@ -200,8 +202,8 @@ impl Node {
             client.lease = self.slices.state().index.as_mut().map(|it| it.lease(&reach.streams));
             cursor = (rng.below(2) == 0).then_some(client.position);
             let held = cursor.map_or_else(
-                || Held::Listed(client.versions.clone().into_iter().collect()),
-                Held::UpTo,
+                || ClaimedEvents::Listed(client.versions.clone().into_iter().collect()),
+                ClaimedEvents::UpTo,
             );
             let slice = self.slices.of((*reach).clone());
             let Some((following, found)) = slice.follow(&held) else { return false };

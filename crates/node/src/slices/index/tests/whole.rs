@@ -10,13 +10,14 @@ use everview_core::Position;
 use everview_protocol::wire::SliceSum;
 
 use crate::log::is_reserved;
-use crate::slices::closing::Closed;
+use crate::slices::closing::ClosedPermissions;
 use crate::slices::index::catalogue::MAX_CHANGES;
 use crate::slices::index::{
-    Held, Missing, Noted, Rows, SliceChange, count, pattern_followers, start_of,
+    ClaimedEvents, MissingEvents, PendingChanges, RelationRows, SliceChange, count,
+    pattern_followers, start_of,
 };
-use crate::slices::lists::Lists;
-use crate::slices::{ALL_USERS, Reach, Signal, matches};
+use crate::slices::lists::NamedSets;
+use crate::slices::{ALL_USERS, AccessScope, FollowerSignal, matches};
 
 #[derive(Debug, Default)]
 pub(super) struct WholeIndex {
@@ -26,23 +27,23 @@ pub(super) struct WholeIndex {
     numbers: BTreeMap<Arc<str>, usize>,
     /// The streams whose rows have changed since they were last given their group.
     unsettled: Vec<usize>,
-    in_group: Lists,
+    in_group: NamedSets,
     /// The rows of readers by stream.
-    reader_rows: BTreeMap<usize, Rows>,
+    reader_rows: BTreeMap<usize, RelationRows>,
     unsettled_readers: BTreeSet<usize>,
     /// The streams that each group is a reader of.
-    read_by: Lists,
+    read_by: NamedSets,
     catalogue: WholeCatalogue,
     /// For each user, the number of rows with each group.
-    members: HashMap<String, Rows>,
+    members: HashMap<String, RelationRows>,
     /// The users whose rows have changed since their followers were last given their groups.
     moved_users: BTreeSet<String>,
-    closed: Closed,
+    closed: ClosedPermissions,
     followers: BTreeMap<usize, WholeFollower>,
     /// The followers by group, by user, and by the part of a pattern before its `*`.
-    by_group: Lists,
-    by_user: Lists,
-    by_start: Lists,
+    by_group: NamedSets,
+    by_user: NamedSets,
+    by_start: NamedSets,
 }
 
 #[derive(Debug, Default)]
@@ -51,7 +52,7 @@ struct WholeStream {
     version: u64,
     /// The position of its last event, or a later one.
     last: Position,
-    rows: Rows,
+    rows: RelationRows,
     /// None if it has no group or several, or is closed.
     group: Option<Arc<str>>,
     /// The groups that read it, sorted, without closed ones.
@@ -62,14 +63,14 @@ struct WholeStream {
 
 #[derive(Debug)]
 struct WholeFollower {
-    reach: Arc<Reach>,
+    reach: Arc<AccessScope>,
     groups: BTreeSet<String>,
     /// The streams that may have changed.
-    noted: BTreeMap<usize, Noted>,
+    noted: BTreeMap<usize, PendingChanges>,
     /// The number of the catalogue's changes that it has noted.
     journaled: u64,
     sum: SliceSum,
-    signal: Arc<Signal>,
+    signal: Arc<FollowerSignal>,
 }
 
 impl WholeFollower {
@@ -88,10 +89,10 @@ impl WholeFollower {
     }
 
     /// Notes a stream that is about to change, or whose right is.
-    fn note(&mut self, number: usize, stream: &WholeStream) -> &mut Noted {
+    fn note(&mut self, number: usize, stream: &WholeStream) -> &mut PendingChanges {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
-        let new = Noted { had, journaled: stream.journaled, positions: Vec::new() };
+        let new = PendingChanges { had, journaled: stream.journaled, positions: Vec::new() };
         self.noted.entry(number).or_insert(new)
     }
 
@@ -162,7 +163,7 @@ impl WholeIndex {
     }
 
     /// Gives streams and followers the groups that the rows say, apart from what is closed.
-    pub(super) fn settle(&mut self, closed: Closed) {
+    pub(super) fn settle(&mut self, closed: ClosedPermissions) {
         let users = take(&mut self.moved_users);
         let mut followers: Vec<_> = users.iter().flat_map(|user| self.by_user.get(user)).collect();
         if closed != self.closed {
@@ -230,7 +231,7 @@ impl WholeIndex {
 /// Questions about rights.
 impl WholeIndex {
     /// Returns the groups of a user that are not closed.
-    pub(super) fn groups_of(&self, reach: &Reach) -> BTreeSet<String> {
+    pub(super) fn groups_of(&self, reach: &AccessScope) -> BTreeSet<String> {
         let Some(user) = reach.user.as_ref().filter(|_| !self.closed.is_all) else {
             return BTreeSet::new();
         };
@@ -247,7 +248,7 @@ impl WholeIndex {
     /// unless they have events after a position.
     fn streams_of(
         &self,
-        reach: &Reach,
+        reach: &AccessScope,
         groups: &BTreeSet<String>,
         after: Position,
     ) -> impl Iterator<Item = usize> {
@@ -270,11 +271,11 @@ impl WholeIndex {
     /// Adds a follower, and returns its first change.
     pub(super) fn follow(
         &mut self,
-        (number, reach, signal): (usize, Arc<Reach>, Arc<Signal>),
-        held: &Held,
+        (number, reach, signal): (usize, Arc<AccessScope>, Arc<FollowerSignal>),
+        held: &ClaimedEvents,
     ) -> SliceChange {
         let groups = self.groups_of(&reach);
-        let cursor = if let Held::UpTo(cursor) = held { *cursor } else { Position::START };
+        let cursor = if let ClaimedEvents::UpTo(cursor) = held { *cursor } else { Position::START };
         let mut slice: Vec<usize> = self.streams_of(&reach, &groups, cursor).collect();
         reach.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
         slice.sort_unstable();
@@ -294,15 +295,19 @@ impl WholeIndex {
                 follower.sum.add(name, *version);
             }
             let had = match held {
-                Held::UpTo(cursor) => Some(version).filter(|_| last <= cursor),
-                Held::Listed(counts) => counts.get(&**name).filter(|had| *had <= version),
+                ClaimedEvents::UpTo(cursor) => Some(version).filter(|_| last <= cursor),
+                ClaimedEvents::Listed(counts) => counts.get(&**name).filter(|had| *had <= version),
             };
             let had = had.copied().unwrap_or_default();
             if had < *version {
-                change.missing.push(Missing { stream: Arc::clone(name), had, positions: None });
+                change.missing.push(MissingEvents {
+                    stream: Arc::clone(name),
+                    had,
+                    positions: None,
+                });
             }
         }
-        if let Held::Listed(counts) = held {
+        if let ClaimedEvents::Listed(counts) = held {
             let stays = |name, had| {
                 self.stream(name)
                     .is_some_and(|stream| follower.has(stream) && had <= stream.version)
@@ -323,7 +328,7 @@ impl WholeIndex {
         }
         follower.signal.has_lost.store(false, Ordering::Release);
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
-        for (stream, Noted { had, positions, .. }) in take(&mut follower.noted) {
+        for (stream, PendingChanges { had, positions, .. }) in take(&mut follower.noted) {
             let stream = &self.streams[stream];
             let name = Arc::clone(&stream.name);
             // Only an erased stream loses events.
@@ -334,7 +339,7 @@ impl WholeIndex {
                 follower.sum.add(&name, stream.version - had);
                 let are_all = had + positions.len() as u64 == stream.version;
                 let positions = are_all.then_some(positions);
-                change.missing.push(Missing { stream: name, had, positions });
+                change.missing.push(MissingEvents { stream: name, had, positions });
             }
         }
         change.sum = follower.sum;
@@ -501,7 +506,7 @@ impl WholeCatalogue {
         let unread = usize::try_from(self.changes - follower.journaled).unwrap_or(usize::MAX);
         let Some(first) = self.journal.len().checked_sub(unread) else { return false };
         for (journaled, change) in (follower.journaled..).zip(self.journal.range(first..)) {
-            let new = Noted { had: change.had, journaled, positions: Vec::new() };
+            let new = PendingChanges { had: change.had, journaled, positions: Vec::new() };
             let noted = follower.noted.entry(change.stream).or_insert(new);
             // Only the earliest note says what the follower has.
             if journaled < noted.journaled {

@@ -6,7 +6,7 @@ use pg_walstream::{ColumnInfo, TupleData};
 
 use crate::services::sources::postgres::batch::OpenBatch;
 use crate::services::sources::postgres::error::SourceError;
-use crate::services::sources::postgres::table::{Cell, FollowedTable};
+use crate::services::sources::postgres::table::{FollowedTable, SourceCell};
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SentChange<'a> {
@@ -17,7 +17,7 @@ pub(super) struct SentChange<'a> {
 }
 
 /// The values of a table's columns. The server leaves out large ones that have not changed.
-type SentRow<'a> = Vec<Option<Cell<'a>>>;
+type SentRow<'a> = Vec<Option<SourceCell<'a>>>;
 
 impl SentChange<'_> {
     /// Returns its events. If it cannot be understood, the table is stale instead.
@@ -61,7 +61,7 @@ impl SentChange<'_> {
         batch: &mut OpenBatch,
     ) -> Result<Vec<NewEvent>, SourceError> {
         for (cell, before) in new.iter_mut().flatten().zip(old.iter().flatten()) {
-            *cell = cell.or(before.filter(|before| matches!(before, Cell::Text(_))));
+            *cell = cell.or(before.filter(|before| matches!(before, SourceCell::Text(_))));
         }
         let notices = &mut batch.state_of(table).notices;
         let key = new.as_ref().and_then(|new| table.key(&or_null(new), notices));
@@ -79,7 +79,7 @@ impl SentChange<'_> {
             Some(old_stream) => batch.last_row(&old_stream)?,
             None => None,
         };
-        let kept = |name: &str| Json::parse(last.as_deref()?).ok()?.get(name).map(Cell::Kept);
+        let kept = |name: &str| Json::parse(last.as_deref()?).ok()?.get(name).map(SourceCell::Kept);
         let filled =
             new.iter().zip(&table.columns).map(|(cell, it)| cell.or_else(|| kept(&it.name)));
         let Some(filled) = filled.collect::<Option<Vec<_>>>() else {
@@ -112,12 +112,12 @@ fn places(table: &FollowedTable, sent: &[ColumnInfo]) -> Option<Vec<usize>> {
 fn cells<'a>(tuple: &'a TupleData, places: &[usize]) -> Result<SentRow<'a>, SourceError> {
     let cell = |place: &usize| match tuple.get_column(*place)? {
         value if value.is_unchanged() => Some(None),
-        value if value.is_null() => Some(Some(Cell::Null)),
-        value => Some(Some(Cell::Text(str::from_utf8(value.as_bytes()).ok()?))),
+        value if value.is_null() => Some(Some(SourceCell::Null)),
+        value => Some(Some(SourceCell::Text(str::from_utf8(value.as_bytes()).ok()?))),
     };
     places.iter().map(cell).collect::<Option<_>>().ok_or(SourceError::Unexpected("a row in UTF-8"))
 }
 
-fn or_null<'a>(row: &SentRow<'a>) -> Vec<Cell<'a>> {
-    row.iter().map(|cell| cell.unwrap_or(Cell::Null)).collect()
+fn or_null<'a>(row: &SentRow<'a>) -> Vec<SourceCell<'a>> {
+    row.iter().map(|cell| cell.unwrap_or(SourceCell::Null)).collect()
 }
