@@ -33,7 +33,7 @@ use crate::model::route::Page;
 use crate::page::application::ApplicationPage;
 use crate::page::board::{BoardPage, FigureDrawer};
 use crate::page::build::BuildPage;
-use crate::page::chaos::{ChaosPage, Lab};
+use crate::page::chaos::{ChaosDrafts, ChaosPage};
 use crate::page::cluster::ClusterPage;
 use crate::page::commands::CommandsPage;
 use crate::page::definitions::DefinitionsPage;
@@ -59,7 +59,7 @@ use tour::Tour;
 pub(crate) fn App() -> impl IntoView {
     let store = Store::start();
     provide_context(store);
-    provide_context(Lab::default());
+    provide_context(ChaosDrafts::default());
     provide_context(RwSignal::new(OpenView::default()));
     provide_context(Zone::load());
     let is_opener_open = store.origin().is_choosing;

@@ -17,9 +17,9 @@ use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType}
 
 use crate::dom::{keep_page, worker_script};
 
-type Waiting = BTreeMap<u32, Box<dyn FnOnce(Reply)>>;
+type PendingRequests = BTreeMap<u32, Box<dyn FnOnce(Reply)>>;
 
-pub(crate) type TakeAnswer = Box<dyn FnOnce(TileAnswer)>;
+pub(crate) type ResponseHandler = Box<dyn FnOnce(TileAnswer)>;
 
 /// A worker, and the requests that it has not answered yet.
 pub(crate) struct Backend {
@@ -27,9 +27,9 @@ pub(crate) struct Backend {
     asked: Cell<u32>,
     /// True if files are not sorted by time.
     pub(crate) keeps_order: Cell<bool>,
-    waiting: RefCell<Waiting>,
+    waiting: RefCell<PendingRequests>,
     /// The worker answers questions about tiles in their order.
-    waiting_tiles: RefCell<VecDeque<TakeAnswer>>,
+    waiting_tiles: RefCell<VecDeque<ResponseHandler>>,
     /// The messages that wait until the worker listens; `None` once it does.
     unsent: RefCell<Option<Vec<JsValue>>>,
     listeners: RefCell<Vec<EventListener>>,
@@ -78,7 +78,7 @@ impl Backend {
         }
     }
 
-    pub(crate) fn ask_tiles(&self, question: &TileQuestion, answer: TakeAnswer) {
+    pub(crate) fn ask_tiles(&self, question: &TileQuestion, answer: ResponseHandler) {
         self.waiting_tiles.borrow_mut().push_back(answer);
         self.post(serde_wasm_bindgen::to_value(question).unwrap_or_default());
     }

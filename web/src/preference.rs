@@ -5,13 +5,13 @@ use leptos::prelude::*;
 
 /// An option that is on or off, and stays so on a later visit.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Wish {
+pub(crate) struct Preference {
     /// The key in the browser's storage.
     key: &'static str,
     is_on: RwSignal<bool>,
 }
 
-impl Wish {
+impl Preference {
     /// Loads the option, which is off unless the user turned it on.
     pub(crate) fn kept(key: &'static str) -> Self {
         Self { key, is_on: RwSignal::new(LocalStorage::get(key).unwrap_or(false)) }

@@ -30,18 +30,18 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use crate::backend::Backend;
-use crate::model::line::Stretch;
+use crate::model::line::LogRange;
 use crate::model::playback::FIRST_PACE;
-use crate::model::route::{Address, SourceLink};
+use crate::model::route::{Route, SourceLink};
 use crate::model::seek::SeekQueue;
-use crate::model::tour::Door;
-use crate::preference::Wish;
+use crate::model::tour::EntryPoint;
+use crate::preference::Preference;
 
-pub(crate) use boards::{AskedFigure, Saving};
-pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
+pub(crate) use boards::{AskedFigure, SaveState};
+pub(crate) use commands::{CommandDraft, CommandKind, SentCommand, fresh_key};
 pub(crate) use definitions::DraftText;
-pub(crate) use find::{Finding, Outcome, Reach};
-pub(crate) use markers::{Stop, Watched, words};
+pub(crate) use find::{ActiveSearch, SearchOutcome, SearchTarget};
+pub(crate) use markers::{PlaybackStop, WatchedStop, words};
 pub(crate) use node::{Login, NodeError, json, post};
 pub(crate) use publishing::InUse;
 
@@ -52,9 +52,9 @@ pub(crate) const FIRST_SEED: u64 = 42;
 #[derive(Clone, Copy)]
 pub(crate) struct Store {
     backend: StoredValue<Option<Rc<Backend>>, LocalStorage>,
-    seeks: StoredValue<Seeks>,
+    seeks: StoredValue<PendingSeeks>,
     /// The page, its source and its settings, as the address bar names them.
-    pub(crate) address: RwSignal<Address>,
+    pub(crate) address: RwSignal<Route>,
     /// The open log, once the worker has sent it.
     pub(crate) session: RwSignal<Option<SessionState>>,
     /// The user, as the node that is followed knows them.
@@ -75,41 +75,41 @@ pub(crate) struct Store {
     pub(crate) playhead: RwSignal<u64>,
     /// True while the log plays.
     pub(crate) is_playing: RwSignal<bool>,
-    travel: StoredValue<Travel>,
-    simulated: StoredValue<Simulated>,
+    travel: StoredValue<TimeTravelState>,
+    simulated: StoredValue<ClusterSignals>,
     /// The commands that were sent, the latest first.
     pub(crate) sent: RwSignal<Vec<SentCommand>>,
     /// The boards.
     boards: StoredValue<boards::Boards>,
     /// The form for commands.
-    pub(crate) draft: RwSignal<Draft>,
+    pub(crate) draft: RwSignal<CommandDraft>,
     /// The draft of the definitions, and their versions.
-    editing: StoredValue<definitions::Editing>,
+    editing: StoredValue<definitions::DefinitionsState>,
 }
 
 /// The state of the time bar, of playing, of searches for positions and of the tour.
 #[derive(Clone, Copy)]
-pub(crate) struct Travel {
+pub(crate) struct TimeTravelState {
     /// The part of the log that the time bar shows; `None` is the whole log.
-    pub(crate) shown: RwSignal<Option<Stretch>>,
+    pub(crate) shown: RwSignal<Option<LogRange>>,
     /// The times of some events.
     pub(crate) moments: RwSignal<Vec<Moment>>,
     /// The pace of playing.
     pub(crate) pace: RwSignal<Pace>,
     /// The current search for a position.
-    pub(crate) finding: RwSignal<Option<Finding>>,
+    pub(crate) finding: RwSignal<Option<ActiveSearch>>,
     /// The message about the last search, stop or mark.
-    pub(crate) outcome: RwSignal<Option<Outcome>>,
+    pub(crate) outcome: RwSignal<Option<SearchOutcome>>,
     /// The reasons for playing to stop, with their positions.
-    pub(crate) watched: RwSignal<Vec<Watched>>,
+    pub(crate) watched: RwSignal<Vec<WatchedStop>>,
     /// True if playing repeats the events between the marks.
     pub(crate) loops: RwSignal<bool>,
     /// True if playing stops at faults in the cluster.
-    pub(crate) stops_at_faults: Wish,
+    pub(crate) stops_at_faults: Preference,
     /// True if playing stops at events that a view sets aside.
-    pub(crate) stops_aside: Wish,
+    pub(crate) stops_aside: Preference,
     /// True if playing stops at conflicts between regions.
-    pub(crate) stops_at_conflicts: Wish,
+    pub(crate) stops_at_conflicts: Preference,
     /// The text of the form for a condition.
     pub(crate) condition: RwSignal<String>,
     /// True while that form is shown.
@@ -121,12 +121,12 @@ pub(crate) struct Travel {
     /// The number of searches so far.
     searches: StoredValue<u32>,
     /// The way in which the user began, and the number of steps since.
-    pub(crate) tour: RwSignal<Option<(Door, usize)>>,
+    pub(crate) tour: RwSignal<Option<(EntryPoint, usize)>>,
 }
 
 /// The state of the simulations, or of the server that is followed.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Simulated {
+pub(crate) struct ClusterSignals {
     /// The way to and from the open source.
     origin: origin::Origin,
     /// The connection to the server, while one is the source.
@@ -145,7 +145,7 @@ pub(crate) struct Simulated {
     pub(crate) study: RwSignal<Option<StudyState>>,
 }
 
-impl Travel {
+impl TimeTravelState {
     fn new() -> Self {
         Self {
             shown: RwSignal::new(None),
@@ -155,9 +155,9 @@ impl Travel {
             outcome: RwSignal::new(None),
             watched: RwSignal::new(Vec::new()),
             loops: RwSignal::new(false),
-            stops_at_faults: Wish::kept("everview-stops-at-faults"),
-            stops_aside: Wish::kept("everview-stops-aside"),
-            stops_at_conflicts: Wish::kept("everview-stops-at-conflicts"),
+            stops_at_faults: Preference::kept("everview-stops-at-faults"),
+            stops_aside: Preference::kept("everview-stops-aside"),
+            stops_at_conflicts: Preference::kept("everview-stops-at-conflicts"),
             condition: RwSignal::new(String::new()),
             is_finder_open: RwSignal::new(false),
             cell_condition: RwSignal::new(None),
@@ -170,7 +170,7 @@ impl Travel {
 
 /// The state of requests that are sent one at a time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Turn {
+pub(crate) enum SerialRequests {
     /// No request is under way.
     #[default]
     Free,
@@ -181,10 +181,10 @@ pub(crate) enum Turn {
 }
 
 /// The positions to which the playhead is to move.
-struct Seeks {
+struct PendingSeeks {
     queue: SeekQueue,
     /// The address that the user opened, until its source is open.
-    wanted: Option<Address>,
+    wanted: Option<Route>,
     /// True if the browser's Back is to return to the last position.
     is_jump: bool,
 }
@@ -192,10 +192,10 @@ struct Seeks {
 impl Store {
     /// Starts the worker, and opens the source that the address names.
     pub(crate) fn start() -> Self {
-        let address = Address::from(navigation::hash().as_str());
+        let address = Route::from(navigation::hash().as_str());
         let store = Self {
             backend: StoredValue::new_local(None),
-            seeks: StoredValue::new(Seeks {
+            seeks: StoredValue::new(PendingSeeks {
                 queue: SeekQueue::default(),
                 wanted: Some(address.clone()),
                 is_jump: false,
@@ -211,11 +211,11 @@ impl Store {
             crash: RwSignal::new(None),
             playhead: RwSignal::new(0),
             is_playing: RwSignal::new(false),
-            travel: StoredValue::new(Travel::new()),
-            simulated: StoredValue::new(Simulated::default()),
+            travel: StoredValue::new(TimeTravelState::new()),
+            simulated: StoredValue::new(ClusterSignals::default()),
             sent: RwSignal::new(Vec::new()),
             boards: StoredValue::default(),
-            draft: RwSignal::new(Draft::default()),
+            draft: RwSignal::new(CommandDraft::default()),
             editing: StoredValue::default(),
         };
         match Backend::start(move |update| store.hear(update)) {
@@ -256,19 +256,19 @@ impl Store {
 
     /// Sends the request that `want` returns, unless the previous one is under way. In that case,
     /// calls `want` again after its reply.
-    pub(crate) fn ask_in_turn<W, A>(self, turn: StoredValue<Turn>, want: W)
+    pub(crate) fn ask_in_turn<W, A>(self, turn: StoredValue<SerialRequests>, want: W)
     where
         W: Fn() -> (Request, A) + 'static,
         A: FnOnce(Reply) + 'static,
     {
-        if turn.get_value() != Turn::Free {
-            return turn.set_value(Turn::AskAgain);
+        if turn.get_value() != SerialRequests::Free {
+            return turn.set_value(SerialRequests::AskAgain);
         }
-        turn.set_value(Turn::Asked);
+        turn.set_value(SerialRequests::Asked);
         let (request, answer) = want();
         self.ask(request, move |reply| {
             answer(reply);
-            if turn.try_update_value(std::mem::take) == Some(Turn::AskAgain) {
+            if turn.try_update_value(std::mem::take) == Some(SerialRequests::AskAgain) {
                 self.ask_in_turn(turn, want);
             }
         });
@@ -341,7 +341,7 @@ impl Store {
     }
 
     /// Shows the steps after a way to begin.
-    pub(crate) fn begin_tour(self, door: Door) {
+    pub(crate) fn begin_tour(self, door: EntryPoint) {
         self.travel().tour.set(Some((door, 0)));
     }
 
@@ -355,12 +355,12 @@ impl Store {
     }
 
     /// Returns the state of the simulations.
-    pub(crate) fn simulated(self) -> Simulated {
+    pub(crate) fn simulated(self) -> ClusterSignals {
         self.simulated.get_value()
     }
 
     /// Returns the state of the time bar, of playing and of searches.
-    pub(crate) fn travel(self) -> Travel {
+    pub(crate) fn travel(self) -> TimeTravelState {
         self.travel.get_value()
     }
 
@@ -431,7 +431,7 @@ impl Store {
             let played = Some(SourceLink::Played(seed, steps.collect()));
             let address = self.address.get_untracked();
             if address.source != played {
-                self.address.set(Address { source: played, ..address });
+                self.address.set(Route { source: played, ..address });
             }
         }
         self.simulated().cluster.set(Some(cluster));

@@ -1,7 +1,7 @@
 //! The engine behind the page, in a worker of its own.
 //!
 //! A [`session::Session`] answers the requests of the page and sends it updates, without needing a
-//! browser. [`opening::Opening`] reads a file. The [`shell`] passes messages and bytes. It never
+//! browser. [`opening::FileOpener`] reads a file. The [`shell`] passes messages and bytes. It never
 //! works for long without checking for messages, so the user can always cancel.
 
 mod budget;

@@ -4,20 +4,20 @@ use leptos::prelude::*;
 
 use crate::model::date::{Date, readable_time};
 use crate::model::format;
-use crate::preference::Wish;
+use crate::preference::Preference;
 
 const KEY: &str = "everview-local-time";
 
 /// The time zone for all times on the page, which components get from the context.
 #[derive(Clone, Copy)]
 pub(crate) struct Zone {
-    is_local: Wish,
+    is_local: Preference,
 }
 
 impl Zone {
     /// Loads the choice of the last visit, which is UTC at first.
     pub(crate) fn load() -> Self {
-        Self { is_local: Wish::kept(KEY) }
+        Self { is_local: Preference::kept(KEY) }
     }
 
     /// Returns the time zone of the page.

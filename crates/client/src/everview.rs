@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::handle::Handle;
-use crate::state::State;
+use crate::state::ClientState;
 use crate::{Error, NamedView, Result};
 
 /// A log in memory has one writer for good.
@@ -218,7 +218,7 @@ impl Everview {
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
         let playhead = self.playhead;
-        self.with(move |State { engine, unready, .. }| {
+        self.with(move |ClientState { engine, unready, .. }| {
             unready.clone().map_or(Ok(()), Err)?;
             let before = engine.position();
             engine.seek(playhead.unwrap_or(before));
@@ -230,7 +230,7 @@ impl Everview {
 
     fn with<T: Send + 'static>(
         &self,
-        task: impl FnOnce(&mut State) -> Result<T> + Send + 'static,
+        task: impl FnOnce(&mut ClientState) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         self.handle.run(|state| task(&mut state.borrow_mut()))
     }

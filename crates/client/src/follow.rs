@@ -29,7 +29,7 @@ use list::TypedList;
 pub use list::{LiveRow, LiveRows};
 pub use live::{Connection, Live, Outdated};
 pub use queue::{PendingCommand, RejectedCommand};
-pub(crate) use session::Session;
+pub(crate) use session::FollowerSession;
 use storage::RecordStorage;
 
 /// The settings of a [`Follower`] that has not started yet, from `Everview::follow`.
@@ -117,7 +117,7 @@ impl Follow {
     /// When the domain has a view or a type of command twice, or the folder cannot be created.
     pub fn start(self) -> Result<Follower> {
         let everview = Everview::in_memory();
-        let connection = everview.handle.run(|state| Session::start(state, self))?;
+        let connection = everview.handle.run(|state| FollowerSession::start(state, self))?;
         Ok(Follower { everview, connection })
     }
 }
@@ -149,7 +149,7 @@ impl Follower {
     /// Follows with the token that its function returns now, as after a login or a change of groups. Commands
     /// belong to the [user of the connection](Connection::user), so wait for that to change.
     pub fn renew_token(&self) -> Result<()> {
-        self.everview.handle.run(Session::renew_token)
+        self.everview.handle.run(FollowerSession::renew_token)
     }
 
     /// Returns the state of the connection.
@@ -298,7 +298,7 @@ impl Follower {
 
     fn change(
         &self,
-        change: impl FnOnce(&mut Session, &mut Engine) + Send + 'static,
+        change: impl FnOnce(&mut FollowerSession, &mut Engine) + Send + 'static,
     ) -> Result<()> {
         self.update(|session, engine| {
             session.panic().map_or(Ok(()), Err)?;
@@ -309,7 +309,7 @@ impl Follower {
 
     fn subscribe<T: Send + Sync + 'static>(
         &self,
-        list: fn(&Session) -> &watch::Sender<Vec<T>>,
+        list: fn(&FollowerSession) -> &watch::Sender<Vec<T>>,
     ) -> Live<Vec<T>> {
         let receiver = self.update(move |session, _| Ok(list(session).subscribe()));
         Live(receiver.unwrap_or_else(|_| watch::channel(Vec::new()).1))
@@ -317,8 +317,8 @@ impl Follower {
 
     fn update<T: Send + 'static>(
         &self,
-        update: impl FnOnce(&mut Session, &mut Engine) -> Result<T> + Send + 'static,
+        update: impl FnOnce(&mut FollowerSession, &mut Engine) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.everview.handle.run(|state: &SharedState| Session::update(state, update))
+        self.everview.handle.run(|state: &SharedState| FollowerSession::update(state, update))
     }
 }

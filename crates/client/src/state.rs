@@ -8,20 +8,20 @@ use everview_core::{CommandBus, Engine, Timestamp};
 
 use crate::{Error, Result};
 
-pub(crate) type SharedState = Rc<RefCell<State>>;
+pub(crate) type SharedState = Rc<RefCell<ClientState>>;
 
 #[derive(Default)]
-pub(crate) struct State {
+pub(crate) struct ClientState {
     pub(crate) engine: Engine,
     pub(crate) bus: CommandBus,
     pub(crate) clock: Option<Box<dyn Fn() -> Timestamp>>,
     /// The reason why the rows of a follower cannot be read.
     pub(crate) unready: Option<Error>,
     #[cfg(feature = "follow")]
-    pub(crate) session: Option<crate::follow::Session>,
+    pub(crate) session: Option<crate::follow::FollowerSession>,
 }
 
-impl State {
+impl ClientState {
     pub(crate) fn now(&self) -> Result<Timestamp> {
         if let Some(clock) = &self.clock {
             return Ok(clock());

@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use everview_core::Timestamp;
 
 use crate::{NodeId, Timing};
-pub(crate) use arrivals::Arrivals;
+pub(crate) use arrivals::HeartbeatIntervals;
 pub use phi::{Detection, Phi};
 
 /// Watches the peers of a node.
@@ -35,7 +35,7 @@ pub enum Verdict {
 
 #[derive(Debug, Clone)]
 struct Peer {
-    arrivals: Arrivals,
+    arrivals: HeartbeatIntervals,
     since: Timestamp,
     heard: Option<Timestamp>,
     deadline: Timestamp,
@@ -46,7 +46,7 @@ impl Detector {
     /// Watches `peers` from `now` on. Each of them has [`Timing::suspicion_ms`] to be heard.
     pub fn new(timing: Timing, peers: impl IntoIterator<Item = NodeId>, now: Timestamp) -> Self {
         let peer = Peer {
-            arrivals: Arrivals::new(&timing),
+            arrivals: HeartbeatIntervals::new(&timing),
             since: now,
             heard: None,
             deadline: now.plus_millis(timing.suspicion_ms),

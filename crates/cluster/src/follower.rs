@@ -19,10 +19,10 @@ use alloc::vec::Vec;
 use everview_core::{Epoch, Position, RestoreError, Rng, Timestamp};
 
 use crate::{
-    Answer, Arrivals, BrokenRule, Cursor, Entry, Heartbeat, History, NodeId, Reply, Response, Role,
-    Session, Snapshot, SnapshotRefused, Ticket, Timing,
+    Answer, BrokenRule, Cursor, Entry, Heartbeat, HeartbeatIntervals, History, NodeId, Reply,
+    Response, Role, Session, Snapshot, SnapshotRefused, Ticket, Timing,
 };
-use start::Offer;
+use start::SnapshotOffer;
 
 /// The settings of a follower.
 #[derive(Debug, Clone)]
@@ -185,7 +185,7 @@ pub struct Follower {
     /// The time at which a leader was last heard.
     heard: Timestamp,
     /// The intervals at which the followed node was heard.
-    arrivals: Arrivals,
+    arrivals: HeartbeatIntervals,
     /// The position at which the last heartbeat found the follower behind. If the next one finds it
     /// there too, events were lost.
     behind_at: Option<Position>,
@@ -209,7 +209,7 @@ enum GiveUpReason {
     Connection,
 }
 
-struct Context<'a> {
+struct FollowerContext<'a> {
     now: Timestamp,
     out: &'a mut Vec<FollowerOutput>,
 }
@@ -239,7 +239,7 @@ impl Follower {
             start: Cursor::default(),
             epoch: Epoch::default(),
             heard: now,
-            arrivals: Arrivals::default(),
+            arrivals: HeartbeatIntervals::default(),
             behind_at: None,
         }
     }
@@ -349,7 +349,7 @@ impl Follower {
 
     /// Handles an input at `now` and adds to `out` what is to be done.
     pub fn step(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<FollowerOutput>) {
-        let mut ctx = Context { now, out };
+        let mut ctx = FollowerContext { now, out };
         match input {
             FollowerInput::Answer { session, answer } if session == self.session => {
                 self.hear_answer(&mut ctx, answer);
@@ -373,7 +373,7 @@ impl Follower {
         out.push(FollowerOutput::WaitUntil(self.deadline()));
     }
 
-    fn tick(&mut self, ctx: &mut Context<'_>) {
+    fn tick(&mut self, ctx: &mut FollowerContext<'_>) {
         if ctx.now < self.deadline() {
             return;
         }
@@ -399,7 +399,7 @@ impl Follower {
         }
     }
 
-    fn connect(&mut self, ctx: &mut Context<'_>, node: NodeId) {
+    fn connect(&mut self, ctx: &mut FollowerContext<'_>, node: NodeId) {
         self.session = Session(self.session.0 + 1);
         self.behind_at = None;
         let until = ctx.now.plus_millis(self.config.timing.heartbeat_ms);
@@ -409,7 +409,7 @@ impl Follower {
         ctx.out.push(FollowerOutput::Connect { node, session, after, silent, needs_all });
     }
 
-    fn hear_answer(&mut self, ctx: &mut Context<'_>, answer: Answer) {
+    fn hear_answer(&mut self, ctx: &mut FollowerContext<'_>, answer: Answer) {
         let Link::Asking { node, .. } = self.link else { return };
         let had = self.position;
         // `from` is where the node continues. Up to `vouched`, it has the follower's log.
@@ -420,7 +420,7 @@ impl Follower {
             Answer::GoTo(_) | Answer::Unavailable => return self.give_up(ctx, GiveUpReason::Node),
             Answer::RewindTo { epoch, history, position } => (epoch, history, position, position),
             Answer::StartFrom { epoch, history, shared, snapshot } => {
-                let offer = Offer { epoch, history, shared, snapshot: *snapshot };
+                let offer = SnapshotOffer { epoch, history, shared, snapshot: *snapshot };
                 return self.hear_offer(ctx, node, offer);
             }
             Answer::Continue { epoch, history, event_id } => {
@@ -443,7 +443,7 @@ impl Follower {
         self.epoch = epoch;
         self.history = history;
         self.heard = ctx.now;
-        self.arrivals = Arrivals::new(&self.config.timing);
+        self.arrivals = HeartbeatIntervals::new(&self.config.timing);
         self.failures = 0;
         self.needs_all = self.config.needs_all;
         self.silent = None;
@@ -459,7 +459,7 @@ impl Follower {
         (self.base <= agreed).then_some(agreed)
     }
 
-    fn follow_hint(&mut self, ctx: &mut Context<'_>, leader: NodeId) {
+    fn follow_hint(&mut self, ctx: &mut FollowerContext<'_>, leader: NodeId) {
         self.hops += 1;
         if self.hops < self.round() {
             self.connect(ctx, leader);
@@ -468,7 +468,7 @@ impl Follower {
         }
     }
 
-    fn hear_event(&mut self, ctx: &mut Context<'_>, epoch: Epoch, entry: Entry) {
+    fn hear_event(&mut self, ctx: &mut FollowerContext<'_>, epoch: Epoch, entry: Entry) {
         if !matches!(self.link, Link::Following { .. }) {
             return;
         }
@@ -485,7 +485,7 @@ impl Follower {
         }
     }
 
-    fn hear_heartbeat(&mut self, ctx: &mut Context<'_>, heartbeat: Heartbeat) {
+    fn hear_heartbeat(&mut self, ctx: &mut FollowerContext<'_>, heartbeat: Heartbeat) {
         match &mut self.link {
             Link::Following { .. } => {}
             Link::Waiting { .. } | Link::Restoring { .. } => return,
@@ -526,7 +526,7 @@ impl Follower {
         self.heard.plus_millis(self.arrivals.patience_ms(&self.config.timing))
     }
 
-    fn rewind(&mut self, ctx: &mut Context<'_>, position: Position) {
+    fn rewind(&mut self, ctx: &mut FollowerContext<'_>, position: Position) {
         if self.config.weakness.ignores_rewind() {
             return;
         }
@@ -543,7 +543,7 @@ impl Follower {
 
     /// Gives the connection up and asks again: first every node without a pause, then with growing
     /// pauses.
-    fn give_up(&mut self, ctx: &mut Context<'_>, reason: GiveUpReason) {
+    fn give_up(&mut self, ctx: &mut FollowerContext<'_>, reason: GiveUpReason) {
         match (reason, self.link) {
             (
                 GiveUpReason::Connection,

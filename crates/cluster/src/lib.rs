@@ -18,7 +18,7 @@ mod snapshot;
 pub mod study;
 
 use broken_rule::BrokenRule;
-use failure_detector::Arrivals;
+use failure_detector::HeartbeatIntervals;
 pub use failure_detector::{Detection, Detector, Phi, Verdict};
 pub use follower::{Follower, FollowerConfig, FollowerInput, FollowerOutput, Health};
 pub use history::{Cursor, History, Lineage, Term};

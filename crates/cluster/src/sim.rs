@@ -46,12 +46,12 @@ use crate::{
     NodeId, PeerMessage, Place, Replication, Request, Response, Serve, Server, ServerId, Snapshot,
     Ticket, Timing,
 };
-use checker::Checker;
-use client::{Asker, Client};
-use event_queue::Agenda;
+use checker::InvariantChecker;
+use client::{OutcomeReceiver, SimClient};
+use event_queue::EventQueue;
 use failovers::Failovers;
-use inject::Remedy;
-use load_balancer::Front;
+use inject::FaultEnd;
+use load_balancer::SimBalancer;
 use machine::Machine;
 use network::Network;
 use servers::Host;
@@ -146,19 +146,19 @@ impl<F: FnMut(Timestamp) -> Option<(Timestamp, Command)>> Workload for F {
 pub struct Simulation {
     config: SimConfig,
     now: Timestamp,
-    agenda: Agenda,
+    agenda: EventQueue,
     machines: Vec<Machine>,
     register: MemoryRegister,
     network: Network,
     disk_rng: Rng,
-    clients: Vec<Client>,
+    clients: Vec<SimClient>,
     hosts: Vec<Host>,
-    front: Option<Front>,
+    front: Option<SimBalancer>,
     /// The number of commands that the workload has sent.
     arrived: usize,
     workload: Box<dyn Workload>,
     new_bus: Box<dyn Fn() -> CommandBus>,
-    checker: Checker,
+    checker: InvariantChecker,
     failovers: Failovers,
     snapshots: Snapshots,
     coverage: Coverage,
@@ -171,7 +171,7 @@ pub struct Simulation {
 }
 
 #[derive(Debug)]
-enum Happening {
+enum SimEvent {
     Start(NodeId),
     Wake(NodeId),
     WakeClient(ClientId),
@@ -183,7 +183,7 @@ enum Happening {
     Synced(NodeId, u64),
     Snapshot(NodeId),
     Restored(ClientId, Snapshot),
-    Remedy(Remedy),
+    Remedy(FaultEnd),
     Delivery {
         from: Endpoint,
         to: Endpoint,
@@ -228,7 +228,7 @@ impl Simulation {
                 weakness: BrokenRule(config.weakness),
                 ..FollowerConfig::new(nodes.clone(), rng.next_u64())
             };
-            Client::new(id, follower, config.start, !config.servers.is_empty())
+            SimClient::new(id, follower, config.start, !config.servers.is_empty())
         });
         let clients: Vec<_> = clients.collect();
         let regions = |places: &[Place]| places.iter().map(|place| place.region.get()).collect();
@@ -238,11 +238,11 @@ impl Simulation {
             (0..=u8::MAX).map(ServerId::new).zip(&config.servers).map(host).collect();
         assert_eq!(hosts.len(), config.servers.len(), "there are at most 256 servers");
         let servers: Vec<_> = hosts.iter().map(|host| host.id).collect();
-        let front = (!hosts.is_empty()).then(|| Front::new(config.balance, &servers));
+        let front = (!hosts.is_empty()).then(|| SimBalancer::new(config.balance, &servers));
         let followers = config.clients + hosts.len();
         let mut simulation = Self {
             now: config.start,
-            agenda: Agenda::default(),
+            agenda: EventQueue::default(),
             register: MemoryRegister::default(),
             network: Network::new(
                 config.network,
@@ -258,7 +258,7 @@ impl Simulation {
             arrived: 0,
             workload: Box::new(workload),
             new_bus: Box::new(new_bus),
-            checker: Checker::new(config.serve, config.replication, followers),
+            checker: InvariantChecker::new(config.serve, config.replication, followers),
             failovers: Failovers::default(),
             snapshots: Snapshots::default(),
             coverage: Coverage::default(),
@@ -275,16 +275,16 @@ impl Simulation {
 
     fn plan_starts(&mut self) {
         for id in self.ids() {
-            self.plan(self.now, Happening::Start(id));
+            self.plan(self.now, SimEvent::Start(id));
         }
         for client in (0..).map(ClientId).take(self.clients.len()) {
             self.wake_client(client, self.now);
         }
         for id in self.server_ids() {
-            self.plan(self.now, Happening::StartServer(id));
+            self.plan(self.now, SimEvent::StartServer(id));
         }
         if self.front.is_some() {
-            self.plan(self.now, Happening::Probe);
+            self.plan(self.now, SimEvent::Probe);
         }
         self.plan_arrival();
     }
@@ -309,7 +309,7 @@ impl Simulation {
         Ok(())
     }
 
-    fn next_happening(&mut self, to: Timestamp) -> Option<(Timestamp, Happening)> {
+    fn next_happening(&mut self, to: Timestamp) -> Option<(Timestamp, SimEvent)> {
         if self.config.skips_idle {
             self.leap(to);
         }
@@ -333,7 +333,7 @@ impl Simulation {
 
     /// Sends a command from the first client. [`Simulation::decided`] returns the outcome.
     pub fn submit(&mut self, command: Command) -> Ticket {
-        let ticket = self.clients[0].submit(self.now, command, Asker::Person);
+        let ticket = self.clients[0].submit(self.now, command, OutcomeReceiver::Person);
         self.wake_client(ClientId(0), self.now);
         ticket
     }
@@ -414,13 +414,13 @@ impl Simulation {
         &mut self.machines[usize::from(id.get())]
     }
 
-    fn plan(&mut self, at: Timestamp, happening: Happening) {
+    fn plan(&mut self, at: Timestamp, happening: SimEvent) {
         self.agenda.add(at, happening);
     }
 
     fn plan_arrival(&mut self) {
         if let Some((at, command)) = self.workload.next(self.now) {
-            self.plan(at.max(self.now), Happening::Arrival(command));
+            self.plan(at.max(self.now), SimEvent::Arrival(command));
         }
     }
 }

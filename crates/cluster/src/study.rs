@@ -70,7 +70,7 @@ mod unit;
 use alloc::vec::Vec;
 
 use crate::availability::Objective;
-use model::Model;
+use model::YearModel;
 
 pub use configuration::{Configuration, ConfigurationError, Load, Replication, Serving};
 pub use rates::{Rate, RateError, Rates};
@@ -173,7 +173,7 @@ impl Iterator for Study {
         let count = self.config.configurations.len() as u64;
         let place = usize::try_from(done % count).ok()?;
         let seed = self.config.first_seed.wrapping_add(done / count);
-        let year = Model::new(&self.config, &self.config.configurations[place], seed).run();
+        let year = YearModel::new(&self.config, &self.config.configurations[place], seed).run();
         self.years[place].push(year);
         self.done += 1;
         Some(self.progress())

@@ -31,21 +31,21 @@ use alloc::vec::Vec;
 use everview_core::{Engine, Position, Timestamp};
 
 use crate::wire::{Link, Mirror, MirrorError, Mirrored};
-use agreement::Agreement;
-use backoff::Line;
-use command_queue::Queue;
-use following::Feed;
-use handshake::Opening;
+use agreement::ViewAgreement;
+use backoff::Timeouts;
+use command_queue::CommandQueue;
+use following::EventSubscription;
+use handshake::Handshake;
 pub use message::{
     AnswerHead, ClientError, ClientInput, ClientOutput, FeedPace, Fetch, Progress, Status, Target,
 };
 use older_types::OlderTypes;
-use pending_request::{Exchange, Purpose};
+use pending_request::{PendingRequest, RequestPurpose};
 use persistence::KeepState;
 pub use persistence::Kept;
 pub use phase::{Phase, Signal, TRANSITIONS};
 pub use predictions::{Ahead, CommandStage, Predictions};
-use resubscribe::Renewal;
+use resubscribe::Resubscription;
 pub use slice::Identity;
 use slice_check::SliceCheck;
 use snapshot::SnapshotState;
@@ -96,17 +96,17 @@ pub struct Client {
     identity: Identity,
     /// The number of times that the log was loaded anew, and the earliest time of the next one.
     reloads: (u32, i64),
-    exchanges: Vec<Exchange>,
+    exchanges: Vec<PendingRequest>,
     /// The number of the last request.
     requests: u64,
-    line: Line,
-    opening: Opening,
-    feed: Feed,
-    renewal: Renewal,
+    line: Timeouts,
+    opening: Handshake,
+    feed: EventSubscription,
+    renewal: Resubscription,
     mirror: Option<Mirror>,
-    agreement: Agreement,
+    agreement: ViewAgreement,
     slice_check: SliceCheck,
-    queue: Queue,
+    queue: CommandQueue,
     keeping: KeepState,
     snapshot: SnapshotState,
     /// The reason why no events come.
@@ -132,14 +132,14 @@ impl Client {
             reloads: (0, now),
             exchanges: Vec::new(),
             requests: 0,
-            line: Line::new(seed),
-            opening: Opening::new(now),
-            feed: Feed::default(),
-            renewal: Renewal::default(),
+            line: Timeouts::new(seed),
+            opening: Handshake::new(now),
+            feed: EventSubscription::default(),
+            renewal: Resubscription::default(),
             mirror: None,
-            agreement: Agreement::default(),
+            agreement: ViewAgreement::default(),
             slice_check: SliceCheck::default(),
-            queue: Queue::default(),
+            queue: CommandQueue::default(),
             keeping: KeepState::default(),
             snapshot: SnapshotState::default(),
             problem: None,
@@ -357,7 +357,7 @@ impl Client {
 
     fn end(&mut self, problem: Option<String>) {
         self.problem = problem;
-        self.abort(&|_: Purpose| true);
+        self.abort(&|_: RequestPurpose| true);
         self.end_queue();
     }
 }

@@ -115,7 +115,7 @@ pub fn with_toml(text: &str, addition: &str) -> String {
 /// Returns the line and the column of a path in a definitions file, or of a byte of the text at that path.
 #[doc(hidden)]
 pub fn line_and_column_of(file: &str, path: &str, offset: Option<usize>) -> (usize, usize) {
-    let found = |root: tree::Node<'_>| root.find(path).source_offset(file, offset);
+    let found = |root: tree::TreeNode<'_>| root.find(path).source_offset(file, offset);
     tree::line_and_column(file, tree::read(file).map_or(0, found))
 }
 

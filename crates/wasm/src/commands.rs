@@ -12,7 +12,7 @@ use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::argument;
-use crate::decider::{Circumstances, Decider, DeciderDefinition};
+use crate::decider::{Decider, DeciderDefinition, DeciderEnvironment};
 use crate::engine::{Engine, number, place};
 use crate::error::{Code, message, with_code};
 use crate::values::out;
@@ -22,7 +22,7 @@ const MOST_CONFIRMED: usize = 1_000;
 
 /// The pending commands of an engine, and their deciders.
 #[derive(Debug)]
-pub(crate) struct Commands {
+pub(crate) struct PendingCommands {
     pub(crate) bus: CommandBus,
     pub(crate) outbox: Outbox,
     predictions: Predictions,
@@ -30,10 +30,10 @@ pub(crate) struct Commands {
     pub(crate) decides: bool,
     /// The confirmed commands that `drainConfirmed` has not returned yet.
     confirmed: Vec<command::Pending>,
-    pub(crate) circumstances: Rc<Circumstances>,
+    pub(crate) circumstances: Rc<DeciderEnvironment>,
 }
 
-impl Commands {
+impl PendingCommands {
     pub(crate) fn beside(engine: &core::Engine) -> Self {
         Self {
             bus: CommandBus::new(),
@@ -41,7 +41,7 @@ impl Commands {
             predictions: Predictions::default(),
             decides: false,
             confirmed: Vec::new(),
-            circumstances: Rc::new(Circumstances::at(engine.head())),
+            circumstances: Rc::new(DeciderEnvironment::at(engine.head())),
         }
     }
 }
@@ -73,7 +73,7 @@ impl Engine {
         let command = argument::read(&command.js_value(), Command::from_json)?;
         let now = javascript::moment(now);
         self.follow();
-        let (engine, Commands { bus, outbox, .. }) = self.parts();
+        let (engine, PendingCommands { bus, outbox, .. }) = self.parts();
         let outcome = outbox.dispatch(engine, bus, now, &command);
         self.check()?;
         out(&Outcome::from(outcome.map_err(undecided)?))
@@ -96,7 +96,7 @@ impl Engine {
         let command = argument::read(&command.js_value(), Command::from_json)?;
         let (after, now) = (place(after), javascript::moment(now));
         self.follow();
-        let (engine, Commands { bus, .. }) = self.parts();
+        let (engine, PendingCommands { bus, .. }) = self.parts();
         let playhead = engine.position();
         engine.seek(after);
         let mut past = Past::new(engine.log(), after).with_views(engine);
@@ -136,7 +136,7 @@ impl Engine {
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
     pub fn accepted(&mut self, key: &str, positions: Vec<f64>) -> Result<bool, JsValue> {
         let positions: Vec<_> = positions.iter().copied().map(place).collect();
-        let (engine, Commands { bus, outbox, .. }) = self.parts();
+        let (engine, PendingCommands { bus, outbox, .. }) = self.parts();
         let is_settled = outbox.accepted(engine, bus, (key, &positions)).is_some();
         self.check()?;
         Ok(is_settled)
@@ -145,7 +145,7 @@ impl Engine {
     /// Removes the events of a command that the server refused, and decides the later commands
     /// again. Returns true if the command was pending.
     pub fn refused(&mut self, key: &str) -> Result<bool, JsValue> {
-        let (engine, Commands { bus, outbox, .. }) = self.parts();
+        let (engine, PendingCommands { bus, outbox, .. }) = self.parts();
         let was_pending = outbox.refused(engine, bus, key).is_some();
         self.check()?;
         Ok(was_pending)
@@ -159,7 +159,7 @@ impl Engine {
         change: impl FnOnce(&mut Predictions, &mut Ahead<'_>) -> T,
     ) -> T {
         self.follow();
-        let (engine, Commands { bus, outbox, predictions, .. }) = self.parts();
+        let (engine, PendingCommands { bus, outbox, predictions, .. }) = self.parts();
         change(predictions, &mut Ahead { engine, bus, outbox })
     }
 
@@ -186,7 +186,7 @@ impl Engine {
         &mut self,
         take: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        let (engine, Commands { bus, outbox, predictions, confirmed, circumstances, .. }) =
+        let (engine, PendingCommands { bus, outbox, predictions, confirmed, circumstances, .. }) =
             self.parts();
         let (taken, more) = outbox.confirmed(engine, bus, |engine| {
             let taken = take(engine);

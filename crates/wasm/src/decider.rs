@@ -132,7 +132,7 @@ extern "C" {
 
 /// The state of an engine that its deciders read while its outbox is borrowed.
 #[derive(Debug)]
-pub(crate) struct Circumstances {
+pub(crate) struct DeciderEnvironment {
     /// The last confirmed position.
     pub(crate) confirmed: Cell<Position>,
     /// The sender of commands; none while a server has yet to name them.
@@ -143,7 +143,7 @@ pub(crate) struct Circumstances {
     seed: Cell<u64>,
 }
 
-impl Circumstances {
+impl DeciderEnvironment {
     pub(crate) fn at(confirmed: Position) -> Self {
         let (user, seed) = (Some(ANONYMOUS.to_owned()), Math::random().to_bits());
         Self {
@@ -173,7 +173,7 @@ impl Circumstances {
 pub(crate) struct Decider {
     source: String,
     functions: Functions,
-    circumstances: Rc<Circumstances>,
+    circumstances: Rc<DeciderEnvironment>,
     /// True if it is of an application. Others see events as they were recorded.
     upcasts: bool,
 }
@@ -182,7 +182,7 @@ impl Decider {
     /// Checks the decider of a program.
     pub(crate) fn new(
         definition: &DeciderDefinition,
-        circumstances: Rc<Circumstances>,
+        circumstances: Rc<DeciderEnvironment>,
     ) -> Result<Self, JsValue> {
         let check = Reflect::get(definition, &CHECK.into()).unwrap_or_default();
         let functions = Functions::new(definition, &check)?;

@@ -12,9 +12,9 @@ use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::argument;
-use crate::commands::Commands;
+use crate::commands::PendingCommands;
 use crate::error::{Code, message, with_code};
-use crate::memory::Budget;
+use crate::memory::MemoryBudget;
 use crate::projector::{Definition, Projector};
 use crate::reader::Reader;
 use crate::reading::refused;
@@ -34,8 +34,8 @@ pub struct Engine {
     is_behind: bool,
     /// True while a long load has folded events into the tables, but not into the derived views.
     is_loading: bool,
-    pub(crate) commands: Commands,
-    pub(crate) budget: Budget,
+    pub(crate) commands: PendingCommands,
+    pub(crate) budget: MemoryBudget,
     /// The live lists of an `Everview`, in the order of the numbers of its queries.
     pub(crate) lists: Vec<(u32, core::LiveList)>,
 }
@@ -346,13 +346,13 @@ impl Engine {
 
 impl From<core::Engine> for Engine {
     fn from(engine: core::Engine) -> Self {
-        let commands = Commands::beside(&engine);
+        let commands = PendingCommands::beside(&engine);
         Self {
             inner: engine,
             is_behind: false,
             is_loading: false,
             commands,
-            budget: Budget::default(),
+            budget: MemoryBudget::default(),
             lists: Vec::new(),
         }
     }
@@ -377,7 +377,7 @@ impl Engine {
     }
 
     /// Returns the engine as reading left it, and its commands.
-    pub(crate) const fn parts(&mut self) -> (&mut core::Engine, &mut Commands) {
+    pub(crate) const fn parts(&mut self) -> (&mut core::Engine, &mut PendingCommands) {
         (&mut self.inner, &mut self.commands)
     }
 

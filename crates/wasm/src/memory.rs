@@ -57,13 +57,13 @@ extern "C" {
 
 /// The memory budget of an engine.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Budget {
+pub(crate) struct MemoryBudget {
     bytes: Option<usize>,
     /// The bytes that count towards the next measurement.
     unmeasured: u64,
 }
 
-impl Budget {
+impl MemoryBudget {
     pub(crate) const fn is_set(self) -> bool {
         self.bytes.is_some()
     }

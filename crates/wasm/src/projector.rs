@@ -132,7 +132,7 @@ impl BatchProjector for Projector {
         events: &[Event<'_>],
         row: &dyn Fn(&[Value]) -> Option<Row>,
     ) -> Vec<Result<Vec<RowChange>, ProjectError>> {
-        let batch = Batch::of(events);
+        let batch = EncodedBatch::of(events);
         let find = |key: String| Some(written(&row(&values(Json::parse(&key).ok()?)?)?));
         match self.handlers.run(&batch.text, &batch.ends, &batch.numbers, &find) {
             Ok(answers) => read(&answers),
@@ -144,7 +144,7 @@ impl BatchProjector for Projector {
 /// Events in the form that JavaScript reads: their texts, one after the other, where each text
 /// ends, and their numbers.
 #[derive(Debug, Default)]
-struct Batch {
+struct EncodedBatch {
     text: String,
     /// Where each text ends, in UTF-16 units.
     ends: Vec<u32>,
@@ -152,7 +152,7 @@ struct Batch {
     numbers: Vec<f64>,
 }
 
-impl Batch {
+impl EncodedBatch {
     #[expect(clippy::cast_precision_loss, reason = "positions are far below 2^53")]
     fn of(events: &[Event<'_>]) -> Self {
         let mut batch = Self::default();

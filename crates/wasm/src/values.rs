@@ -34,7 +34,7 @@ const FIRST_ROOM: usize = 256;
 
 /// The tags on the tape, which `values.js` reads.
 #[derive(Debug, Clone, Copy)]
-enum Tag {
+enum TapeTag {
     Null,
     False,
     True,
@@ -96,13 +96,13 @@ struct Tape {
 }
 
 impl Tape {
-    fn tag(&mut self, tag: Tag) {
+    fn tag(&mut self, tag: TapeTag) {
         self.numbers.push(f64::from(tag as u8));
     }
 
     #[inline]
     fn number(&mut self, number: f64) {
-        self.tag(Tag::Number);
+        self.tag(TapeTag::Number);
         self.numbers.push(number);
     }
 
@@ -110,7 +110,7 @@ impl Tape {
         match i64::try_from(number) {
             Ok(safe) if Cell::is_safe(safe) => self.number(float(safe)),
             _ => {
-                self.tag(Tag::BigInt);
+                self.tag(TapeTag::BigInt);
                 let from = self.text.len();
                 // Writing to a String cannot fail.
                 let _ = write!(self.text, "{number}");
@@ -136,8 +136,8 @@ impl Tape {
     /// Writes JSON, whose numbers stay as exact as those of cells.
     fn json(&mut self, json: Json<'_>) -> Result<(), Error> {
         let tag = match json.text().as_bytes()[0] {
-            b'[' => Tag::List,
-            b'{' => Tag::Record,
+            b'[' => TapeTag::List,
+            b'{' => TapeTag::Record,
             _ => {
                 let value = Value::from_json(json).unwrap_or_else(|| Value::text(json.text()));
                 return Cell(value).serialize(self);
@@ -232,7 +232,7 @@ impl Serializer for &mut Tape {
     }
 
     fn serialize_bool(self, truth: bool) -> Result<(), Error> {
-        self.tag(if truth { Tag::True } else { Tag::False });
+        self.tag(if truth { TapeTag::True } else { TapeTag::False });
         Ok(())
     }
 
@@ -255,7 +255,7 @@ impl Serializer for &mut Tape {
             self.is_in_row = true;
             return Ok(());
         }
-        self.tag(Tag::Text);
+        self.tag(TapeTag::Text);
         self.text(text);
         Ok(())
     }
@@ -269,7 +269,7 @@ impl Serializer for &mut Tape {
     }
 
     fn serialize_unit(self) -> Result<(), Error> {
-        self.tag(Tag::Null);
+        self.tag(TapeTag::Null);
         Ok(())
     }
 
@@ -296,13 +296,13 @@ impl Serializer for &mut Tape {
 
     fn serialize_seq(self, len: Option<usize>) -> Result<Self, Error> {
         self.column = 0;
-        self.tag(Tag::List);
+        self.tag(TapeTag::List);
         self.numbers.push(length(len.ok_or_else(|| Error::custom("a list without a length"))?));
         Ok(self)
     }
 
     fn serialize_struct(self, _: &'static str, len: usize) -> Result<Self, Error> {
-        self.tag(Tag::Object);
+        self.tag(TapeTag::Object);
         self.numbers.push(length(len));
         Ok(self)
     }

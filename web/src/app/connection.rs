@@ -5,8 +5,8 @@ use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{counted, duration, host, position};
-use crate::model::health::Contact;
-use crate::model::route::{Address, Page, Section};
+use crate::model::health::LastContact;
+use crate::model::route::{ClusterSection, Page, Route};
 use crate::reactive::{When, part};
 use crate::store::{Login, Store};
 use crate::zone::Zone;
@@ -21,11 +21,14 @@ pub(super) fn ConnectionBar() -> impl IntoView {
     let shown = Memo::new(move |_| {
         store.connection().with(|connection| {
             let now = connection.as_ref()?;
-            let has_sentence = |it: &Address| {
-                matches!(it.page, Page::Overview | Page::Board(_) | Page::Cluster(Section::Map))
+            let has_sentence = |it: &Route| {
+                matches!(
+                    it.page,
+                    Page::Overview | Page::Board(_) | Page::Cluster(ClusterSection::Map)
+                )
             };
             let is_said = store.is_log_silent()
-                || store.status.contact.with(|it| matches!(it, Contact::Lost { .. }));
+                || store.status.contact.with(|it| matches!(it, LastContact::Lost { .. }));
             if is_said && store.address.with(has_sentence) {
                 return None;
             }

@@ -6,10 +6,10 @@ use web_sys::{Element, KeyboardEvent};
 
 use crate::component::grid::is_grid;
 use crate::dom::{focus, on_window};
-use crate::model::line::{CLOSER, Look, PANNED};
+use crate::model::line::{CLOSER, PANNED, ViewportChange};
 use crate::model::playback::other_pace;
 use crate::model::route::Mark;
-use crate::model::shortcut::{Action, Focus, action};
+use crate::model::shortcut::{Focus, ShortcutAction, action};
 use crate::store::Store;
 use crate::zone::Zone;
 
@@ -36,42 +36,48 @@ pub(super) fn listen(store: Store, is_help_open: RwSignal<bool>, is_finder_open:
     });
 }
 
-fn act(store: Store, zone: Zone, is_help_open: RwSignal<bool>, action: Action) {
+fn act(store: Store, zone: Zone, is_help_open: RwSignal<bool>, action: ShortcutAction) {
     match action {
-        Action::TogglePlaying => store.toggle_playing(),
-        Action::StepForward => store.step(true),
-        Action::StepBack => store.step(false),
-        Action::ToStart => {
+        ShortcutAction::TogglePlaying => store.toggle_playing(),
+        ShortcutAction::StepForward => store.step(true),
+        ShortcutAction::StepBack => store.step(false),
+        ShortcutAction::ToStart => {
             store.is_playing.set(false);
             store.seek(0);
         }
-        Action::ToEnd => store.to_end(),
-        Action::Follow => store.follow(),
-        Action::Faster => store.travel().pace.update(|pace| *pace = other_pace(*pace, true)),
-        Action::Slower => store.travel().pace.update(|pace| *pace = other_pace(*pace, false)),
-        Action::NextMarker => store.to_marker(true),
-        Action::PreviousMarker => store.to_marker(false),
-        Action::NextChange => store.find_change(true),
-        Action::PreviousChange => store.find_change(false),
-        Action::SecondForward => store.step_second(true),
-        Action::SecondBack => store.step_second(false),
-        Action::Bookmark => store.toggle_bookmark(),
-        Action::Breakpoint => store.begin_breakpoint(),
-        Action::Why => store.show_why(),
-        Action::ZoomIn => store.zoom(CLOSER),
-        Action::ZoomOut => store.zoom(1.0 / CLOSER),
-        Action::Fit => store.look(Look::Fit),
-        Action::PanBack => store.look(Look::Pan(-PANNED)),
-        Action::PanForward => store.look(Look::Pan(PANNED)),
-        Action::NextAxis => store.address.update(|address| address.axis = address.axis.next()),
-        Action::NextZone => zone.turn(),
-        Action::ToggleLoop => store.toggle_loop(),
-        Action::MarkA => store.mark(Mark::A),
-        Action::MarkB => store.mark(Mark::B),
-        Action::ToggleDiff => store.toggle_diff(),
-        Action::ToFilter => focus("page-filter"),
-        Action::Close => store.close(),
-        Action::Help => is_help_open.set(true),
+        ShortcutAction::ToEnd => store.to_end(),
+        ShortcutAction::Follow => store.follow(),
+        ShortcutAction::Faster => {
+            store.travel().pace.update(|pace| *pace = other_pace(*pace, true))
+        }
+        ShortcutAction::Slower => {
+            store.travel().pace.update(|pace| *pace = other_pace(*pace, false))
+        }
+        ShortcutAction::NextMarker => store.to_marker(true),
+        ShortcutAction::PreviousMarker => store.to_marker(false),
+        ShortcutAction::NextChange => store.find_change(true),
+        ShortcutAction::PreviousChange => store.find_change(false),
+        ShortcutAction::SecondForward => store.step_second(true),
+        ShortcutAction::SecondBack => store.step_second(false),
+        ShortcutAction::Bookmark => store.toggle_bookmark(),
+        ShortcutAction::Breakpoint => store.begin_breakpoint(),
+        ShortcutAction::Why => store.show_why(),
+        ShortcutAction::ZoomIn => store.zoom(CLOSER),
+        ShortcutAction::ZoomOut => store.zoom(1.0 / CLOSER),
+        ShortcutAction::Fit => store.look(ViewportChange::Fit),
+        ShortcutAction::PanBack => store.look(ViewportChange::Pan(-PANNED)),
+        ShortcutAction::PanForward => store.look(ViewportChange::Pan(PANNED)),
+        ShortcutAction::NextAxis => {
+            store.address.update(|address| address.axis = address.axis.next())
+        }
+        ShortcutAction::NextZone => zone.turn(),
+        ShortcutAction::ToggleLoop => store.toggle_loop(),
+        ShortcutAction::MarkA => store.mark(Mark::A),
+        ShortcutAction::MarkB => store.mark(Mark::B),
+        ShortcutAction::ToggleDiff => store.toggle_diff(),
+        ShortcutAction::ToFilter => focus("page-filter"),
+        ShortcutAction::Close => store.close(),
+        ShortcutAction::Help => is_help_open.set(true),
     }
 }
 

@@ -6,12 +6,12 @@ use leptos::prelude::*;
 use super::range::Range;
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
-use crate::model::breakpoint::Scan;
+use crate::model::breakpoint::BreakpointScan;
 use crate::model::format::{counted, percent, position};
 use crate::model::route::{Bookmark, Breakpoint, Mark};
-use crate::preference::Wish;
+use crate::preference::Preference;
 use crate::reactive::{When, part};
-use crate::store::{Stop, Store, Watched, words};
+use crate::store::{PlaybackStop, Store, WatchedStop, words};
 
 /// The id of the panel, by which it is opened.
 pub(super) const MARKERS: &str = "markers";
@@ -35,9 +35,9 @@ pub(super) fn MarkerPanel() -> impl IntoView {
         positions.get().into_iter().map(|at| view! { <BookmarkRow at bookmarks /> }).collect_view()
     };
     let breakpoints = move || {
-        let row = |known: &Watched| match &known.stop {
-            Stop::Breakpoint(stop) => Some(breakpoint(stop, &known.scan, store)),
-            Stop::Aside | Stop::Conflict => None,
+        let row = |known: &WatchedStop| match &known.stop {
+            PlaybackStop::Breakpoint(stop) => Some(breakpoint(stop, &known.scan, store)),
+            PlaybackStop::Aside | PlaybackStop::Conflict => None,
         };
         store.travel().watched.get().iter().filter_map(row).collect_view()
     };
@@ -107,7 +107,7 @@ fn MarkButton(mark: Mark) -> impl IntoView {
 
 /// A checkbox for something at which playing may stop.
 #[component]
-fn WishBox(wish: Wish, words: &'static str) -> impl IntoView {
+fn WishBox(wish: Preference, words: &'static str) -> impl IntoView {
     view! {
         <label class="row">
             <input
@@ -165,7 +165,11 @@ fn BookmarkRow(
     }
 }
 
-fn breakpoint(breakpoint: &Breakpoint, scan: &Scan, store: Store) -> impl IntoView + use<> {
+fn breakpoint(
+    breakpoint: &Breakpoint,
+    scan: &BreakpointScan,
+    store: Store,
+) -> impl IntoView + use<> {
     let (text, removed) = (words(breakpoint), breakpoint.clone());
     let state = match &scan.problem {
         Some(problem) => format!("stops nothing: {problem}"),

@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::model::route::{Page, Section, SourceLink};
+use crate::model::route::{ClusterSection, Page, SourceLink};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
@@ -96,7 +96,7 @@ pub(super) fn PresentNote() -> impl IntoView {
     let is_apart = move || {
         let is_cluster = store.address.with(|address| match address.page {
             // Real nodes, and the faults of simulated ones, say it themselves.
-            Page::Cluster(section) => section != Section::Study && store.is_simulation(),
+            Page::Cluster(section) => section != ClusterSection::Study && store.is_simulation(),
             Page::Chaos => store.is_server(),
             _ => false,
         });

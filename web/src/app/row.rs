@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use crate::component::history::RowHistory;
 use crate::component::icon::Icon;
 use crate::component::why::Why;
-use crate::model::route::{Page, Pane};
+use crate::model::route::{DrawerPane, Page};
 use crate::page::view::OpenView;
 use crate::reactive::{When, part, react};
 use crate::store::Store;
@@ -33,7 +33,7 @@ pub(super) fn RowDrawer() -> impl IntoView {
     });
     let is_open = Memo::new(move |_| pane.get().is_some() && row.with(Option::is_some));
     let name = move || row.get().unwrap_or_default();
-    let tab = move |word: &'static str, this: Pane| {
+    let tab = move |word: &'static str, this: DrawerPane| {
         view! {
             <button
                 type="button"
@@ -57,12 +57,12 @@ pub(super) fn RowDrawer() -> impl IntoView {
                     </button>
                 </header>
                 <div class="tabs" role="group" aria-label="About the row">
-                    {tab("Why", Pane::Why)} {tab("History", Pane::History)}
+                    {tab("Why", DrawerPane::Why)} {tab("History", DrawerPane::History)}
                 </div>
-                <When is_true=move || pane.get() == Some(Pane::Why)>
+                <When is_true=move || pane.get() == Some(DrawerPane::Why)>
                     <WhyPane row />
                 </When>
-                <When is_true=move || pane.get() == Some(Pane::History)>
+                <When is_true=move || pane.get() == Some(DrawerPane::History)>
                     <HistoryPane row />
                 </When>
             </aside>

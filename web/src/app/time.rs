@@ -9,16 +9,16 @@ use super::forks::FuturePanel;
 use super::markers::{MARKERS, MarkerPanel};
 use crate::component::badge::Tone;
 use crate::component::icon::Icon;
-use crate::component::time_bar::{Lines, TimeBar, TimeBarCalls, Whereabouts};
+use crate::component::time_bar::{PlayheadLabel, TimeBar, TimeBarCalls, TimeBarLayers};
 use crate::dom::unfold_later;
 use crate::model::axis::AxisKind;
 use crate::model::format::{counted, duration, fork_name, gap, grouped};
-use crate::model::line::Line;
+use crate::model::line::TimeScale;
 use crate::model::marker::drawn;
 use crate::model::term::term_at;
 use crate::model::track::Density;
 use crate::reactive::{When, part, react};
-use crate::store::{Finding, Outcome, Store, Turn};
+use crate::store::{ActiveSearch, SearchOutcome, SerialRequests, Store};
 use crate::zone::Zone;
 
 /// The number of stretches into which the line of the time bar is divided.
@@ -29,7 +29,7 @@ const STRETCHES: u32 = 250;
 pub(super) fn Time() -> impl IntoView {
     let store = expect_context::<Store>();
     let line = Memo::new(move |_| store.line());
-    let whole = Memo::new(move |_| line.with(Line::whole));
+    let whole = Memo::new(move |_| line.with(TimeScale::whole));
     let marked = Memo::new(move |_| store.markers());
     let markers = Memo::new(move |_| marked.with(|marked| line.with(|line| drawn(marked, line))));
     let of_cluster = move || store.simulated().cluster;
@@ -44,7 +44,7 @@ pub(super) fn Time() -> impl IntoView {
     });
     let pointed = RwSignal::new(None);
     let zone = Zone::of_page();
-    let lines = Lines {
+    let lines = TimeBarLayers {
         line: line.into(),
         axis: Signal::derive(move || store.address.with(|address| address.axis)),
         density: density(store, line),
@@ -93,7 +93,7 @@ pub(super) fn Time() -> impl IntoView {
 fn preview(store: Store, pointed: RwSignal<Option<u64>>) -> Signal<Option<String>> {
     let zone = Zone::of_page();
     let known = RwSignal::new(None::<EventDetail>);
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let position = pointed.get_untracked().unwrap_or_default();
         let answer = move |reply| {
@@ -122,9 +122,9 @@ fn preview(store: Store, pointed: RwSignal<Option<u64>>) -> Signal<Option<String
 }
 
 /// Returns what the playhead stands at: an event, the present, or something that is wrong there.
-fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereabouts {
+fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> PlayheadLabel {
     if store.session.with(Option::is_none) {
-        return Whereabouts::default();
+        return PlayheadLabel::default();
     }
     let at = store.playhead.get();
     let (head, is_live) = (store.head(), store.is_following() && store.goes_on());
@@ -195,11 +195,11 @@ fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereab
     };
     let exact = [time.map(|time| zone.moment(time)), since.map(|since| format!("({since})"))];
     let exact = exact.into_iter().flatten().collect::<Vec<_>>().join(" ");
-    Whereabouts { tone, is_live: is_current, words, more, exact }
+    PlayheadLabel { tone, is_live: is_current, words, more, exact }
 }
 
 /// Returns the density of the events on a line. While it moves, known densities move along.
-fn density(store: Store, line: Memo<Line>) -> Signal<Density> {
+fn density(store: Store, line: Memo<TimeScale>) -> Signal<Density> {
     let known = RwSignal::new(Density::default());
     let history = store.history();
     // The density is loaded again only when a stretch or more of what the line shows has changed.
@@ -209,9 +209,9 @@ fn density(store: Store, line: Memo<Line>) -> Signal<Density> {
         let places = [0.0, 0.25, 0.5, 0.75, 1.0];
         (history.get(), stretch, line.with(|line| places.map(|at| line.position(at) / stretch)))
     });
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
-        let edge = |line: &Line, edge| line.position(f64::from(edge) / f64::from(STRETCHES));
+        let edge = |line: &TimeScale, edge| line.position(f64::from(edge) / f64::from(STRETCHES));
         let edges: Vec<u64> =
             line.with_untracked(|line| (0..=STRETCHES).map(|at| edge(line, at)).collect());
         let request = Request::Density { edges: edges.clone() };
@@ -238,12 +238,12 @@ pub(super) fn PositionSearch() -> impl IntoView {
     let store = expect_context::<Store>();
     let is_finding = move || store.travel().finding.with(Option::is_some);
     let progress =
-        move || store.travel().finding.with(|finding| finding.as_ref().map(Finding::words));
+        move || store.travel().finding.with(|finding| finding.as_ref().map(ActiveSearch::words));
     let outcome = move || {
         store.travel().outcome.with(|outcome| {
             outcome.as_ref().map(|outcome| match outcome {
-                Outcome::Said(words) => words.clone(),
-                Outcome::Problem(reason) => format!("✕ Not understood: {reason}"),
+                SearchOutcome::Said(words) => words.clone(),
+                SearchOutcome::Problem(reason) => format!("✕ Not understood: {reason}"),
             })
         })
     };

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use crate::component::icon::Icon;
 use crate::model::route::Page;
-use crate::model::tour::Door;
+use crate::model::tour::EntryPoint;
 use crate::reactive::{part, react};
 use crate::store::Store;
 
@@ -16,8 +16,8 @@ pub(super) fn Tour() -> impl IntoView {
     let is_view =
         Memo::new(move |_| store.address.with(|address| matches!(address.page, Page::View(_))));
     react(move || {
-        if is_view.get() && store.travel().tour.get_untracked() == Some((Door::Events, 0)) {
-            store.travel().tour.set(Some((Door::Events, 1)));
+        if is_view.get() && store.travel().tour.get_untracked() == Some((EntryPoint::Events, 0)) {
+            store.travel().tour.set(Some((EntryPoint::Events, 1)));
         }
     });
     let step = move || {

@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::model::chart::{Chart, Pointed};
+use crate::model::chart::{Chart, LabelledBar};
 
 /// Draws a chart into an element of the class `plot`. Screen readers skip all of it.
 pub(crate) fn draw(chart: &Chart) -> AnyView {
@@ -38,7 +38,7 @@ pub(crate) fn draw(chart: &Chart) -> AnyView {
     .into_any()
 }
 
-fn pointed(bar: &Pointed) -> impl IntoView + use<> {
+fn pointed(bar: &LabelledBar) -> impl IntoView + use<> {
     view! {
         <span class="chart-pointed" class:chart-late=bar.is_late style:--at=format!("{}%", bar.at)>
             <b>{bar.name.clone()}</b>

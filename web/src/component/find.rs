@@ -7,7 +7,7 @@ use web_sys::KeyboardEvent;
 use crate::component::dialog::Dialog;
 use crate::dom::focus_beside;
 use crate::model::format::position;
-use crate::model::route::{Address, Page, Section};
+use crate::model::route::{ClusterSection, Page, Route};
 use crate::reactive::{part, react};
 use crate::store::Store;
 
@@ -22,22 +22,22 @@ const PAGES: [(&str, &str, Page); 14] = [
     ("Views", "tables", Page::Views),
     ("New view", "build choose chart", Page::Build),
     ("Definitions", "edit views toml sql", Page::Definitions),
-    ("Nodes", "cluster server map machines zones regions", Page::Cluster(Section::Map)),
+    ("Nodes", "cluster server map machines zones regions", Page::Cluster(ClusterSection::Map)),
     ("Application", "rejected commands users reactions webhooks", Page::Application),
-    ("Failovers", "incidents outage", Page::Cluster(Section::Failovers)),
-    ("Conflicts", "active-active merge", Page::Cluster(Section::Conflicts)),
-    ("Uptime", "sla availability budget", Page::Cluster(Section::Availability)),
-    ("Compare designs", "study topology years", Page::Cluster(Section::Study)),
+    ("Failovers", "incidents outage", Page::Cluster(ClusterSection::Failovers)),
+    ("Conflicts", "active-active merge", Page::Cluster(ClusterSection::Conflicts)),
+    ("Uptime", "sla availability budget", Page::Cluster(ClusterSection::Availability)),
+    ("Compare designs", "study topology years", Page::Cluster(ClusterSection::Study)),
     ("Faults", "chaos scenarios kill", Page::Chaos),
     ("Settings", "memory kept sessions time zone", Page::Settings),
 ];
 
 /// A place to which the search leads.
 #[derive(Debug, Clone, PartialEq)]
-struct Hit {
+struct SearchHit {
     words: String,
     kind: &'static str,
-    address: Address,
+    address: Route,
 }
 
 /// The search, as a dialog.
@@ -67,7 +67,7 @@ pub(crate) fn FindDialog(is_open: RwSignal<bool>) -> impl IntoView {
             store.go(&hit.address);
         }
     };
-    let row = move |hit: Hit| {
+    let row = move |hit: SearchHit| {
         let address = hit.address;
         view! {
             <li>
@@ -111,10 +111,10 @@ pub(crate) fn FindDialog(is_open: RwSignal<bool>) -> impl IntoView {
 }
 
 /// Returns the places that fit a text, the likeliest first.
-fn hits(store: Store, text: &str) -> Vec<Hit> {
+fn hits(store: Store, text: &str) -> Vec<SearchHit> {
     let wanted = text.trim().to_lowercase();
     let here = store.address.get();
-    let hit = |words: String, kind, address| Hit { words, kind, address };
+    let hit = |words: String, kind, address| SearchHit { words, kind, address };
     let fits = |text: &str| text.to_lowercase().contains(&wanted);
     let digits: String = wanted.chars().filter(char::is_ascii_digit).collect();
     let is_number = !digits.is_empty()
@@ -122,7 +122,7 @@ fn hits(store: Store, text: &str) -> Vec<Hit> {
     let number =
         digits.parse::<u64>().ok().filter(|at| is_number && (1..=store.head()).contains(at));
     let event = number.map(|at| {
-        let address = Address { at: Some(at), event: Some(at), ..here.on(Page::Streams) };
+        let address = Route { at: Some(at), event: Some(at), ..here.on(Page::Streams) };
         hit(format!("Event {}", position(at)), "moment", address)
     });
     let views = store.session.with(|session| {
@@ -137,8 +137,10 @@ fn hits(store: Store, text: &str) -> Vec<Hit> {
     let pages = PAGES.into_iter().filter(|(name, others, _)| fits(name) || fits(others));
     let pages = pages.filter(|(.., page)| match page {
         page if !store.offers(page) => false,
-        Page::Cluster(Section::Map | Section::Failovers | Section::Availability) => true,
-        Page::Cluster(Section::Conflicts) if store.is_server() => {
+        Page::Cluster(
+            ClusterSection::Map | ClusterSection::Failovers | ClusterSection::Availability,
+        ) => true,
+        Page::Cluster(ClusterSection::Conflicts) if store.is_server() => {
             store.with_status(|status| status.region.is_some()) == Some(true)
         }
         Page::Cluster(_) => !store.is_server(),
@@ -150,7 +152,7 @@ fn hits(store: Store, text: &str) -> Vec<Hit> {
         text.trim().clone_into(&mut address.filter.text);
         hit(format!("Events with “{}”", text.trim()), "search", address)
     });
-    let mut named: Vec<Hit> = views.chain(pages).collect();
+    let mut named: Vec<SearchHit> = views.chain(pages).collect();
     // A whole name comes first, so that `events` leads to that page and not to a view of them.
     named.sort_by_key(|hit| hit.words.to_lowercase() != wanted);
     event.into_iter().chain(named).chain(in_events).collect()

@@ -10,8 +10,8 @@ use wasm_bindgen::JsCast as _;
 use web_sys::{HtmlElement, KeyboardEvent, WheelEvent};
 
 use head::{Head, Widths};
-use row::{Picking, Rows, cell_id, row_id};
-use scroll::Scroll;
+use row::{GridSelection, Rows, cell_id, row_id};
+use scroll::ScrollPosition;
 
 use crate::dom::show_later;
 use crate::reactive::react;
@@ -28,12 +28,12 @@ pub(crate) struct GridColumn {
     /// True if it holds numbers, which are aligned to the right.
     pub(crate) is_number: bool,
     /// The way the rows are sorted by it.
-    pub(crate) sorting: Sorting,
+    pub(crate) sorting: ColumnSorting,
 }
 
 /// The way the rows are sorted by a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Sorting {
+pub(crate) enum ColumnSorting {
     /// They cannot be sorted by it.
     Never,
     /// They can be, but are not.
@@ -79,7 +79,7 @@ pub(crate) enum RowMark {
 
 /// The chosen cell of a grid, by the indices of its row and column.
 #[derive(Clone, Copy)]
-pub(crate) struct Cursor {
+pub(crate) struct GridCursor {
     /// The chosen cell, if its row is known.
     pub(crate) at: Signal<Option<(u64, usize)>>,
     /// Called with the cell that the user chooses.
@@ -108,7 +108,7 @@ pub(crate) fn Grid(
     on_open: Option<Callback<u64>>,
     /// The chosen cell, if single cells can be chosen.
     #[prop(optional)]
-    cursor: Option<Cursor>,
+    cursor: Option<GridCursor>,
     /// Called with the index of a column whose title is pressed.
     #[prop(into, optional)]
     on_sort: Option<Callback<usize>>,
@@ -120,7 +120,7 @@ pub(crate) fn Grid(
     is_tailing: Signal<bool>,
 ) -> impl IntoView {
     let pane = NodeRef::<html::Div>::new();
-    let scroll = Scroll::new(pane, count, is_tailing, HEAD_PX);
+    let scroll = ScrollPosition::new(pane, count, is_tailing, HEAD_PX);
     let row_chosen = RwSignal::new(None::<u64>);
     let chosen = Signal::derive(move || match cursor {
         Some(cursor) => cursor.at.get().map(|(place, _)| place),
@@ -171,7 +171,7 @@ pub(crate) fn Grid(
         Some(at) => at.map(|(place, column)| cell_id(label, place, column)),
         None => chosen.get().map(|place| row_id(label, place)),
     });
-    let picking = Picking { cursor: cursor.map(|cursor| cursor.at), chosen, on_pick };
+    let picking = GridSelection { cursor: cursor.map(|cursor| cursor.at), chosen, on_pick };
     let turn = move |event: WheelEvent| {
         if scroll.turn(event.delta_y()) {
             event.prevent_default();
@@ -212,7 +212,7 @@ fn beside(key: &str, column: usize, last: usize) -> Option<usize> {
 }
 
 /// Returns the row to which a key moves the choice. Beyond the last row means the last one.
-fn moved(key: &str, chosen: Option<u64>, scroll: Scroll) -> Option<u64> {
+fn moved(key: &str, chosen: Option<u64>, scroll: ScrollPosition) -> Option<u64> {
     let first = scroll.first.get_untracked();
     let at = chosen.unwrap_or(first);
     let page = scroll.fit().max(1);
@@ -228,7 +228,7 @@ fn moved(key: &str, chosen: Option<u64>, scroll: Scroll) -> Option<u64> {
 }
 
 /// Returns the size of the scrolled content: the travel of the scroll bar, and all columns.
-fn content_style(scroll: Scroll, columns: Signal<Vec<GridColumn>>) -> Signal<String> {
+fn content_style(scroll: ScrollPosition, columns: Signal<Vec<GridColumn>>) -> Signal<String> {
     Signal::derive(move || {
         let width = columns.with(|columns| columns.iter().map(GridColumn::width).sum::<usize>());
         format!("height: {}; min-width: {width}ch", scroll.height())

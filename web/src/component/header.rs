@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use crate::component::health::HealthMark;
 use crate::component::icon::Icon;
 use crate::model::format::host;
-use crate::model::route::{Address, Page, Section};
+use crate::model::route::{ClusterSection, Page, Route};
 use crate::store::FIRST_SEED;
 use crate::theme::Theme;
 
@@ -30,7 +30,7 @@ pub(crate) fn Header(
     connection: RwSignal<Option<ConnectionState>>,
     /// The current address.
     #[prop(into)]
-    address: Signal<Address>,
+    address: Signal<Route>,
     /// True if no source could be opened.
     is_stranded: RwSignal<bool>,
     calls: HeaderCalls,
@@ -109,7 +109,7 @@ pub(crate) fn Header(
 /// Links to the pages, which keep the rest of the address. A narrow screen shows them as a list
 /// under the name of the current one.
 #[component]
-fn Pages(address: Signal<Address>) -> impl IntoView {
+fn Pages(address: Signal<Route>) -> impl IntoView {
     let is_open = RwSignal::new(false);
     let store = expect_context::<crate::store::Store>();
     // The name stays while the node does not respond.
@@ -159,7 +159,7 @@ const AREAS: [Page; 6] = [
     Page::Streams,
     Page::Views,
     Page::Application,
-    Page::Cluster(Section::Map),
+    Page::Cluster(ClusterSection::Map),
     Page::Chaos,
 ];
 

@@ -3,8 +3,8 @@
 use leptos::prelude::*;
 
 use crate::component::badge::Tone;
-use crate::model::health::{Clause, Health, Level, Subject};
-use crate::model::route::{Page, Section};
+use crate::model::health::{Health, HealthClause, HealthSubject, Severity};
+use crate::model::route::{ClusterSection, Page};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
@@ -23,21 +23,22 @@ pub(crate) fn HealthMark() -> impl IntoView {
     let store = expect_context::<Store>();
     let level = Memo::new(move |_| store.status.health.with(Health::level));
     let word = move || match level.get() {
-        Level::Fine => "Healthy",
-        Level::Unknown => "Health unknown",
-        Level::Warning => "Warning",
-        Level::Outage => "Outage",
+        Severity::Fine => "Healthy",
+        Severity::Unknown => "Health unknown",
+        Severity::Warning => "Warning",
+        Severity::Outage => "Outage",
     };
     let title = move || {
         let clauses = store.status.health.with(Health::sentence);
         clauses.iter().map(|clause| clause.text() + ".").collect::<Vec<_>>().join(" ")
     };
-    let href = move || store.address.with(|it| it.on(Page::Cluster(Section::Map)).to_string());
+    let href =
+        move || store.address.with(|it| it.on(Page::Cluster(ClusterSection::Map)).to_string());
     view! {
         <When is_true=move || store.is_server()>
             <a class="button button-quiet" id="health-mark" href=Signal::derive(href) title=Signal::derive(title) aria-label=Signal::derive(word)>
                 {part(move || sign(level.get()))}
-                <span class="button-word" hidden={move || level.get() < Level::Warning}>{Signal::derive(word)}</span>
+                <span class="button-word" hidden={move || level.get() < Severity::Warning}>{Signal::derive(word)}</span>
             </a>
         </When>
     }
@@ -51,12 +52,12 @@ pub(crate) fn HealthFacts() -> impl IntoView {
         let health = store.status.health.get();
         let sign = sign(health.level());
         let Health { mut state, mut problems, notes } = health;
-        if problems.first().is_some_and(|it| it.subject == Some(Subject::Followers)) {
+        if problems.first().is_some_and(|it| it.subject == Some(HealthSubject::Followers)) {
             state.push(problems.remove(0));
         }
         for clause in state.iter_mut().chain(&mut problems) {
             // They stand right below it.
-            clause.subject.take_if(|subject| *subject == Subject::Nodes);
+            clause.subject.take_if(|subject| *subject == HealthSubject::Nodes);
         }
         let facts = notes.iter().chain(&problems).map(|clause| fact(clause, store)).collect_view();
         view! {
@@ -67,12 +68,12 @@ pub(crate) fn HealthFacts() -> impl IntoView {
     view! { <div>{part(all)}</div> }
 }
 
-fn sign(level: Level) -> AnyView {
+fn sign(level: Severity) -> AnyView {
     mark(match level {
-        Level::Fine => Tone::Ok,
-        Level::Unknown => Tone::Idle,
-        Level::Warning => Tone::Warn,
-        Level::Outage => Tone::Crit,
+        Severity::Fine => Tone::Ok,
+        Severity::Unknown => Tone::Idle,
+        Severity::Warning => Tone::Warn,
+        Severity::Outage => Tone::Crit,
     })
 }
 
@@ -81,8 +82,8 @@ pub(crate) fn mark(tone: Tone) -> AnyView {
     view! { <span class=tone.class()>{tone.sign()}</span> }.into_any()
 }
 
-fn sentence(clauses: &[Clause], store: Store) -> AnyView {
-    let draw = |clause: &Clause| {
+fn sentence(clauses: &[HealthClause], store: Store) -> AnyView {
+    let draw = |clause: &HealthClause| {
         let [before, key, after] = clause.words.clone();
         let key = linked(view! { <b>{key}</b> }.into_any(), clause.subject, store);
         view! { <span class="health-clause">{before}{key}{after}"."</span>" " }
@@ -90,22 +91,22 @@ fn sentence(clauses: &[Clause], store: Store) -> AnyView {
     clauses.iter().map(draw).collect_view().into_any()
 }
 
-fn fact(clause: &Clause, store: Store) -> AnyView {
+fn fact(clause: &HealthClause, store: Store) -> AnyView {
     view! { <li>{sign(clause.level)}{linked(clause.text().into_any(), clause.subject, store)}</li> }
         .into_any()
 }
 
-fn linked(words: AnyView, subject: Option<Subject>, store: Store) -> AnyView {
+fn linked(words: AnyView, subject: Option<HealthSubject>, store: Store) -> AnyView {
     let Some(subject) = subject else { return words };
     let link = store.address.with(|address| match subject {
-        Subject::Nodes => address.on(Page::Cluster(Section::Map)),
-        Subject::Followers => address.on(Page::Cluster(Section::Followers)),
-        Subject::Reactions => address.on(Page::Application),
-        Subject::Failovers => address.on(Page::Cluster(Section::Failovers)),
-        Subject::Conflicts => address.on(Page::Cluster(Section::Conflicts)),
-        Subject::Views => address.on(Page::Views),
-        Subject::Refused(Some(position)) => address.on_repair(position),
-        Subject::Refused(None) => address.on(Page::Definitions),
+        HealthSubject::Nodes => address.on(Page::Cluster(ClusterSection::Map)),
+        HealthSubject::Followers => address.on(Page::Cluster(ClusterSection::Followers)),
+        HealthSubject::Reactions => address.on(Page::Application),
+        HealthSubject::Failovers => address.on(Page::Cluster(ClusterSection::Failovers)),
+        HealthSubject::Conflicts => address.on(Page::Cluster(ClusterSection::Conflicts)),
+        HealthSubject::Views => address.on(Page::Views),
+        HealthSubject::Refused(Some(position)) => address.on_repair(position),
+        HealthSubject::Refused(None) => address.on(Page::Definitions),
     });
     view! { <a href=link.to_string()>{words}</a> }.into_any()
 }

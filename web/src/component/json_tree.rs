@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use crate::model::json_tree::{MEMBERS_AT_ONCE, Node, members, node};
+use crate::model::json_tree::{JsonNode, MEMBERS_AT_ONCE, members, node};
 use crate::reactive::{When, part};
 
 /// A JSON text as a tree whose first level is open.
@@ -13,7 +13,7 @@ pub(crate) fn JsonTree(#[prop(into)] text: Signal<String>) -> impl IntoView {
 
 fn tree(text: &str) -> AnyView {
     match node(text) {
-        Node::Branch { text, .. } => {
+        JsonNode::Branch { text, .. } => {
             view! { <ul class="json-tree">{branch(&text, 0)}</ul> }.into_any()
         }
         leaf => view! { <p class="json-tree">{value(&leaf)}</p> }.into_any(),
@@ -53,8 +53,8 @@ fn branch(text: &str, skipped: usize) -> AnyView {
     view! { {shown} {more} }.into_any()
 }
 
-fn member(name: String, node: Node) -> AnyView {
-    let Node::Branch { is_array, members, text } = node else {
+fn member(name: String, node: JsonNode) -> AnyView {
+    let JsonNode::Branch { is_array, members, text } = node else {
         return view! {
             <li>
                 <span class="json-name">{name}</span>
@@ -83,12 +83,12 @@ fn member(name: String, node: Node) -> AnyView {
     .into_any()
 }
 
-fn value(node: &Node) -> impl IntoView + use<> {
+fn value(node: &JsonNode) -> impl IntoView + use<> {
     match node {
-        Node::Text(text) => view! { <span class="json-text">{text.clone()}</span> }.into_any(),
-        Node::Literal(text) => {
+        JsonNode::Text(text) => view! { <span class="json-text">{text.clone()}</span> }.into_any(),
+        JsonNode::Literal(text) => {
             view! { <span class="json-literal">{text.clone()}</span> }.into_any()
         }
-        Node::Branch { .. } => ().into_any(),
+        JsonNode::Branch { .. } => ().into_any(),
     }
 }

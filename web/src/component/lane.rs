@@ -8,7 +8,7 @@ use web_sys::{Element, PointerEvent};
 
 use crate::component::track::share_at;
 use crate::model::format::{duration, position};
-use crate::model::line::{Line, Look};
+use crate::model::line::{TimeScale, ViewportChange};
 use crate::model::release::reason_of;
 use crate::model::term::bands;
 use crate::reactive::part;
@@ -22,9 +22,9 @@ pub(crate) fn Leaders(
     terms: Signal<Vec<TermState>>,
     /// The line on which positions are drawn.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     /// Called when the user drags the lane.
-    on_look: Callback<Look>,
+    on_look: Callback<ViewportChange>,
 ) -> impl IntoView {
     let known = Memo::new(move |_| terms.get());
     let all = move || {
@@ -38,7 +38,7 @@ pub(crate) fn Leaders(
 }
 
 /// A lane that can be dragged to show an earlier or later part.
-fn lane(id: &'static str, content: AnyView, on_look: Callback<Look>) -> impl IntoView {
+fn lane(id: &'static str, content: AnyView, on_look: Callback<ViewportChange>) -> impl IntoView {
     let area = NodeRef::<html::Div>::new();
     let held = StoredValue::new(None::<f64>);
     let begin = move |event: PointerEvent| {
@@ -51,7 +51,7 @@ fn lane(id: &'static str, content: AnyView, on_look: Callback<Look>) -> impl Int
     };
     let follow = move |event: PointerEvent| {
         if let (Some(from), Some(to)) = (held.get_value(), share_at(area, &event)) {
-            on_look.run(Look::Pan(from - to));
+            on_look.run(ViewportChange::Pan(from - to));
             held.set_value(Some(to));
         }
     };
@@ -71,7 +71,7 @@ fn lane(id: &'static str, content: AnyView, on_look: Callback<Look>) -> impl Int
     }
 }
 
-fn band(term: &TermState, end: Option<u64>, line: Signal<Line>) -> impl IntoView + use<> {
+fn band(term: &TermState, end: Option<u64>, line: Signal<TimeScale>) -> impl IntoView + use<> {
     let from = term.position;
     let last = end.unwrap_or(u64::MAX);
     let at = move || line.with(|line| line.percent(from));
@@ -108,12 +108,12 @@ pub(crate) fn Faults(
     faults: Signal<Vec<FaultState>>,
     /// The line on which positions are drawn.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     /// Called with the position of a mark that is pressed.
     #[prop(into)]
     on_seek: Callback<u64>,
     /// Called when the user drags the lane.
-    on_look: Callback<Look>,
+    on_look: Callback<ViewportChange>,
 ) -> impl IntoView {
     let marks = move || {
         let faults = faults.get();
@@ -125,7 +125,11 @@ pub(crate) fn Faults(
     part(marks)
 }
 
-fn mark(fault: &FaultState, line: Signal<Line>, on_seek: Callback<u64>) -> impl IntoView + use<> {
+fn mark(
+    fault: &FaultState,
+    line: Signal<TimeScale>,
+    on_seek: Callback<u64>,
+) -> impl IntoView + use<> {
     let (from, until) = (fault.position, fault.until_position);
     let is_open = fault.until_ms.is_some() && until.is_none();
     let end = until.unwrap_or(if is_open { u64::MAX } else { from });
@@ -149,9 +153,9 @@ fn mark(fault: &FaultState, line: Signal<Line>, on_seek: Callback<u64>) -> impl 
 pub(crate) fn Versions(
     /// The line on which positions are drawn.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     /// Called when the user drags the lane.
-    on_look: Callback<Look>,
+    on_look: Callback<ViewportChange>,
 ) -> impl IntoView {
     let releases = expect_context::<Store>().editing().releases;
     part(move || {

@@ -8,7 +8,7 @@ use crate::component::dialog::Dialog;
 use crate::reactive::{part, react};
 
 /// A part of an event, with its texts in the dialog.
-struct Part {
+struct MappingPart {
     label: &'static str,
     hint: &'static str,
     of: fn(&Mapping) -> &Option<String>,
@@ -16,50 +16,50 @@ struct Part {
     without: &'static str,
 }
 
-const PARTS: [Part; 7] = [
-    Part {
+const PARTS: [MappingPart; 7] = [
+    MappingPart {
         label: "Type",
         hint: "what happened",
         of: |mapping| &mapping.event_type,
         set: |mapping, field| mapping.event_type = field,
         without: "every record is a “record”",
     },
-    Part {
+    MappingPart {
         label: "Stream",
         hint: "what it happened to",
         of: |mapping| &mapping.subject,
         set: |mapping, field| mapping.subject = field,
         without: "all in one stream",
     },
-    Part {
+    MappingPart {
         label: "Time",
         hint: "when it happened",
         of: |mapping| &mapping.time,
         set: |mapping, field| mapping.time = field,
         without: "no time",
     },
-    Part {
+    MappingPart {
         label: "Id",
         hint: "unique; a second event with the same id is a duplicate",
         of: |mapping| &mapping.id,
         set: |mapping, field| mapping.id = field,
         without: "the place in the file",
     },
-    Part {
+    MappingPart {
         label: "Source",
         hint: "where it comes from",
         of: |mapping| &mapping.source,
         set: |mapping, field| mapping.source = field,
         without: "the file",
     },
-    Part {
+    MappingPart {
         label: "Sequence",
         hint: "the source's own event number, which shows gaps",
         of: |mapping| &mapping.sequence,
         set: |mapping, field| mapping.sequence = field,
         without: "gaps are not detected",
     },
-    Part {
+    MappingPart {
         label: "Data",
         hint: "what views read",
         of: |mapping| &mapping.data,
@@ -148,7 +148,7 @@ pub(crate) fn MappingDialog(
 }
 
 fn field_choice(
-    part: &'static Part,
+    part: &'static MappingPart,
     fields: &[String],
     mapping: RwSignal<Mapping>,
 ) -> impl IntoView + use<> {

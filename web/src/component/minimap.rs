@@ -6,7 +6,7 @@ use web_sys::{KeyboardEvent, PointerEvent};
 
 use crate::component::track::{outline, share_at};
 use crate::model::format::grouped;
-use crate::model::line::{CLOSER, Line, Look, PANNED};
+use crate::model::line::{CLOSER, PANNED, TimeScale, ViewportChange};
 use crate::model::track::Density;
 
 /// The whole log, with a window on the shown part that can be moved.
@@ -14,19 +14,19 @@ use crate::model::track::Density;
 pub(crate) fn Minimap(
     /// The line with the shown part.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     /// The density of the events in the whole log.
     #[prop(into)]
     density: Signal<Density>,
     /// Called to show another part of the log.
-    on_look: Callback<Look>,
+    on_look: Callback<ViewportChange>,
 ) -> impl IntoView {
     let area = NodeRef::<html::Div>::new();
-    let whole = Signal::derive(move || line.with(Line::whole));
-    let extent = Memo::new(move |_| line.with(Line::extent));
+    let whole = Signal::derive(move || line.with(TimeScale::whole));
+    let extent = Memo::new(move |_| line.with(TimeScale::extent));
     let shown = Memo::new(move |_| line.with(|line| line.shown().rounded()));
     let head = Memo::new(move |_| whole.with(|whole| whole.shown().rounded().1));
-    let words = move || match (line.with(Line::is_whole), shown.get()) {
+    let words = move || match (line.with(TimeScale::is_whole), shown.get()) {
         (true, _) => format!("All of {}", grouped(head.get())),
         (false, (from, to)) => {
             format!("{} to {} of {}", grouped(from), grouped(to), grouped(head.get()))
@@ -38,7 +38,7 @@ pub(crate) fn Minimap(
     let follow = move |event: &PointerEvent| {
         let (Some(share), Some(grip)) = (share_at(area, event), grip.get_value()) else { return };
         let (from, length) = extent.get_untracked();
-        on_look.run(Look::Pan((share - grip - from) / length));
+        on_look.run(ViewportChange::Pan((share - grip - from) / length));
     };
     let begin = move |event: PointerEvent| {
         let Some(share) = share_at(area, &event) else { return };
@@ -82,8 +82,8 @@ pub(crate) fn Minimap(
 }
 
 /// Returns the movement that a key makes on the minimap.
-fn looked(key: &str) -> Option<Look> {
-    Some(Look::Pan(match key {
+fn looked(key: &str) -> Option<ViewportChange> {
+    Some(ViewportChange::Pan(match key {
         "ArrowLeft" | "ArrowDown" => -PANNED,
         "ArrowRight" | "ArrowUp" => PANNED,
         "PageDown" => -1.0,
@@ -99,11 +99,11 @@ fn looked(key: &str) -> Option<Look> {
 pub(crate) fn Zoom(
     /// The line with the shown part.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     /// Called with the factor by which to zoom.
     on_zoom: Callback<f64>,
 ) -> impl IntoView {
-    let is_whole = Signal::derive(move || line.with(Line::is_whole));
+    let is_whole = Signal::derive(move || line.with(TimeScale::is_whole));
     let button = |words: &'static str,
                   key: &'static str,
                   sign,

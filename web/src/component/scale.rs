@@ -7,7 +7,7 @@ use crate::component::icon::Icon;
 use crate::component::minimap::{Minimap, Zoom};
 use crate::dom::close_elsewhere;
 use crate::model::axis::AxisKind;
-use crate::model::line::{Line, Look};
+use crate::model::line::{TimeScale, ViewportChange};
 use crate::model::track::Density;
 use crate::reactive::When;
 use crate::zone::Zone;
@@ -20,7 +20,7 @@ pub(crate) fn Scale(
     axis: Signal<AxisKind>,
     /// The line with the shown part.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     /// Called with another kind of axis.
     on_axis: Callback<AxisKind>,
     /// Called with the factor by which to zoom.
@@ -77,14 +77,14 @@ pub(crate) fn Scale(
 /// The whole log below the line, while that shows a part of it.
 #[component]
 pub(crate) fn Whole(
-    #[prop(into)] line: Signal<Line>,
+    #[prop(into)] line: Signal<TimeScale>,
     /// The density of the events in the whole log.
     #[prop(into)]
     density: Signal<Density>,
     /// Called to show another part of the log.
-    on_look: Callback<Look>,
+    on_look: Callback<ViewportChange>,
 ) -> impl IntoView {
-    let is_part = Memo::new(move |_| !line.with(Line::is_whole));
+    let is_part = Memo::new(move |_| !line.with(TimeScale::is_whole));
     view! {
         <When is_true=is_part>
             <div class="time-whole">
@@ -94,7 +94,7 @@ pub(crate) fn Whole(
                     class="icon"
                     aria-label="Show all of the log"
                     title="Show all of the log (0, or a double click on the line)"
-                    on:click=move |_| on_look.run(Look::Fit)
+                    on:click=move |_| on_look.run(ViewportChange::Fit)
                 >
                     {Icon::Close.draw()}
                 </button>

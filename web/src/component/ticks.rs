@@ -3,7 +3,7 @@
 use everview_protocol::session::Moment;
 use leptos::prelude::*;
 
-use crate::model::line::Line;
+use crate::model::line::TimeScale;
 use crate::model::tick::{Tick, ticks};
 use crate::reactive::part;
 use crate::zone::Zone;
@@ -16,7 +16,7 @@ pub(crate) fn Ticks(
     moments: Signal<Vec<Moment>>,
     /// The line above.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
 ) -> impl IntoView {
     let zone = Zone::of_page();
     let all = Memo::new(move |_| {

@@ -13,7 +13,7 @@ use crate::component::ticks::Ticks;
 use crate::component::track::{Track, share_at};
 use crate::model::axis::AxisKind;
 use crate::model::format::grouped;
-use crate::model::line::{Line, Look};
+use crate::model::line::{TimeScale, ViewportChange};
 use crate::model::marker::Marker;
 use crate::model::playback::{PACES, pace_from_value, pace_value};
 use crate::model::term::term_at;
@@ -45,7 +45,7 @@ pub(crate) struct TimeBarCalls {
     /// Starts playing, or pauses.
     pub(crate) toggle_playing: Callback<()>,
     /// Shows another part of the log.
-    pub(crate) look: Callback<Look>,
+    pub(crate) look: Callback<ViewportChange>,
     /// Zooms by a factor.
     pub(crate) zoom: Callback<f64>,
     /// Chooses another axis.
@@ -56,7 +56,7 @@ pub(crate) struct TimeBarCalls {
 
 /// The event or moment of the playhead, in words.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Whereabouts {
+pub(crate) struct PlayheadLabel {
     /// A tone, if something is wrong there.
     pub(crate) tone: Option<Tone>,
     /// True if the views are those of the present.
@@ -69,9 +69,9 @@ pub(crate) struct Whereabouts {
 
 /// The line of the log, with what is drawn on it.
 #[derive(Clone, Copy)]
-pub(crate) struct Lines {
+pub(crate) struct TimeBarLayers {
     /// The line on which positions are drawn.
-    pub(crate) line: Signal<Line>,
+    pub(crate) line: Signal<TimeScale>,
     /// The kind of its axis.
     pub(crate) axis: Signal<AxisKind>,
     /// The density of its events.
@@ -102,18 +102,18 @@ pub(crate) fn TimeBar(
     #[prop(into)] playhead: Signal<u64>,
     /// The event or moment of the playhead.
     #[prop(into)]
-    whereabouts: Signal<Whereabouts>,
+    whereabouts: Signal<PlayheadLabel>,
     /// True while the log plays.
     #[prop(into)]
     is_playing: Signal<bool>,
     /// The speed of playing.
     pace: RwSignal<Pace>,
-    lines: Lines,
+    lines: TimeBarLayers,
     calls: TimeBarCalls,
     /// The menus beside the line.
     children: Children,
 ) -> impl IntoView {
-    let Lines { line, axis, whole, .. } = lines;
+    let TimeBarLayers { line, axis, whole, .. } = lines;
     let head = Memo::new(move |_| session.with(|open| open.as_ref().map_or(0, |open| open.head)));
     let follows = Memo::new(move |_| {
         session.with(|open| open.as_ref().map(|open| (open.is_following, open.source.goes_on())))
@@ -182,11 +182,21 @@ fn LogLine(
     head: Memo<u64>,
     /// True if the views are those of the present.
     is_live: Memo<bool>,
-    lines: Lines,
+    lines: TimeBarLayers,
     calls: TimeBarCalls,
 ) -> impl IntoView {
-    let Lines { line, density, moments, markers, range, faults, terms, pointed, preview, .. } =
-        lines;
+    let TimeBarLayers {
+        line,
+        density,
+        moments,
+        markers,
+        range,
+        faults,
+        terms,
+        pointed,
+        preview,
+        ..
+    } = lines;
     let zone = Zone::of_page();
     let area = NodeRef::<html::Div>::new();
     let turn = move |event: WheelEvent| {
@@ -234,7 +244,7 @@ fn LogLine(
             class="time-lines"
             node_ref=area
             on:wheel=turn
-            on:dblclick=move |_| calls.look.run(Look::Fit)
+            on:dblclick=move |_| calls.look.run(ViewportChange::Fit)
             on:pointermove=point
             on:pointerleave=move |_| pointed.set(None)
         >
@@ -262,14 +272,14 @@ fn LogLine(
 
 /// Returns the effect of a wheel that turns at `at` on the line: it zooms there if it turns up or
 /// down, and pans if it turns sideways.
-fn turned(event: &WheelEvent, at: f64) -> Option<Look> {
+fn turned(event: &WheelEvent, at: f64) -> Option<ViewportChange> {
     let is_in_lines = event.delta_mode() != WheelEvent::DOM_DELTA_PIXEL;
     let pixels = |delta: f64| if is_in_lines { delta * LINE_PX } else { delta };
     let (aside, down) = (pixels(event.delta_x()), pixels(event.delta_y()));
     if down.abs() < aside.abs() {
-        return Some(Look::Pan(aside * PAN_PX));
+        return Some(ViewportChange::Pan(aside * PAN_PX));
     }
-    (down != 0.0).then(|| Look::Zoom { at, times: (down * ZOOM_PX).exp() })
+    (down != 0.0).then(|| ViewportChange::Zoom { at, times: (down * ZOOM_PX).exp() })
 }
 
 /// A button that moves the playhead.

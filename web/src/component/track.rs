@@ -4,9 +4,9 @@ use leptos::html;
 use leptos::prelude::*;
 use web_sys::{HtmlElement, KeyboardEvent, MouseEvent, PointerEvent};
 
-use crate::model::axis::Idle;
+use crate::model::axis::IdleGap;
 use crate::model::format::{duration, position, rough};
-use crate::model::line::Line;
+use crate::model::line::TimeScale;
 use crate::model::marker::{Marker, MarkerKind};
 use crate::model::track::Density;
 use crate::reactive::part;
@@ -20,7 +20,7 @@ pub(crate) fn Track(
     head: Signal<u64>,
     /// The line on which positions are drawn.
     #[prop(into)]
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     /// The density of the events on the line.
     #[prop(into)]
     density: Signal<Density>,
@@ -125,7 +125,7 @@ pub(crate) fn Track(
         >
             {outline(density, line, "track-density track-past")}
             {outline(density, line, "track-density track-density-later")}
-            {part(move || line.with(Line::idle).into_iter().map(|idle| quiet(idle, line)).collect_view())}
+            {part(move || line.with(TimeScale::idle).into_iter().map(|idle| quiet(idle, line)).collect_view())}
             {part(shaded)}
             {part(move || markers.get().into_iter().map(|marker| sign(marker, line)).collect_view())}
         </div>
@@ -139,7 +139,7 @@ fn in_order((one, other): (u64, u64)) -> (u64, u64) {
 /// Draws the density of the events as an area behind the markers.
 pub(crate) fn outline(
     density: Signal<Density>,
-    line: Signal<Line>,
+    line: Signal<TimeScale>,
     class: &'static str,
 ) -> impl IntoView {
     let path = move || density.with(|density| line.with(|line| density.outline(line)));
@@ -158,7 +158,7 @@ pub(crate) fn share_at(area: NodeRef<html::Div>, pointer: &MouseEvent) -> Option
 }
 
 /// Draws an idle time, with its duration.
-fn quiet(idle: Idle, line: Signal<Line>) -> impl IntoView {
+fn quiet(idle: IdleGap, line: Signal<TimeScale>) -> impl IntoView {
     let from = move || line.with(|line| line.percent(idle.after));
     let width = move || line.with(|line| line.percent(idle.after + 1)) - from();
     let words = format!("┊┊ {} ┊┊", rough(idle.ms));
@@ -176,7 +176,7 @@ fn quiet(idle: Idle, line: Signal<Line>) -> impl IntoView {
 }
 
 /// Draws a marker on the line. The buttons beside the marks describe it in words.
-fn sign(marker: Marker, line: Signal<Line>) -> impl IntoView {
+fn sign(marker: Marker, line: Signal<TimeScale>) -> impl IntoView {
     let at = move || format!("{}%", line.with(|line| line.percent(marker.position)));
     view! {
         <span

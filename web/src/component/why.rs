@@ -12,7 +12,7 @@ use crate::model::column::{aligned, common_decimals};
 use crate::model::date::Date;
 use crate::model::figure::padded;
 use crate::model::format::{counted, grouped, pasteable, position};
-use crate::model::route::Selected;
+use crate::model::route::SelectedRow;
 use crate::model::unit::{cell, cell_change, rounded};
 use crate::model::why::{computation, has_all_events};
 use crate::reactive::part;
@@ -48,7 +48,7 @@ pub(crate) fn Why(
     let choose = move |column| {
         store
             .address
-            .update(|it| it.selected = it.selected.take().map(|row| Selected { column, ..row }));
+            .update(|it| it.selected = it.selected.take().map(|row| SelectedRow { column, ..row }));
     };
     // Below, a value without a unit is no quantity.
     let unit = (!is_label && !is_identifier(&why.column)).then_some(unit);

@@ -12,12 +12,12 @@ pub(crate) mod tests;
 pub(crate) struct Axis {
     /// Positions and shares, both increasing: from 0 before the first event to 1 at the head.
     knots: Arc<[(f64, f64)]>,
-    idle: Arc<[Idle]>,
+    idle: Arc<[IdleGap]>,
 }
 
 /// A long time between two events that is drawn short.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Idle {
+pub(crate) struct IdleGap {
     /// The event before it.
     pub(crate) after: u64,
     /// Its length in milliseconds.
@@ -25,7 +25,7 @@ pub(crate) struct Idle {
 }
 
 /// The position before the first event in the log, and that of the last event.
-pub(crate) type Ends = (u64, u64);
+pub(crate) type LogBounds = (u64, u64);
 
 /// The scale of a line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -85,13 +85,13 @@ const LARGE: u64 = 100;
 
 impl Axis {
     /// An axis on which every event has the same width.
-    pub(crate) fn even((base, head): Ends) -> Self {
+    pub(crate) fn even((base, head): LogBounds) -> Self {
         Self { knots: [(float(base), 0.0), (float(head), 1.0)].into(), idle: [].into() }
     }
 
     /// An axis on which events lie at their times, except that idle times are short. Events after
     /// the last known time are spaced evenly.
-    pub(crate) fn of_times(moments: &[Moment], (base, head): Ends) -> Self {
+    pub(crate) fn of_times(moments: &[Moment], (base, head): LogBounds) -> Self {
         let Some(first) = moments.first() else { return Self::even((base, head)) };
         let mut latest = first.time_ms;
         // Files are not always in order of time. The line begins at the time of the first event.
@@ -132,12 +132,12 @@ impl Axis {
             knots.push((float(head), 1.0));
         }
         let long = points.windows(2).zip(times()).zip(&is_idle).filter(|(_, is_idle)| **is_idle);
-        let idle = long.map(|((pair, ms), _)| Idle { after: pair[0].0, ms });
+        let idle = long.map(|((pair, ms), _)| IdleGap { after: pair[0].0, ms });
         Self { knots: knots.into(), idle: idle.collect() }
     }
 
     /// Returns the times that are drawn short.
-    pub(crate) fn idle(&self) -> &[Idle] {
+    pub(crate) fn idle(&self) -> &[IdleGap] {
         &self.idle
     }
 

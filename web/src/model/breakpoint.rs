@@ -7,7 +7,7 @@ mod tests;
 
 /// The positions found for a breakpoint, and how far the log was searched.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Scan {
+pub(crate) struct BreakpointScan {
     /// The positions at which its condition became true, in order.
     pub(crate) hits: Vec<u64>,
     /// The last position that was searched.
@@ -16,7 +16,7 @@ pub(crate) struct Scan {
     pub(crate) problem: Option<String>,
 }
 
-impl Scan {
+impl BreakpointScan {
     /// Adds the result of the stretch after `after`. Returns false if that was not the next one.
     pub(crate) fn take(&mut self, after: u64, onsets: Onsets) -> bool {
         let is_next = after == self.reached && self.problem.is_none();

@@ -48,12 +48,12 @@ pub(crate) struct Chart {
     /// The place from which on the log has not been read yet.
     pub(crate) not_yet: Option<f64>,
     /// The bar that is pointed out.
-    pub(crate) pointed: Option<Pointed>,
+    pub(crate) pointed: Option<LabelledBar>,
 }
 
 /// The way in which the texts of a chart are written and placed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Lettering {
+pub(crate) struct LabelStyle {
     pub(crate) unit: Unit,
     /// The least distance between two texts below the chart.
     pub(crate) apart: f64,
@@ -63,7 +63,7 @@ pub(crate) struct Lettering {
 
 /// A bar with its words.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Pointed {
+pub(crate) struct LabelledBar {
     pub(crate) key: String,
     pub(crate) name: String,
     pub(crate) value: String,
@@ -117,7 +117,7 @@ impl Chart {
     /// point out; without it, this is the one with the largest value.
     pub(crate) fn new(page: &ChartPage, end_ms: Option<i64>, key: Option<&str>) -> Self {
         let unit = Unit::of_column(&page.column);
-        Self::with_look(page, end_ms, key, Lettering { unit, apart: APART, ahead: 0 })
+        Self::with_look(page, end_ms, key, LabelStyle { unit, apart: APART, ahead: 0 })
     }
 
     /// Does the same with another unit, or for another size.
@@ -125,7 +125,7 @@ impl Chart {
         page: &ChartPage,
         end_ms: Option<i64>,
         key: Option<&str>,
-        look: Lettering,
+        look: LabelStyle,
     ) -> Self {
         let places = BarPlaces::of(page, end_ms);
         let values = page.bars.iter().map(|bar| bar.value);
@@ -154,7 +154,7 @@ impl Chart {
             chosen.and_then(|index| Some((index, page.bars.get(index)?))).map(|(index, bar)| {
                 let at = places.left(bar, index) + places.width() / 2.0;
                 let name = name(bar, page.unit_ms);
-                Pointed {
+                LabelledBar {
                     key: bar.key.clone(),
                     name,
                     value: cell(&bar.text, look.unit),

@@ -5,7 +5,7 @@ mod tests;
 
 /// The arguments of a kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Needs {
+pub(crate) enum FaultArguments {
     /// A node or the leader; where there are servers, one of them too.
     Node,
     Server,
@@ -22,7 +22,7 @@ pub(crate) enum Needs {
 
 /// The measure of a kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Amount {
+pub(crate) struct FaultAmount {
     /// The unit on the page.
     pub(crate) unit: &'static str,
     /// The number that scripts have for one such unit.
@@ -31,13 +31,13 @@ pub(crate) struct Amount {
     pub(crate) usual: &'static str,
 }
 
-const MILLIS: fn(&'static str) -> Option<Amount> =
-    |usual| Some(Amount { unit: "ms", factor: 1, usual });
-const PERCENT: fn(&'static str) -> Option<Amount> =
-    |usual| Some(Amount { unit: "% of the messages", factor: 10_000, usual });
+const MILLIS: fn(&'static str) -> Option<FaultAmount> =
+    |usual| Some(FaultAmount { unit: "ms", factor: 1, usual });
+const PERCENT: fn(&'static str) -> Option<FaultAmount> =
+    |usual| Some(FaultAmount { unit: "% of the messages", factor: 10_000, usual });
 
-const WEIGHT: Option<Amount> =
-    Some(Amount { unit: "times the usual share", factor: 1, usual: "2" });
+const WEIGHT: Option<FaultAmount> =
+    Some(FaultAmount { unit: "times the usual share", factor: 1, usual: "2" });
 
 /// A kind of fault.
 #[derive(Debug, Clone, Copy)]
@@ -47,9 +47,9 @@ pub(crate) struct FaultKind {
     /// Its description for users.
     pub(crate) words: &'static str,
     /// Its arguments.
-    pub(crate) needs: Needs,
+    pub(crate) needs: FaultArguments,
     /// Its measure, if it has one.
-    pub(crate) amount: Option<Amount>,
+    pub(crate) amount: Option<FaultAmount>,
     /// True if it can end by itself.
     pub(crate) lasts: bool,
 }
@@ -57,25 +57,26 @@ pub(crate) struct FaultKind {
 impl FaultKind {
     /// Returns true if it can happen to regions with a log each, which have no leader or servers.
     pub(crate) fn is_of_regions(&self) -> bool {
-        !matches!(self.needs, Needs::Heir | Needs::Server)
+        !matches!(self.needs, FaultArguments::Heir | FaultArguments::Server)
     }
 }
 
 /// Returns all kinds that can be chosen.
 pub(crate) fn kinds() -> [FaultKind; 26] {
     let kind = |name, words, needs| FaultKind { name, words, needs, amount: None, lasts: true };
-    let link = |name, words, amount| FaultKind { amount, ..kind(name, words, Needs::Link) };
+    let link =
+        |name, words, amount| FaultKind { amount, ..kind(name, words, FaultArguments::Link) };
     let once = |name, words, needs| FaultKind { lasts: false, ..kind(name, words, needs) };
-    let drift = Some(Amount { unit: "millionths", factor: 1, usual: "200000" });
+    let drift = Some(FaultAmount { unit: "millionths", factor: 1, usual: "200000" });
     [
-        kind("kill", "its process dies", Needs::Node),
-        kind("power-loss", "it loses power, and all unsynced data", Needs::Node),
-        kind("torn-write", "it loses power in the middle of a write", Needs::Node),
-        kind("store-loss", "its store fails", Needs::Node),
-        kind("freeze", "it freezes, as in a long pause", Needs::Node),
-        kind("stall-disk", "its disk stops syncing", Needs::Node),
-        kind("isolate", "it cannot reach the nodes or the lease", Needs::Node),
-        kind("partition", "these are cut off from the others", Needs::Group),
+        kind("kill", "its process dies", FaultArguments::Node),
+        kind("power-loss", "it loses power, and all unsynced data", FaultArguments::Node),
+        kind("torn-write", "it loses power in the middle of a write", FaultArguments::Node),
+        kind("store-loss", "its store fails", FaultArguments::Node),
+        kind("freeze", "it freezes, as in a long pause", FaultArguments::Node),
+        kind("stall-disk", "its disk stops syncing", FaultArguments::Node),
+        kind("isolate", "it cannot reach the nodes or the lease", FaultArguments::Node),
+        kind("partition", "these are cut off from the others", FaultArguments::Group),
         link("cut", "the link is cut in that direction", None),
         link("slow", "the link is slower in that direction", MILLIS("400")),
         link("lossy", "the link loses messages in that direction", PERCENT("20")),
@@ -83,23 +84,34 @@ pub(crate) fn kinds() -> [FaultKind; 26] {
         link("reordering", "the link swaps messages in that direction", PERCENT("20")),
         FaultKind {
             amount: MILLIS("5000"),
-            ..once("skew", "its clock is set ahead, or back if negative", Needs::Node)
+            ..once("skew", "its clock is set ahead, or back if negative", FaultArguments::Node)
         },
-        FaultKind { amount: drift, ..kind("drift", "its clock runs too fast", Needs::Node) },
-        kind("zone-outage", "a zone has no power", Needs::Number),
-        kind("region-outage", "a region has no power", Needs::Number),
-        once("hand-over", "the leader hands over to it, as before maintenance", Needs::Heir),
-        kind("drain", "the balancer stops sending to it, as before maintenance", Needs::Server),
-        once("undrain", "the balancer sends to it again", Needs::Server),
+        FaultKind {
+            amount: drift,
+            ..kind("drift", "its clock runs too fast", FaultArguments::Node)
+        },
+        kind("zone-outage", "a zone has no power", FaultArguments::Number),
+        kind("region-outage", "a region has no power", FaultArguments::Number),
+        once(
+            "hand-over",
+            "the leader hands over to it, as before maintenance",
+            FaultArguments::Heir,
+        ),
+        kind(
+            "drain",
+            "the balancer stops sending to it, as before maintenance",
+            FaultArguments::Server,
+        ),
+        once("undrain", "the balancer sends to it again", FaultArguments::Server),
         FaultKind {
             amount: WEIGHT,
-            ..once("weigh", "its share of the commands changes", Needs::Server)
+            ..once("weigh", "its share of the commands changes", FaultArguments::Server)
         },
-        once("restart", "it starts again", Needs::Node),
-        once("thaw", "it continues", Needs::Node),
-        once("resume-disk", "its disk syncs again", Needs::Node),
-        once("heal", "all links are mended", Needs::Nothing),
-        once("mend", "everything is mended", Needs::Nothing),
+        once("restart", "it starts again", FaultArguments::Node),
+        once("thaw", "it continues", FaultArguments::Node),
+        once("resume-disk", "its disk syncs again", FaultArguments::Node),
+        once("heal", "all links are mended", FaultArguments::Nothing),
+        once("mend", "everything is mended", FaultArguments::Nothing),
     ]
 }
 
@@ -150,13 +162,15 @@ impl FaultDraft {
         };
         let mut words = vec![kind.name.to_owned()];
         match kind.needs {
-            Needs::Node | Needs::Heir | Needs::Server => words.push(self.target.clone()),
-            Needs::Link => words.extend([self.target.clone(), self.other.clone()]),
-            Needs::Group => words.push(written(&self.text, "A")),
-            Needs::Number => words.push(written(&self.text, "1")),
-            Needs::Nothing => {}
+            FaultArguments::Node | FaultArguments::Heir | FaultArguments::Server => {
+                words.push(self.target.clone())
+            }
+            FaultArguments::Link => words.extend([self.target.clone(), self.other.clone()]),
+            FaultArguments::Group => words.push(written(&self.text, "A")),
+            FaultArguments::Number => words.push(written(&self.text, "1")),
+            FaultArguments::Nothing => {}
         }
-        if let Some(Amount { factor, usual, .. }) = kind.amount {
+        if let Some(FaultAmount { factor, usual, .. }) = kind.amount {
             let text = written(&self.amount, usual);
             // The parser of scripts reports a text that is not a number.
             let amount = text.parse::<i64>().ok().and_then(|number| number.checked_mul(factor));

@@ -5,12 +5,12 @@ mod tests;
 
 /// A number, exactly: its digits without the point, and how many of them are behind it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Exact {
+struct ExactNumber {
     digits: i128,
     places: u32,
 }
 
-impl Exact {
+impl ExactNumber {
     fn read(text: &str) -> Option<Self> {
         let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
         let places = u32::try_from(fraction.len()).ok().filter(|places| *places <= 18)?;
@@ -44,7 +44,7 @@ impl Exact {
 /// Returns a number with a comma after each three digits, and at least `places` digits after the
 /// point. Other texts stay as they are.
 pub(crate) fn figure(text: &str, places: usize) -> String {
-    if Exact::read(text).is_none() {
+    if ExactNumber::read(text).is_none() {
         return text.to_owned();
     }
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
@@ -74,10 +74,11 @@ pub(crate) fn places(text: &str) -> usize {
 /// Returns how much a number has changed: `+1,183.99`. A missing number counts as 0. Returns nothing
 /// for other texts.
 pub(crate) fn difference(before: &str, after: &str) -> Option<String> {
-    let read = |text: &str| if text == "–" { Exact::read("0") } else { Exact::read(text) };
+    let read =
+        |text: &str| if text == "–" { ExactNumber::read("0") } else { ExactNumber::read(text) };
     let (before, after) = (read(before)?, read(after)?);
     let places = before.places.max(after.places);
     let by = after.at(places)?.checked_sub(before.at(places)?)?;
-    let text = figure(&Exact::text(by, places), 0);
+    let text = figure(&ExactNumber::text(by, places), 0);
     Some(if by < 0 { text } else { format!("+{text}") })
 }

@@ -10,7 +10,7 @@ mod tests;
 
 /// The way in which a value is entered.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum InputKind {
     /// A text.
     Text,
     /// A whole number.
@@ -31,7 +31,7 @@ pub(crate) struct SchemaField {
     /// Its name; empty if it is the whole data.
     pub(crate) name: String,
     /// The way in which it is entered.
-    pub(crate) kind: Kind,
+    pub(crate) kind: InputKind,
     /// The text that it begins with.
     pub(crate) initial: String,
     /// The description in its schema.
@@ -44,7 +44,7 @@ pub(crate) struct SchemaField {
 
 /// The reason why data is refused.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Invalid {
+pub(crate) struct InvalidInput {
     /// The name of the field that shows it; none if no field does.
     pub(crate) field: Option<String>,
     /// The reason.
@@ -74,22 +74,23 @@ impl SchemaField {
         let default = schema.get("default").filter(|default| !default.is_null());
         let has_value = (known.is_required || default.is_some()) && !is_nullable;
         let types: Vec<&str> = types.iter().map(|name| &**name).collect();
-        let choice = |all: &[&str]| Kind::Choice(all.iter().map(|&one| one.to_owned()).collect());
+        let choice =
+            |all: &[&str]| InputKind::Choice(all.iter().map(|&one| one.to_owned()).collect());
         let kind = match (&*types, &*choices) {
-            _ if is_open => Kind::Json,
+            _ if is_open => InputKind::Json,
             ([], [_, ..]) => choice(&choices),
-            (["string"], []) => Kind::Text,
-            (["integer"], []) => Kind::Integer,
-            (["number"], []) => Kind::Number,
-            (["boolean"], []) if has_value => Kind::Checkbox,
+            (["string"], []) => InputKind::Text,
+            (["integer"], []) => InputKind::Integer,
+            (["number"], []) => InputKind::Number,
+            (["boolean"], []) if has_value => InputKind::Checkbox,
             (["boolean"], []) => choice(&["true", "false"]),
-            _ => Kind::Json,
+            _ => InputKind::Json,
         };
         let text = |json: Json<'_>| Some(json.as_str()?.into_owned());
         let initial = match (&kind, default) {
-            (Kind::Text, Some(default)) => text(default).unwrap_or_default(),
+            (InputKind::Text, Some(default)) => text(default).unwrap_or_default(),
             (_, Some(default)) => default.text().to_owned(),
-            (Kind::Checkbox, None) => "false".to_owned(),
+            (InputKind::Checkbox, None) => "false".to_owned(),
             _ => String::new(),
         };
         let description = schema.get("description").and_then(text);
@@ -113,21 +114,21 @@ impl SchemaField {
         let json = match &self.kind {
             _ if said.is_empty() && !self.is_required => return Ok(None),
             _ if said.is_empty() && self.is_nullable => "null".to_owned(),
-            Kind::Text => {
+            InputKind::Text => {
                 let mut out = String::new();
                 quote(said, &mut out);
                 out
             }
-            Kind::Integer => {
+            InputKind::Integer => {
                 said.parse::<i64>().map_err(|_| refused("a whole number"))?.to_string()
             }
-            Kind::Number => match said.parse::<f64>() {
+            InputKind::Number => match said.parse::<f64>() {
                 // The digits stay as they were entered, unless JSON writes them otherwise.
                 Ok(_) if Json::parse(said).is_ok() => said.to_owned(),
                 Ok(number) if number.is_finite() => number.to_string(),
                 _ => return Err(refused("a number")),
             },
-            Kind::Choice(_) if said.is_empty() => return Err(format!("Choose the {label}.")),
+            InputKind::Choice(_) if said.is_empty() => return Err(format!("Choose the {label}.")),
             _ => Json::parse(said)
                 .map_err(|error| format!("This is not JSON: {error}."))?
                 .text()
@@ -145,10 +146,10 @@ impl SchemaField {
 pub(crate) fn data(
     fields: &[SchemaField],
     said: impl Fn(&SchemaField) -> String,
-) -> Result<String, Invalid> {
+) -> Result<String, InvalidInput> {
     let mut members = Vec::new();
     for field in fields {
-        let invalid = |problem| Invalid { field: Some(field.name.clone()), problem };
+        let invalid = |problem| InvalidInput { field: Some(field.name.clone()), problem };
         let Some(value) = field.value(&said(field)).map_err(invalid)? else { continue };
         if field.name.is_empty() && fields.len() == 1 {
             return Ok(value);
@@ -161,7 +162,7 @@ pub(crate) fn data(
 }
 
 /// Returns a server's refusal of the value at a path, with the field that has this value.
-pub(crate) fn refusal(fields: &[SchemaField], path: &str, reason: &str) -> Invalid {
+pub(crate) fn refusal(fields: &[SchemaField], path: &str, reason: &str) -> InvalidInput {
     let has = |field: &&SchemaField| {
         let rest = path.strip_prefix(&field.name);
         field.name.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
@@ -172,5 +173,5 @@ pub(crate) fn refusal(fields: &[SchemaField], path: &str, reason: &str) -> Inval
         Some((_, problem)) => format!("{path}: {problem}"),
         None => reason.to_owned(),
     };
-    Invalid { field: field.cloned(), problem }
+    InvalidInput { field: field.cloned(), problem }
 }

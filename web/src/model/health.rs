@@ -17,7 +17,7 @@ const NAMED: usize = 2;
 
 /// The last news of the node that the page follows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) enum Contact {
+pub(crate) enum LastContact {
     /// It has not answered yet.
     #[default]
     Asking,
@@ -34,7 +34,7 @@ pub(crate) enum Contact {
 
 /// The need for attention, the greatest last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Level {
+pub(crate) enum Severity {
     Fine,
     Unknown,
     Warning,
@@ -43,7 +43,7 @@ pub(crate) enum Level {
 
 /// The place that tells more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Subject {
+pub(crate) enum HealthSubject {
     Nodes,
     Followers,
     Failovers,
@@ -56,29 +56,29 @@ pub(crate) enum Subject {
 
 /// A short sentence without its full stop. The second of its three parts has the key words.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Clause {
-    pub(crate) level: Level,
+pub(crate) struct HealthClause {
+    pub(crate) level: Severity,
     pub(crate) words: [String; 3],
-    pub(crate) subject: Option<Subject>,
+    pub(crate) subject: Option<HealthSubject>,
 }
 
 /// The health of the source.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Health {
     /// The state of the nodes and of writes.
-    pub(crate) state: Vec<Clause>,
+    pub(crate) state: Vec<HealthClause>,
     /// Everything else that is wrong, the most urgent first.
-    pub(crate) problems: Vec<Clause>,
+    pub(crate) problems: Vec<HealthClause>,
     /// The answers to the next questions of an operator.
-    pub(crate) notes: Vec<Clause>,
+    pub(crate) notes: Vec<HealthClause>,
 }
 
-impl Clause {
-    fn new(level: Level, before: &str, key: &str, after: &str) -> Self {
+impl HealthClause {
+    fn new(level: Severity, before: &str, key: &str, after: &str) -> Self {
         Self { level, words: [before, key, after].map(Into::into), subject: None }
     }
 
-    fn about(self, subject: Subject) -> Self {
+    fn about(self, subject: HealthSubject) -> Self {
         Self { subject: Some(subject), ..self }
     }
 
@@ -98,36 +98,42 @@ impl Health {
             // One event may be among those of several views.
             _ => {
                 let views = format!("{} views have refused", refusing.len());
-                let clause = Clause::new(Level::Warning, "", &views, " events");
-                health.problems.push(clause.about(Subject::Refused(None)));
+                let clause = HealthClause::new(Severity::Warning, "", &views, " events");
+                health.problems.push(clause.about(HealthSubject::Refused(None)));
             }
         }
         health
     }
 
     /// Returns the health of a server or a cluster.
-    pub(crate) fn of_server(contact: &Contact) -> Self {
-        let unknown =
-            |after| Self::only(Clause::new(Level::Unknown, "Health is ", "unknown", after));
+    pub(crate) fn of_server(contact: &LastContact) -> Self {
+        let unknown = |after| {
+            Self::only(HealthClause::new(Severity::Unknown, "Health is ", "unknown", after))
+        };
         match contact {
-            Contact::Told(report) if !report.nodes.is_empty() => Self::of_report(report),
-            Contact::Asking => unknown(" until the server answers"),
-            Contact::Told(_) | Contact::Untold => unknown(": the server does not tell it"),
-            Contact::Lost { host, ms, is_offline } => {
+            LastContact::Told(report) if !report.nodes.is_empty() => Self::of_report(report),
+            LastContact::Asking => unknown(" until the server answers"),
+            LastContact::Told(_) | LastContact::Untold => unknown(": the server does not tell it"),
+            LastContact::Lost { host, ms, is_offline } => {
                 let lost = if *is_offline {
-                    Clause::new(Level::Outage, "This browser is ", "offline", "")
+                    HealthClause::new(Severity::Outage, "This browser is ", "offline", "")
                 } else {
-                    Clause::new(Level::Outage, "This page ", "cannot reach", &format!(" {host}"))
+                    HealthClause::new(
+                        Severity::Outage,
+                        "This page ",
+                        "cannot reach",
+                        &format!(" {host}"),
+                    )
                 };
                 let since = ms.map(|ms| format!("Health has been unknown for {}", age(ms)));
                 let since = since.unwrap_or_else(|| "Health is unknown".into());
-                let state = vec![lost, Clause::new(Level::Unknown, &since, "", "")];
+                let state = vec![lost, HealthClause::new(Severity::Unknown, &since, "", "")];
                 Self { state, ..Self::default() }
             }
         }
     }
 
-    fn only(clause: Clause) -> Self {
+    fn only(clause: HealthClause) -> Self {
         Self { state: vec![clause], ..Self::default() }
     }
 
@@ -139,26 +145,29 @@ impl Health {
             let silent = format!(" has not answered {} for {}", own.node, age(ms));
             let reads = format!(", and {} still answers reads", own.node);
             health.state = vec![
-                Clause::new(Level::Outage, "The ", "shared log", &silent).about(Subject::Nodes),
-                Clause::new(Level::Outage, "", "Writes wait", &format!(" there{reads}")),
+                HealthClause::new(Severity::Outage, "The ", "shared log", &silent)
+                    .about(HealthSubject::Nodes),
+                HealthClause::new(Severity::Outage, "", "Writes wait", &format!(" there{reads}")),
             ];
             let unheard = unheard.map(|names| format!("{names} cannot be heard without the log"));
-            health.notes.extend(unheard.map(|it| Clause::new(Level::Unknown, &it, "", "")));
+            health
+                .notes
+                .extend(unheard.map(|it| HealthClause::new(Severity::Unknown, &it, "", "")));
         } else {
             health.state = vec![running(report), writes(report)];
             health.problems.extend(down(report));
             health.problems.extend(unheard.map(|names| {
-                Clause::new(Level::Unknown, "The state of ", &names, " is unknown")
-                    .about(Subject::Nodes)
+                HealthClause::new(Severity::Unknown, "The state of ", &names, " is unknown")
+                    .about(HealthSubject::Nodes)
             }));
             health.problems.extend(of_store(report));
             health.notes = notes(report);
         }
         if 0 < report.lost {
             let lost = format!("{} lost", were(report.lost, "answered write"));
-            health
-                .problems
-                .push(Clause::new(Level::Warning, "", &lost, "").about(Subject::Failovers));
+            health.problems.push(
+                HealthClause::new(Severity::Warning, "", &lost, "").about(HealthSubject::Failovers),
+            );
         }
         health.problems.extend(report.nodes.iter().filter_map(|node| of_node(node, report)));
         health.problems.extend(report.source.as_ref().and_then(of_database));
@@ -166,20 +175,24 @@ impl Health {
         health
     }
 
-    pub(crate) fn level(&self) -> Level {
+    pub(crate) fn level(&self) -> Severity {
         let all = self.state.iter().chain(&self.problems);
-        all.map(|clause| clause.level).max().unwrap_or(Level::Unknown)
+        all.map(|clause| clause.level).max().unwrap_or(Severity::Unknown)
     }
 
     /// Returns the state and the first problems, and says how many more there are.
-    pub(crate) fn sentence(&self) -> Vec<Clause> {
+    pub(crate) fn sentence(&self) -> Vec<HealthClause> {
         let named = if self.problems.len() <= NAMED { NAMED } else { NAMED - 1 };
         let mut all: Vec<_> =
             self.state.iter().chain(self.problems.iter().take(named)).cloned().collect();
         if let Some(more) = self.problems.len().checked_sub(named).filter(|more| 0 < *more) {
-            let more =
-                Clause::new(Level::Warning, "There are ", &format!("{more} more problems"), "");
-            all.push(more.about(Subject::Nodes));
+            let more = HealthClause::new(
+                Severity::Warning,
+                "There are ",
+                &format!("{more} more problems"),
+                "",
+            );
+            all.push(more.about(HealthSubject::Nodes));
         }
         all
     }
@@ -188,7 +201,7 @@ impl Health {
     pub(crate) fn headline(&self) -> String {
         let level = self.level();
         let urgent = self.problems.iter().chain(&self.state).find(|clause| clause.level == level);
-        urgent.map(Clause::text).unwrap_or_default()
+        urgent.map(HealthClause::text).unwrap_or_default()
     }
 }
 
@@ -238,61 +251,67 @@ fn were(count: u64, thing: &str) -> String {
     format!("{} {}", counted(count, thing), if count == 1 { "was" } else { "were" })
 }
 
-fn refused(events: u64, first: Option<u64>, by: &str) -> Clause {
+fn refused(events: u64, first: Option<u64>, by: &str) -> HealthClause {
     let key = format!("{} refused", were(events, "event"));
-    Clause::new(Level::Warning, "", &key, by).about(Subject::Refused(first))
+    HealthClause::new(Severity::Warning, "", &key, by).about(HealthSubject::Refused(first))
 }
 
-fn running(report: &StatusReport) -> Clause {
+fn running(report: &StatusReport) -> HealthClause {
     let (running, all) = (having(report, Liveness::Running).count(), report.nodes.len());
     let clause = if report.store.is_none() {
-        Clause::new(Level::Fine, "", "The server", " runs")
+        HealthClause::new(Severity::Fine, "", "The server", " runs")
     } else {
         let key = format!("{running} of {}", counted(all as u64, "node"));
-        Clause::new(Level::Fine, "", &key, if running == 1 { " runs" } else { " run" })
+        HealthClause::new(Severity::Fine, "", &key, if running == 1 { " runs" } else { " run" })
     };
-    clause.about(Subject::Nodes)
+    clause.about(HealthSubject::Nodes)
 }
 
-fn writes(report: &StatusReport) -> Clause {
+fn writes(report: &StatusReport) -> HealthClause {
     let writers = || having(report, Liveness::Running).filter(|node| is_writer(node));
     if writers().any(|node| node.write_trouble.is_none()) {
-        Clause::new(Level::Fine, "Writes are ", "accepted", "")
+        HealthClause::new(Severity::Fine, "Writes are ", "accepted", "")
     } else if writers().next().is_some() {
-        Clause::new(Level::Outage, "The log ", "takes no writes", "").about(Subject::Nodes)
+        HealthClause::new(Severity::Outage, "The log ", "takes no writes", "")
+            .about(HealthSubject::Nodes)
     } else if having(report, Liveness::Unknown).any(is_writer) {
-        Clause::new(Level::Unknown, "Writes ", "may wait", "")
+        HealthClause::new(Severity::Unknown, "Writes ", "may wait", "")
     } else if having(report, Liveness::Running).any(|node| node.role == MemberRole::Standby) {
-        Clause::new(Level::Outage, "", "Writes wait", " for a new leader")
+        HealthClause::new(Severity::Outage, "", "Writes wait", " for a new leader")
     } else {
-        Clause::new(Level::Outage, "", "No node takes writes", "")
+        HealthClause::new(Severity::Outage, "", "No node takes writes", "")
     }
 }
 
-fn down(report: &StatusReport) -> Option<Clause> {
+fn down(report: &StatusReport) -> Option<HealthClause> {
     let names = names(report, Liveness::Down)?;
     let clause = match having(report, Liveness::Down).collect::<Vec<_>>()[..] {
         [node] => {
             let key = format!("down for {}", age(node.silent_ms));
-            Clause::new(Level::Warning, &format!("{names} has been "), &key, "")
+            HealthClause::new(Severity::Warning, &format!("{names} has been "), &key, "")
         }
-        _ => Clause::new(Level::Warning, &format!("{names} are "), "down", ""),
+        _ => HealthClause::new(Severity::Warning, &format!("{names} are "), "down", ""),
     };
-    Some(clause.about(if report.is_limited { Subject::Nodes } else { Subject::Followers }))
+    Some(clause.about(if report.is_limited {
+        HealthSubject::Nodes
+    } else {
+        HealthSubject::Followers
+    }))
 }
 
-fn of_store(report: &StatusReport) -> Option<Clause> {
+fn of_store(report: &StatusReport) -> Option<HealthClause> {
     let servers = &report.store.as_ref()?.servers;
     let down = servers.iter().filter(|server| server.state == ServerState::Down).count();
     let key = format!("{down} of the log's {} servers", servers.len());
     let verb = if down == 1 { " is down" } else { " are down" };
-    (0 < down).then(|| Clause::new(Level::Warning, "", &key, verb).about(Subject::Nodes))
+    (0 < down)
+        .then(|| HealthClause::new(Severity::Warning, "", &key, verb).about(HealthSubject::Nodes))
 }
 
-fn of_node(node: &NodeStatus, report: &StatusReport) -> Option<Clause> {
+fn of_node(node: &NodeStatus, report: &StatusReport) -> Option<HealthClause> {
     let name = if report.store.is_some() { &node.node } else { "The server" };
     // Otherwise the sentence has said it already.
-    let has_other_writer = || writes(report).level == Level::Fine;
+    let has_other_writer = || writes(report).level == Severity::Fine;
     let (before, key) = if node.state != Liveness::Running {
         return None;
     } else if node.write_trouble.is_some() && !report.is_log_silent() && has_other_writer() {
@@ -305,50 +324,58 @@ fn of_node(node: &NodeStatus, report: &StatusReport) -> Option<Clause> {
     } else {
         return None;
     };
-    Some(Clause::new(Level::Warning, &before, &key, "").about(Subject::Nodes))
+    Some(HealthClause::new(Severity::Warning, &before, &key, "").about(HealthSubject::Nodes))
 }
 
 /// Returns the trouble of the database whose tables the nodes read.
-fn of_database(source: &SourceStatus) -> Option<Clause> {
+fn of_database(source: &SourceStatus) -> Option<HealthClause> {
     let clause = match source.phase {
         SourcePhase::Stopped => {
-            Clause::new(Level::Outage, "Reading the database has ", "stopped", "")
+            HealthClause::new(Severity::Outage, "Reading the database has ", "stopped", "")
         }
         SourcePhase::Connecting => {
-            Clause::new(Level::Warning, "The database is ", "not being read", "")
+            HealthClause::new(Severity::Warning, "The database is ", "not being read", "")
         }
-        SourcePhase::Copying => {
-            Clause::new(Level::Warning, "Tables are ", "being copied", " from the database")
-        }
+        SourcePhase::Copying => HealthClause::new(
+            Severity::Warning,
+            "Tables are ",
+            "being copied",
+            " from the database",
+        ),
         _ if !source.is_current() => {
-            Clause::new(Level::Warning, "The views are ", "behind", " the database")
+            HealthClause::new(Severity::Warning, "The views are ", "behind", " the database")
         }
         _ if source.notices.is_empty() => return None,
-        _ => Clause::new(Level::Warning, "Some values ", "differ", " from the database"),
+        _ => HealthClause::new(Severity::Warning, "Some values ", "differ", " from the database"),
     };
-    Some(clause.about(Subject::Nodes))
+    Some(clause.about(HealthSubject::Nodes))
 }
 
 /// Returns the problems of regions, views and reactions.
-fn of_work(report: &StatusReport) -> Vec<Clause> {
+fn of_work(report: &StatusReport) -> Vec<HealthClause> {
     let mut all = Vec::new();
     let mut add = |count: u64, key: String, after: &str, subject| {
         if 0 < count {
-            all.push(Clause::new(Level::Warning, "", &key, after).about(subject));
+            all.push(HealthClause::new(Severity::Warning, "", &key, after).about(subject));
         }
     };
-    add(report.is_apart.into(), "The other region".into(), " is not heard", Subject::Conflicts);
+    add(
+        report.is_apart.into(),
+        "The other region".into(),
+        " is not heard",
+        HealthSubject::Conflicts,
+    );
     let failed = report.failed_views;
-    add(failed, format!("{} failed", counted(failed, "view")), "", Subject::Views);
+    add(failed, format!("{} failed", counted(failed, "view")), "", HealthSubject::Views);
     let stopped = report.reactions.iter().filter(|reaction| reaction.is_stopped).count() as u64;
-    add(stopped, format!("{} stopped", counted(stopped, "reaction")), "", Subject::Reactions);
+    add(stopped, format!("{} stopped", counted(stopped, "reaction")), "", HealthSubject::Reactions);
     let failing: Vec<_> =
         report.reactions.iter().filter(|it| 0 < it.failed + it.retrying).collect();
     let words = match failing[..] {
         [reaction] => format!("Reaction {} is failing", reaction.name),
         _ => format!("{} reactions are failing", failing.len()),
     };
-    add(failing.len() as u64, words, "", Subject::Reactions);
+    add(failing.len() as u64, words, "", HealthSubject::Reactions);
     if 0 < report.refused {
         let by = if report.refused == 1 { " by a view" } else { " by views" };
         all.push(refused(report.refused, report.first_refused, by));
@@ -357,18 +384,18 @@ fn of_work(report: &StatusReport) -> Vec<Clause> {
 }
 
 /// Says whether writes were lost, and what the next loss of a node would do.
-fn notes(report: &StatusReport) -> Vec<Clause> {
-    let note = |level, words: &str| Clause::new(level, words, "", "");
+fn notes(report: &StatusReport) -> Vec<HealthClause> {
+    let note = |level, words: &str| HealthClause::new(level, words, "", "");
     let mut all = Vec::new();
     if report.is_limited {
         return all;
     }
     if report.store.is_none() {
-        return vec![note(Level::Unknown, "It runs alone: if it fails, nobody takes over")];
+        return vec![note(Severity::Unknown, "It runs alone: if it fails, nobody takes over")];
     }
     let is_degraded = having(report, Liveness::Down).next().is_some();
     if is_degraded && report.lost == 0 {
-        all.push(note(Level::Fine, "No write was lost"));
+        all.push(note(Severity::Fine, "No write was lost"));
     }
     let with = |role| {
         let able = |node: &&NodeStatus| node.role == role && node.write_trouble.is_none();
@@ -379,16 +406,16 @@ fn notes(report: &StatusReport) -> Vec<Clause> {
     all.extend(match (&with(MemberRole::Leader)[..], &with(MemberRole::Active)[..]) {
         ([], []) => None,
         ([], [one]) if standbys.is_empty() => {
-            Some(note(Level::Warning, &format!("If {one} fails{too}, no node takes writes")))
+            Some(note(Severity::Warning, &format!("If {one} fails{too}, no node takes writes")))
         }
         ([one], []) if standbys.is_empty() => {
-            Some(note(Level::Warning, &format!("If {one} fails{too}, nobody takes over")))
+            Some(note(Severity::Warning, &format!("If {one} fails{too}, nobody takes over")))
         }
         ([leader], _) if !standbys.is_empty() => {
             let heirs = standbys.join(" or ");
-            Some(note(Level::Fine, &format!("If {leader} fails{too}, {heirs} takes over")))
+            Some(note(Severity::Fine, &format!("If {leader} fails{too}, {heirs} takes over")))
         }
-        _ => Some(note(Level::Fine, &format!("If a node fails{too}, the rest carry on"))),
+        _ => Some(note(Severity::Fine, &format!("If a node fails{too}, the rest carry on"))),
     });
     all
 }

@@ -46,7 +46,7 @@ pub(crate) struct Stroke {
 
 /// The plots of writes, answer times and lag.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Hour {
+pub(crate) struct HourPlots {
     from_ms: u64,
     to_ms: u64,
     pub(crate) writes: Plot,
@@ -60,7 +60,7 @@ pub(crate) struct Hour {
     pub(crate) answer_us: Option<u64>,
 }
 
-impl Hour {
+impl HourPlots {
     pub(crate) fn new(report: &HistoryReport) -> Option<Self> {
         let (samples, to_ms) = (&report.hour, report.now_ms);
         let age = to_ms.saturating_sub(samples.first()?.at_ms);

@@ -107,7 +107,7 @@ pub(crate) fn phase_words(name: &str, to: &str) -> (String, &'static str) {
 
 /// A part of a lane, in percent of its width.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Span {
+pub(crate) struct LaneSpan {
     pub(crate) at: f64,
     pub(crate) width: f64,
     pub(crate) words: Option<String>,
@@ -125,7 +125,7 @@ pub(crate) struct Lanes {
     pub(crate) from_ms: u64,
     pub(crate) to_ms: u64,
     /// The leaders; without words, nobody led.
-    pub(crate) leaders: Vec<Span>,
+    pub(crate) leaders: Vec<LaneSpan>,
     /// The outlines of writes that were answered, and of those that waited, 100 high.
     pub(crate) answered: String,
     pub(crate) waited: String,
@@ -153,7 +153,9 @@ impl Lanes {
             let (at, end) = (place(one.at_ms), place(next.at_ms));
             match lanes.leaders.last_mut() {
                 Some(last) if last.words == one.leader => last.width = end - last.at,
-                _ => lanes.leaders.push(Span { at, width: end - at, words: one.leader.clone() }),
+                _ => {
+                    lanes.leaders.push(LaneSpan { at, width: end - at, words: one.leader.clone() })
+                }
             }
             let [low, high] = [one, next].map(|one| 100.0 - percent(one.stale_ms, top_ms));
             // Writing to a String cannot fail.

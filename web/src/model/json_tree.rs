@@ -10,7 +10,7 @@ pub(crate) const MEMBERS_AT_ONCE: usize = 200;
 
 /// A value of a JSON text.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Node {
+pub(crate) enum JsonNode {
     /// An object or an array.
     Branch {
         /// True for an array.
@@ -27,12 +27,12 @@ pub(crate) enum Node {
 }
 
 /// Parses the value of a JSON text. A text that is not JSON is a string.
-pub(crate) fn node(text: &str) -> Node {
-    Json::parse(text).map_or_else(|_| Node::Text(text.into()), of)
+pub(crate) fn node(text: &str) -> JsonNode {
+    Json::parse(text).map_or_else(|_| JsonNode::Text(text.into()), of)
 }
 
 /// Returns the members of a branch with their names or, in an array, their indices.
-pub(crate) fn members(text: &str) -> Vec<(String, Node)> {
+pub(crate) fn members(text: &str) -> Vec<(String, JsonNode)> {
     let Ok(json) = Json::parse(text) else { return Vec::new() };
     if json.text().starts_with('[') {
         json.elements().enumerate().map(|(place, value)| (place.to_string(), of(value))).collect()
@@ -48,33 +48,33 @@ pub(crate) fn indented(text: &str) -> String {
     out
 }
 
-fn of(json: Json<'_>) -> Node {
+fn of(json: Json<'_>) -> JsonNode {
     match json.text().as_bytes().first() {
-        Some(b'{') => Node::Branch {
+        Some(b'{') => JsonNode::Branch {
             is_array: false,
             members: json.members().count(),
             text: json.text().into(),
         },
-        Some(b'[') => Node::Branch {
+        Some(b'[') => JsonNode::Branch {
             is_array: true,
             members: json.elements().count(),
             text: json.text().into(),
         },
         _ => match json.as_str() {
-            Some(text) => Node::Text(text.into_owned()),
-            None => Node::Literal(json.text().into()),
+            Some(text) => JsonNode::Text(text.into_owned()),
+            None => JsonNode::Literal(json.text().into()),
         },
     }
 }
 
-fn write(node: &Node, level: usize, out: &mut String) {
+fn write(node: &JsonNode, level: usize, out: &mut String) {
     match node {
-        Node::Text(text) => quote(text, out),
-        Node::Literal(text) => out.push_str(text),
-        Node::Branch { is_array, members: 0, .. } => {
+        JsonNode::Text(text) => quote(text, out),
+        JsonNode::Literal(text) => out.push_str(text),
+        JsonNode::Branch { is_array, members: 0, .. } => {
             out.push_str(if *is_array { "[]" } else { "{}" });
         }
-        Node::Branch { is_array, text, .. } => {
+        JsonNode::Branch { is_array, text, .. } => {
             out.push(if *is_array { '[' } else { '{' });
             for (index, (name, value)) in members(text).iter().enumerate() {
                 out.push_str(if index == 0 { "\n" } else { ",\n" });

@@ -1,6 +1,6 @@
 //! The part of the log that the time bar shows, and the places of positions on it.
 
-use super::axis::{Axis, Idle, float};
+use super::axis::{Axis, IdleGap, float};
 
 #[cfg(test)]
 mod tests;
@@ -19,14 +19,14 @@ const FEWEST: f64 = 10.0;
 
 /// A part of the log. Its ends may lie between positions.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Stretch {
+pub(crate) struct LogRange {
     /// Its start.
     pub(crate) from: f64,
     /// Its end.
     pub(crate) to: f64,
 }
 
-impl Stretch {
+impl LogRange {
     /// Returns the positions nearest to its ends.
     #[expect(
         clippy::cast_possible_truncation,
@@ -38,7 +38,7 @@ impl Stretch {
     }
 }
 
-impl From<(u64, u64)> for Stretch {
+impl From<(u64, u64)> for LogRange {
     fn from((from, to): (u64, u64)) -> Self {
         Self { from: float(from), to: float(to) }
     }
@@ -46,7 +46,7 @@ impl From<(u64, u64)> for Stretch {
 
 /// A change of the part that is shown.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Look {
+pub(crate) enum ViewportChange {
     /// Zooms.
     Zoom {
         /// The share of the line that stays where it is.
@@ -57,7 +57,7 @@ pub(crate) enum Look {
     /// Pans by this many lengths of the line; back if negative.
     Pan(f64),
     /// Shows this part.
-    At(Stretch),
+    At(LogRange),
     /// Shows the whole log.
     Fit,
 }
@@ -66,25 +66,25 @@ pub(crate) enum Look {
 ///
 /// The part is kept as positions, so it stays the same when the log grows or the axis changes.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Line {
+pub(crate) struct TimeScale {
     axis: Axis,
-    shown: Option<Stretch>,
+    shown: Option<LogRange>,
 }
 
-impl Line {
+impl TimeScale {
     /// Creates a line that shows a part of an axis, or all of it.
-    pub(crate) fn new(axis: Axis, shown: Option<Stretch>) -> Self {
+    pub(crate) fn new(axis: Axis, shown: Option<LogRange>) -> Self {
         let (base, head) = (axis.base(), axis.head());
-        let within = |shown: Stretch| {
-            let shown = Stretch { from: shown.from.clamp(base, head), to: shown.to.min(head) };
+        let within = |shown: LogRange| {
+            let shown = LogRange { from: shown.from.clamp(base, head), to: shown.to.min(head) };
             (FEWEST <= shown.to - shown.from).then_some(shown)
         };
         Self { axis, shown: shown.and_then(within) }
     }
 
     /// Returns the part of the log that is shown.
-    pub(crate) fn shown(&self) -> Stretch {
-        self.shown.unwrap_or(Stretch { from: self.axis.base(), to: self.axis.head() })
+    pub(crate) fn shown(&self) -> LogRange {
+        self.shown.unwrap_or(LogRange { from: self.axis.base(), to: self.axis.head() })
     }
 
     /// Returns true if the whole log is shown.
@@ -138,25 +138,25 @@ impl Line {
     }
 
     /// Returns the part that is shown after a change, or `None` for the whole log.
-    pub(crate) fn looked(&self, look: Look) -> Option<Stretch> {
+    pub(crate) fn looked(&self, look: ViewportChange) -> Option<LogRange> {
         let (from, length) = self.extent();
         match look {
-            Look::Zoom { at, times } => {
+            ViewportChange::Zoom { at, times } => {
                 let at = at.clamp(0.0, 1.0);
                 let zoomed = length * times;
                 self.stretch(from + at * (length - zoomed), zoomed)
             }
-            Look::Pan(by) => self.stretch(from + by * length, length),
-            Look::At(shown) => {
+            ViewportChange::Pan(by) => self.stretch(from + by * length, length),
+            ViewportChange::At(shown) => {
                 let [from, to] = [shown.from, shown.to].map(|place| self.axis.share(place));
                 self.stretch(from, to - from)
             }
-            Look::Fit => None,
+            ViewportChange::Fit => None,
         }
     }
 
     /// Returns the part to show so that a position is on the line, not too close to its ends.
-    pub(crate) fn revealing(&self, position: u64) -> Option<Stretch> {
+    pub(crate) fn revealing(&self, position: u64) -> Option<LogRange> {
         let (from, length) = self.extent();
         let place = self.axis.share(float(position));
         let margin = length * MARGIN;
@@ -165,18 +165,18 @@ impl Line {
 
     /// Returns the part of the axis with this start and length, moved to lie within the log. If it
     /// is too short, the shown part stays.
-    fn stretch(&self, from: f64, length: f64) -> Option<Stretch> {
+    fn stretch(&self, from: f64, length: f64) -> Option<LogRange> {
         if 1.0 <= length {
             return None;
         }
         let from = from.clamp(0.0, 1.0 - length);
         let [from, to] = [from, from + length].map(|share| self.axis.position(share));
-        if to - from < FEWEST { self.shown } else { Some(Stretch { from, to }) }
+        if to - from < FEWEST { self.shown } else { Some(LogRange { from, to }) }
     }
 
     /// Returns the idle times that overlap the line.
-    pub(crate) fn idle(&self) -> Vec<Idle> {
-        let is_shown = |idle: &&Idle| self.meets(idle.after, idle.after + 1);
+    pub(crate) fn idle(&self) -> Vec<IdleGap> {
+        let is_shown = |idle: &&IdleGap| self.meets(idle.after, idle.after + 1);
         self.axis.idle().iter().filter(is_shown).copied().collect()
     }
 
@@ -187,7 +187,7 @@ impl Line {
 
     /// Returns the start and the length of the shown part, as shares of the whole log.
     pub(crate) fn extent(&self) -> (f64, f64) {
-        let Stretch { from, to } = self.shown();
+        let LogRange { from, to } = self.shown();
         let (from, to) = (self.axis.share(from), self.axis.share(to));
         if self.shown.is_none() { (0.0, 1.0) } else { (from, to - from) }
     }

@@ -16,7 +16,7 @@ const ZONE: u32 = 132;
 
 /// A rectangle with a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Area {
+pub(crate) struct MapArea {
     pub(crate) x: u32,
     pub(crate) y: u32,
     pub(crate) width: u32,
@@ -26,7 +26,7 @@ pub(crate) struct Area {
 
 /// The place of a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Spot {
+pub(crate) struct MapSpot {
     pub(crate) name: String,
     pub(crate) x: u32,
     pub(crate) y: u32,
@@ -35,9 +35,9 @@ pub(crate) struct Spot {
 /// The map of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Map {
-    pub(crate) regions: Vec<Area>,
-    pub(crate) zones: Vec<Area>,
-    pub(crate) nodes: Vec<Spot>,
+    pub(crate) regions: Vec<MapArea>,
+    pub(crate) zones: Vec<MapArea>,
+    pub(crate) nodes: Vec<MapSpot>,
     pub(crate) height: u32,
 }
 
@@ -64,9 +64,15 @@ impl Map {
             let x = CLIENTS + column * (width + GAP);
             let tall = height(zones.len());
             let y = (map.height - tall) / 2;
-            map.regions.push(Area { x, y, width, height: tall, name: format!("Region {region}") });
+            map.regions.push(MapArea {
+                x,
+                y,
+                width,
+                height: tall,
+                name: format!("Region {region}"),
+            });
             for (row, zone) in (0..).zip(zones) {
-                let area = Area {
+                let area = MapArea {
                     x: x + PAD,
                     y: y + HEAD + row * (ZONE + PAD),
                     width: width - 2 * PAD,
@@ -81,17 +87,17 @@ impl Map {
     }
 
     /// Places the nodes of a zone beside each other.
-    fn place<'a>(&mut self, zone: &Area, nodes: impl Iterator<Item = &'a NodeState>) {
+    fn place<'a>(&mut self, zone: &MapArea, nodes: impl Iterator<Item = &'a NodeState>) {
         let nodes: Vec<&NodeState> = nodes.collect();
         let share = zone.width / u32::try_from(nodes.len()).unwrap_or(1).max(1);
         for (place, node) in (0..).zip(nodes) {
             let x = zone.x + share * place + (share / 3).max(30);
-            self.nodes.push(Spot { name: node.name.clone(), x, y: zone.y + ZONE / 2 + 8 });
+            self.nodes.push(MapSpot { name: node.name.clone(), x, y: zone.y + ZONE / 2 + 8 });
         }
     }
 
     /// Returns the place of a node.
-    pub(crate) fn node(&self, name: &str) -> Option<&Spot> {
+    pub(crate) fn node(&self, name: &str) -> Option<&MapSpot> {
         self.nodes.iter().find(|spot| spot.name == name)
     }
 }

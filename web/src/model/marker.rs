@@ -1,7 +1,7 @@
 //! The markers on the line of the log.
 
-use super::line::Line;
-use super::route::{Address, Mark};
+use super::line::TimeScale;
+use super::route::{Mark, Route};
 
 #[cfg(test)]
 mod tests;
@@ -53,7 +53,7 @@ impl MarkerKind {
 
 /// Returns all markers, in order.
 pub(crate) fn markers<'a>(
-    address: &Address,
+    address: &Route,
     hits: impl Iterator<Item = (MarkerKind, &'a [u64])>,
     faults: impl Iterator<Item = u64>,
 ) -> Vec<Marker> {
@@ -80,7 +80,7 @@ pub(crate) fn beside(markers: &[Marker], position: u64, is_forward: bool) -> Opt
 }
 
 /// Returns the markers to draw on a line: in each place the first of every kind.
-pub(crate) fn drawn(markers: &[Marker], line: &Line) -> Vec<Marker> {
+pub(crate) fn drawn(markers: &[Marker], line: &TimeScale) -> Vec<Marker> {
     let first_at = |position| markers.partition_point(|marker| marker.position < position);
     let edge = |place: u32| match place {
         PLACES => line.position(1.0) + 1,

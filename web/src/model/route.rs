@@ -12,7 +12,7 @@ mod text;
 
 /// The state of the page. It is written into the address bar, so a link leads to the same content.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Address {
+pub(crate) struct Route {
     pub(crate) page: Page,
     /// The playhead; `None` follows the head.
     pub(crate) at: Option<u64>,
@@ -29,9 +29,9 @@ pub(crate) struct Address {
     /// The event in the drawer.
     pub(crate) event: Option<u64>,
     /// The selected row or cell of the view.
-    pub(crate) selected: Option<Selected>,
+    pub(crate) selected: Option<SelectedRow>,
     /// The content of the drawer of that row.
-    pub(crate) pane: Option<Pane>,
+    pub(crate) pane: Option<DrawerPane>,
     /// The breakpoints, at which playing stops.
     pub(crate) breakpoints: Vec<Breakpoint>,
     /// The bookmarks, in order.
@@ -77,7 +77,7 @@ impl ViewForm {
 
 /// A selected row of the view, or a cell of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Selected {
+pub(crate) struct SelectedRow {
     /// The text of the row's key.
     pub(crate) key: String,
     /// The column of the cell.
@@ -86,7 +86,7 @@ pub(crate) struct Selected {
 
 /// The content of the drawer of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Pane {
+pub(crate) enum DrawerPane {
     /// The explanation of a cell's value.
     Why,
     /// The history of the row.
@@ -174,7 +174,7 @@ pub(crate) enum Page {
     /// The forms for commands.
     Commands,
     /// The simulated cluster.
-    Cluster(Section),
+    Cluster(ClusterSection),
     /// The commands, users and reactions of a server.
     Application,
     /// Faults in the simulated cluster.
@@ -185,7 +185,7 @@ pub(crate) enum Page {
 
 /// A part of the cluster page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Section {
+pub(crate) enum ClusterSection {
     /// The nodes in their zones.
     #[default]
     Map,
@@ -207,7 +207,7 @@ pub(crate) enum Section {
     Followers,
 }
 
-impl Section {
+impl ClusterSection {
     /// All parts, in order.
     pub(crate) const ALL: [Self; 9] = [
         Self::Map,
@@ -287,7 +287,7 @@ impl SourceLink {
     }
 }
 
-impl Address {
+impl Route {
     /// Sets a bookmark at a position, or removes the one that is there.
     pub(crate) fn toggle_bookmark(&mut self, position: u64) {
         match self.bookmarks.binary_search_by_key(&position, |known| known.position) {
@@ -309,8 +309,8 @@ impl Address {
 
     /// Returns the address that explains a cell of a view, in the same session.
     pub(crate) fn on_cell(&self, view: &str, key: &str, column: Option<&str>) -> Self {
-        let selected = Selected { key: key.into(), column: column.map(Into::into) };
-        let pane = Some(Pane::Why);
+        let selected = SelectedRow { key: key.into(), column: column.map(Into::into) };
+        let pane = Some(DrawerPane::Why);
         Self { selected: Some(selected), pane, ..self.on(Page::View(view.into())) }
     }
 

@@ -5,7 +5,7 @@ mod tests;
 
 /// The action of a key, which works everywhere on the page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Action {
+pub(crate) enum ShortcutAction {
     /// Starts playing, or pauses.
     TogglePlaying,
     /// Goes one event forward.
@@ -84,46 +84,62 @@ pub(crate) enum Focus {
 }
 
 /// All keys with their actions and descriptions.
-pub(crate) const KEYS: [(&str, Action, &str); 35] = [
-    (" ", Action::TogglePlaying, "play or pause"),
-    ("ArrowRight", Action::StepForward, "next event that the filter lets through"),
-    (".", Action::StepForward, "next event, also inside a list"),
-    ("ArrowLeft", Action::StepBack, "previous event that the filter lets through"),
-    (",", Action::StepBack, "previous event, also inside a list"),
-    ("Shift+ArrowRight", Action::SecondForward, "forward by a second of recorded time"),
-    ("Shift+ArrowLeft", Action::SecondBack, "back by a second of recorded time"),
-    ("n", Action::NextChange, "next change of the view, or of the row that is chosen in it"),
-    ("N", Action::PreviousChange, "previous change of the view, or of the row"),
-    ("]", Action::NextMarker, "next marker: bookmark, breakpoint, A or B, fault, refused event"),
-    ("[", Action::PreviousMarker, "previous marker"),
-    ("Home", Action::ToStart, "before the first event"),
-    ("End", Action::ToEnd, "last event; again to follow new events"),
-    ("f", Action::Follow, "follow the latest event (live)"),
-    (">", Action::Faster, "play faster"),
-    ("<", Action::Slower, "play slower"),
-    ("+", Action::ZoomIn, "zoom in on the time bar"),
-    ("=", Action::ZoomIn, "the same"),
-    ("-", Action::ZoomOut, "zoom out on the time bar"),
-    ("0", Action::Fit, "show the whole log on the time bar"),
-    ("{", Action::PanBack, "show an earlier part of the log on the time bar"),
-    ("}", Action::PanForward, "show a later part of the log on the time bar"),
-    ("m", Action::NextAxis, "switch the time bar between positions, clock and gaps"),
-    ("z", Action::NextZone, "show times in UTC, or in local time"),
-    ("a", Action::MarkA, "set mark A at the playhead; there again, remove it"),
-    ("A", Action::MarkB, "set mark B at the playhead; there again, remove it"),
-    ("l", Action::ToggleLoop, "repeat from A to B, or play on"),
-    ("d", Action::ToggleDiff, "in a view, show what differs between A and B or the playhead"),
-    ("w", Action::Why, "why the chosen cell has its value"),
-    ("b", Action::Bookmark, "set a bookmark at the playhead; there again, remove it"),
-    ("B", Action::Breakpoint, "in a view, write a breakpoint, beginning with the chosen cell"),
-    ("/", Action::ToFilter, "go to the filter of the page"),
-    ("Escape", Action::Close, "close the dialog or drawer"),
-    ("?", Action::Help, "show these keys"),
-    ("F", Action::Follow, "follow the latest event (live)"),
+pub(crate) const KEYS: [(&str, ShortcutAction, &str); 35] = [
+    (" ", ShortcutAction::TogglePlaying, "play or pause"),
+    ("ArrowRight", ShortcutAction::StepForward, "next event that the filter lets through"),
+    (".", ShortcutAction::StepForward, "next event, also inside a list"),
+    ("ArrowLeft", ShortcutAction::StepBack, "previous event that the filter lets through"),
+    (",", ShortcutAction::StepBack, "previous event, also inside a list"),
+    ("Shift+ArrowRight", ShortcutAction::SecondForward, "forward by a second of recorded time"),
+    ("Shift+ArrowLeft", ShortcutAction::SecondBack, "back by a second of recorded time"),
+    (
+        "n",
+        ShortcutAction::NextChange,
+        "next change of the view, or of the row that is chosen in it",
+    ),
+    ("N", ShortcutAction::PreviousChange, "previous change of the view, or of the row"),
+    (
+        "]",
+        ShortcutAction::NextMarker,
+        "next marker: bookmark, breakpoint, A or B, fault, refused event",
+    ),
+    ("[", ShortcutAction::PreviousMarker, "previous marker"),
+    ("Home", ShortcutAction::ToStart, "before the first event"),
+    ("End", ShortcutAction::ToEnd, "last event; again to follow new events"),
+    ("f", ShortcutAction::Follow, "follow the latest event (live)"),
+    (">", ShortcutAction::Faster, "play faster"),
+    ("<", ShortcutAction::Slower, "play slower"),
+    ("+", ShortcutAction::ZoomIn, "zoom in on the time bar"),
+    ("=", ShortcutAction::ZoomIn, "the same"),
+    ("-", ShortcutAction::ZoomOut, "zoom out on the time bar"),
+    ("0", ShortcutAction::Fit, "show the whole log on the time bar"),
+    ("{", ShortcutAction::PanBack, "show an earlier part of the log on the time bar"),
+    ("}", ShortcutAction::PanForward, "show a later part of the log on the time bar"),
+    ("m", ShortcutAction::NextAxis, "switch the time bar between positions, clock and gaps"),
+    ("z", ShortcutAction::NextZone, "show times in UTC, or in local time"),
+    ("a", ShortcutAction::MarkA, "set mark A at the playhead; there again, remove it"),
+    ("A", ShortcutAction::MarkB, "set mark B at the playhead; there again, remove it"),
+    ("l", ShortcutAction::ToggleLoop, "repeat from A to B, or play on"),
+    (
+        "d",
+        ShortcutAction::ToggleDiff,
+        "in a view, show what differs between A and B or the playhead",
+    ),
+    ("w", ShortcutAction::Why, "why the chosen cell has its value"),
+    ("b", ShortcutAction::Bookmark, "set a bookmark at the playhead; there again, remove it"),
+    (
+        "B",
+        ShortcutAction::Breakpoint,
+        "in a view, write a breakpoint, beginning with the chosen cell",
+    ),
+    ("/", ShortcutAction::ToFilter, "go to the filter of the page"),
+    ("Escape", ShortcutAction::Close, "close the dialog or drawer"),
+    ("?", ShortcutAction::Help, "show these keys"),
+    ("F", ShortcutAction::Follow, "follow the latest event (live)"),
 ];
 
 /// Returns the action of a key for the place of the focus.
-pub(crate) fn action(key: &str, focus: Focus) -> Option<Action> {
+pub(crate) fn action(key: &str, focus: Focus) -> Option<ShortcutAction> {
     let (_, action, _) = KEYS.iter().find(|(known, ..)| *known == key)?;
     let is_left_to_focus = match focus {
         Focus::Page => false,

@@ -5,7 +5,7 @@ use everview_protocol::session::Moment;
 use super::axis::float;
 use super::date::{DAY_MS, Date};
 use super::format::grouped;
-use super::line::Line;
+use super::line::TimeScale;
 
 #[cfg(test)]
 mod tests;
@@ -72,7 +72,7 @@ pub(crate) fn dates(from: i64, to: i64) -> Vec<(i64, String)> {
 
 /// Returns the ticks of a line. `ahead` returns the milliseconds by which the wanted time zone is
 /// ahead of UTC at a moment.
-pub(crate) fn ticks(moments: &[Moment], line: &Line, ahead: impl Fn(i64) -> i64) -> Vec<Tick> {
+pub(crate) fn ticks(moments: &[Moment], line: &TimeScale, ahead: impl Fn(i64) -> i64) -> Vec<Tick> {
     let times = in_order(moments, line);
     let (Some(first), Some(last)) = (times.first(), times.last()) else {
         return positions(line);
@@ -108,7 +108,7 @@ pub(crate) fn ticks(moments: &[Moment], line: &Line, ahead: impl Fn(i64) -> i64)
 
 /// Returns the events on the line with their times, which never go back: files are not always in
 /// the order of time.
-fn in_order(moments: &[Moment], line: &Line) -> Vec<(u64, i64)> {
+fn in_order(moments: &[Moment], line: &TimeScale) -> Vec<(u64, i64)> {
     let mut latest = i64::MIN;
     let shown = line.shown().rounded();
     let rising = moments.iter().map(|moment| {
@@ -192,7 +192,7 @@ fn text(step: TickStep, date: &Date, is_new_year: bool) -> String {
 }
 
 /// Returns ticks at round positions.
-fn positions(line: &Line) -> Vec<Tick> {
+fn positions(line: &TimeScale) -> Vec<Tick> {
     let (from, to) = line.shown().rounded();
     let length = to.saturating_sub(from);
     // 1, 2, 10, 20, 100 and so on.

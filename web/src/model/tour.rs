@@ -5,7 +5,7 @@ mod tests;
 
 /// A way to begin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Door {
+pub(crate) enum EntryPoint {
     /// Opening a file.
     Events,
     /// Killing the leader.
@@ -14,7 +14,7 @@ pub(crate) enum Door {
     Designs,
 }
 
-impl Door {
+impl EntryPoint {
     /// Returns what to do or to look at, step by step.
     pub(crate) const fn steps(self) -> [&'static str; 3] {
         match self {

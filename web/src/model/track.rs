@@ -2,7 +2,7 @@
 
 use core::fmt::Write as _;
 
-use super::line::Line;
+use super::line::TimeScale;
 
 #[cfg(test)]
 mod tests;
@@ -24,7 +24,7 @@ impl Density {
     }
 
     /// Returns the outline of an area 100 wide and 100 high, with the stretches as on a line.
-    pub(crate) fn outline(&self, line: &Line) -> String {
+    pub(crate) fn outline(&self, line: &TimeScale) -> String {
         let mut path = String::from("M0 100");
         let mut right = 0.0;
         for (pair, height) in self.edges.windows(2).zip(&self.heights) {

@@ -12,7 +12,7 @@ const TALLEST: f64 = 8_000_000.0;
 
 /// The visible part of a list.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Window {
+pub(crate) struct VisibleRange {
     /// The number of rows in the list.
     pub(crate) rows: u64,
     /// The number of rows that fit on the screen.
@@ -21,7 +21,7 @@ pub(crate) struct Window {
     pub(crate) row_px: f64,
 }
 
-impl Window {
+impl VisibleRange {
     /// Returns the last row that can be at the top.
     pub(crate) fn last_first(self) -> u64 {
         self.rows.saturating_sub(self.fit)

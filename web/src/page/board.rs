@@ -25,13 +25,13 @@ use crate::reactive::{part, react};
 use crate::store::Store;
 use crate::zone::Zone;
 use bar::{BoardBar, Remarks};
-use reading::Contents;
+use reading::TileContents;
 use tile::TileSlot;
 pub(crate) use why::FigureDrawer;
 
 /// The state of the page, which all its parts share.
 #[derive(Clone, Copy)]
-struct Desk {
+struct BoardState {
     /// Behind one handle, since every closure copies the desk.
     outside: StoredValue<(Store, Zone)>,
     /// The name in the address; empty for the first board.
@@ -42,7 +42,7 @@ struct Desk {
     board: Memo<Option<BoardSpec>>,
     /// The range and the filters in the link.
     choice: Memo<BoardChoice>,
-    contents: RwSignal<Contents>,
+    contents: RwSignal<TileContents>,
     /// A new tile after the others, which is not saved before the user confirms it.
     draft: RwSignal<Option<TileSpec>>,
     /// The tile whose menu is open.
@@ -57,7 +57,7 @@ struct Desk {
     dragged: RwSignal<Option<usize>>,
 }
 
-impl Desk {
+impl BoardState {
     fn new(name: String) -> Self {
         let store = expect_context::<Store>();
         let (name, outline) = (StoredValue::new(name), RwSignal::new(None::<Outline>));
@@ -247,7 +247,7 @@ impl Desk {
 /// The board with a name, or the first one.
 #[component]
 pub(crate) fn BoardPage(name: String) -> impl IntoView {
-    let desk = Desk::new(name);
+    let desk = BoardState::new(name);
     desk.keep_outline();
     desk.keep_reading();
     desk.keep_asking();

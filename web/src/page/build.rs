@@ -15,12 +15,12 @@ use crate::model::date::Date;
 use crate::model::figure::places;
 use crate::model::format::{counted, grouped};
 use crate::model::json_tree::indented;
-use crate::model::route::{Address, Page};
+use crate::model::route::{Page, Route};
 use crate::model::sheet::upper;
 use crate::model::unit::in_column;
 use crate::page::view::chart::{ChartPane, drawn};
 use crate::reactive::{When, part, react};
-use crate::store::{Store, Turn};
+use crate::store::{SerialRequests, Store};
 use choices::Choices;
 use everview_protocol::proposal::{Group, Recipe, ViewDraft, field_name, fields_of};
 
@@ -29,7 +29,7 @@ const ROWS: u32 = 100;
 
 /// The view that is being built.
 #[derive(Clone, Copy)]
-struct Building {
+struct ViewBuilder {
     store: StoredValue<Store>,
     /// The fields of the open events.
     types: RwSignal<Vec<TypeFields>>,
@@ -44,7 +44,7 @@ struct Building {
     is_kept: StoredValue<bool>,
 }
 
-impl Building {
+impl ViewBuilder {
     fn store(self) -> Store {
         self.store.get_value()
     }
@@ -136,7 +136,7 @@ impl Building {
 #[component]
 pub(crate) fn BuildPage() -> impl IntoView {
     let store = expect_context::<Store>();
-    let building = Building {
+    let building = ViewBuilder {
         store: StoredValue::new(store),
         types: RwSignal::new(Vec::new()),
         draft: RwSignal::new(None),
@@ -169,7 +169,7 @@ pub(crate) fn BuildPage() -> impl IntoView {
         }
         building.is_kept.set_value(true);
         let view = store.address.get_untracked().on(Page::View(building.name()));
-        store.go(&Address { sort: building.sort(), ..view });
+        store.go(&Route { sort: building.sort(), ..view });
     };
     let cancel = move |_| store.go(&store.address.get_untracked().on(Page::Views));
     view! {
@@ -216,7 +216,7 @@ fn sentence(words: Vec<(String, bool)>) -> AnyView {
 }
 
 /// Loads the fields and the other views, and begins with what is likeliest to be of use.
-fn begin(building: Building) {
+fn begin(building: ViewBuilder) {
     let store = building.store();
     // One after the other, since a node answers in any order.
     store.ask(Request::Definitions, move |reply| {
@@ -233,7 +233,7 @@ fn begin(building: Building) {
     });
 }
 
-fn propose(building: Building, store: Store, span_ms: Option<i64>) {
+fn propose(building: ViewBuilder, store: Store, span_ms: Option<i64>) {
     store.ask(Request::Fields, move |reply| {
         let Reply::Fields(types) = reply else { return };
         let proposed = ViewDraft::proposed(&types, span_ms);
@@ -258,7 +258,7 @@ fn span_of(moments: &[Moment]) -> Option<i64> {
 
 /// The view as a chart and as a table, while one chooses.
 #[component]
-fn Result(building: Building, shown: Signal<String>) -> impl IntoView {
+fn Result(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
     let store = building.store();
     let sort = Memo::new(move |_| building.sort());
     let chart = drawn(store, shown, sort.into());
@@ -266,7 +266,7 @@ fn Result(building: Building, shown: Signal<String>) -> impl IntoView {
     let at = Memo::new(move |_| {
         store.session.with(|open| open.as_ref().map(|open| (open.generation, open.position)))
     });
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let (view, sort) = (shown.get_untracked(), sort.get_untracked());
         let answer = move |reply| {
@@ -360,8 +360,8 @@ fn table(page: &ViewPage, recipe: Option<&Recipe>) -> AnyView {
 
 /// The same as text, what the events say to it, and one of them.
 #[component]
-fn Words(building: Building, shown: Signal<String>) -> impl IntoView {
-    let (store, Building { types, draft, .. }) = (building.store(), building);
+fn Words(building: ViewBuilder, shown: Signal<String>) -> impl IntoView {
+    let (store, ViewBuilder { types, draft, .. }) = (building.store(), building);
     let of_type = move || building.fields();
     let field = move || {
         let path = draft.with(|draft| draft.as_ref()?.draft.work.field().map(ToOwned::to_owned))?;

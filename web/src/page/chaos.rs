@@ -24,14 +24,14 @@ use scenarios::Scenarios;
 
 /// The user's drafts, which are kept while they visit another page.
 #[derive(Clone, Copy)]
-pub(crate) struct Lab {
+pub(crate) struct ChaosDrafts {
     /// The text in the editor of scenarios.
     scenario: RwSignal<String>,
     /// The fault that the user composes.
     fault: RwSignal<FaultDraft>,
 }
 
-impl Default for Lab {
+impl Default for ChaosDrafts {
     fn default() -> Self {
         let scenario = RwSignal::new(SCENARIOS[0].to_owned());
         Self { scenario, fault: RwSignal::new(FaultDraft::default()) }

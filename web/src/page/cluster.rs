@@ -22,7 +22,7 @@ use crate::component::badge::{Badge, Tone};
 use crate::component::icon::Icon;
 use crate::model::format::position;
 use crate::model::regions::{accepting, agreement, conflicts};
-use crate::model::route::{Page, Section};
+use crate::model::route::{ClusterSection, Page};
 use crate::reactive::{When, part};
 use crate::store::Store;
 use conflicts::Conflicts;
@@ -42,7 +42,7 @@ pub(crate) use real::{Members, RealIncidents};
 #[component]
 pub(crate) fn ClusterPage(
     /// The chosen tab.
-    section: Section,
+    section: ClusterSection,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
     view! {
@@ -59,15 +59,15 @@ pub(crate) fn ClusterPage(
 
 /// The tabs of the simulated cluster, and the chosen one.
 #[component]
-fn Simulated(section: Section) -> impl IntoView {
+fn Simulated(section: ClusterSection) -> impl IntoView {
     let store = expect_context::<Store>();
     let chosen = match section {
-        Section::Failovers | Section::Conflicts => Section::Failovers,
-        Section::Availability | Section::Study => section,
-        _ => Section::Map,
+        ClusterSection::Failovers | ClusterSection::Conflicts => ClusterSection::Failovers,
+        ClusterSection::Availability | ClusterSection::Study => section,
+        _ => ClusterSection::Map,
     };
     // A part that had a tab of its own is folded away below the one that it belongs to.
-    let fold = |part: Section, word: &'static str, content: fn() -> AnyView| {
+    let fold = |part: ClusterSection, word: &'static str, content: fn() -> AnyView| {
         let target = Page::Cluster(if part == section { chosen } else { part });
         let href =
             Signal::derive(move || store.address.with(|it| it.on(target.clone()).to_string()));
@@ -84,12 +84,12 @@ fn Simulated(section: Section) -> impl IntoView {
     }
     view! {
         <div class="sections" role="group" aria-label="Parts of the cluster">
-            {TABS.into_iter().chain([(Section::Study, "Compare designs")]).map(|part| tab(part, chosen, store)).collect_view()}
+            {TABS.into_iter().chain([(ClusterSection::Study, "Compare designs")]).map(|part| tab(part, chosen, store)).collect_view()}
         </div>
         <ModelNote />
-        {if chosen == Section::Study { view! { <StudyPart /> }.into_any() } else { view! { <Parts section=chosen /> }.into_any() }}
-        {(chosen == Section::Failovers).then(|| fold(Section::Conflicts, "Conflicts", || view! { <Conflicts /> }.into_any()))}
-        {(chosen == Section::Map).then(|| fold(Section::Nodes, "As a table", || content(Section::Nodes)))}
+        {if chosen == ClusterSection::Study { view! { <StudyPart /> }.into_any() } else { view! { <Parts section=chosen /> }.into_any() }}
+        {(chosen == ClusterSection::Failovers).then(|| fold(ClusterSection::Conflicts, "Conflicts", || view! { <Conflicts /> }.into_any()))}
+        {(chosen == ClusterSection::Map).then(|| fold(ClusterSection::Nodes, "As a table", || content(ClusterSection::Nodes)))}
     }
 }
 
@@ -106,10 +106,17 @@ pub(crate) fn ModelNote() -> impl IntoView {
 }
 
 /// The tabs of real and of simulated nodes.
-const TABS: [(Section, &str); 3] =
-    [(Section::Map, "Nodes"), (Section::Failovers, "Failovers"), (Section::Availability, "Uptime")];
+const TABS: [(ClusterSection, &str); 3] = [
+    (ClusterSection::Map, "Nodes"),
+    (ClusterSection::Failovers, "Failovers"),
+    (ClusterSection::Availability, "Uptime"),
+];
 
-fn tab((section, word): (Section, &'static str), current: Section, store: Store) -> impl IntoView {
+fn tab(
+    (section, word): (ClusterSection, &'static str),
+    current: ClusterSection,
+    store: Store,
+) -> impl IntoView {
     let link = move || store.address.with(|address| address.on(Page::Cluster(section)).to_string());
     let is_current = (section == current).then_some("true");
     view! { <a class="section" href=Signal::derive(link) aria-current=is_current>{word}</a> }
@@ -117,7 +124,7 @@ fn tab((section, word): (Section, &'static str), current: Section, store: Store)
 
 /// A tab of the page, once the state of the cluster is known.
 #[component]
-fn Parts(section: Section) -> impl IntoView {
+fn Parts(section: ClusterSection) -> impl IntoView {
     let store = expect_context::<Store>();
     let cluster = store.shown_cluster();
     let of_regions = move || {
@@ -137,22 +144,24 @@ fn Parts(section: Section) -> impl IntoView {
 }
 
 /// Draws a part for nodes that keep one log, or for regions with a log each.
-fn content(section: Section) -> AnyView {
+fn content(section: ClusterSection) -> AnyView {
     let store = expect_context::<Store>();
     // Availability is a total until now, so it has no past.
     let cluster = match section {
-        Section::Availability => Memo::new(move |_| store.simulated().cluster.get()),
+        ClusterSection::Availability => Memo::new(move |_| store.simulated().cluster.get()),
         _ => store.shown_cluster(),
     };
     let is_regional = Memo::new(move |_| store.is_regional());
     let none = |words: &'static str| view! { <p class="empty">{words}</p> }.into_any();
     let drawn = move || match (section, is_regional.get()) {
-        (Section::Map, false) => view! { <ClusterMap cluster /> <Check cluster /> }.into_any(),
-        (Section::Map, true) => view! { <RegionMap cluster /> <Check cluster /> }.into_any(),
-        (Section::Nodes, false) => view! { <NodeTable cluster /> }.into_any(),
-        (Section::Nodes, true) => view! { <RegionTable cluster /> }.into_any(),
-        (Section::Failovers, false) => view! { <Failovers cluster /> }.into_any(),
-        (Section::Failovers, true) => {
+        (ClusterSection::Map, false) => {
+            view! { <ClusterMap cluster /> <Check cluster /> }.into_any()
+        }
+        (ClusterSection::Map, true) => view! { <RegionMap cluster /> <Check cluster /> }.into_any(),
+        (ClusterSection::Nodes, false) => view! { <NodeTable cluster /> }.into_any(),
+        (ClusterSection::Nodes, true) => view! { <RegionTable cluster /> }.into_any(),
+        (ClusterSection::Failovers, false) => view! { <Failovers cluster /> }.into_any(),
+        (ClusterSection::Failovers, true) => {
             none("There are no failovers here: no region leads, and each can work alone.")
         }
         _ => view! { <Sla cluster /> }.into_any(),

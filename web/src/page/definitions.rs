@@ -15,7 +15,7 @@ use crate::model::release::{changed_lines, spoken};
 use crate::model::route::Page;
 use crate::reactive::{When, part};
 use crate::store::Store;
-use drafting::Drafting;
+use drafting::DraftEditor;
 
 #[component]
 pub(crate) fn DefinitionsPage() -> impl IntoView {
@@ -26,7 +26,7 @@ pub(crate) fn DefinitionsPage() -> impl IntoView {
     part(move || {
         source.track();
         untrack(|| {
-            let drafting = Drafting::begin(store);
+            let drafting = DraftEditor::begin(store);
             view! {
                 <div class="definitions">
                     {head(drafting)}
@@ -62,7 +62,7 @@ fn caption(title: String, note: String, actions: AnyView) -> AnyView {
     .into_any()
 }
 
-fn head(drafting: Drafting) -> AnyView {
+fn head(drafting: DraftEditor) -> AnyView {
     let store = drafting.store();
     let views = move || store.address.with(|address| address.on(Page::Views).to_string());
     let edited = Memo::new(move |_| {
@@ -130,7 +130,7 @@ fn head(drafting: Drafting) -> AnyView {
     .into_any()
 }
 
-fn text(drafting: Drafting) -> AnyView {
+fn text(drafting: DraftEditor) -> AnyView {
     let (store, annotations) = (drafting.store(), drafting.annotations);
     let title = move || match (drafting.has_draft.get(), drafting.is_server) {
         (true, _) => format!("Draft against {}", drafting.name()),

@@ -11,7 +11,7 @@ use crate::component::header::name;
 use crate::component::health::HealthLine;
 use crate::component::noticed::NoticedButton;
 use crate::model::format::{counted, grouped};
-use crate::model::health::{Contact, Level};
+use crate::model::health::{LastContact, Severity};
 use crate::model::route::Page;
 use crate::page::board::BoardPage;
 use crate::page::settings::keeping_badge;
@@ -81,9 +81,13 @@ pub(super) fn Summary() -> impl IntoView {
     };
     // The mark in the header is enough while all is well, and until the first response.
     let has_problem = Memo::new(move |_| {
-        let is_asking = store.is_server() && store.status.contact.with(|it| *it == Contact::Asking);
+        let is_asking =
+            store.is_server() && store.status.contact.with(|it| *it == LastContact::Asking);
         !is_asking
-            && store.status.health.with(|it| it.level() != Level::Fine && !it.sentence().is_empty())
+            && store
+                .status
+                .health
+                .with(|it| it.level() != Severity::Fine && !it.sentence().is_empty())
     });
     let facts = move || {
         if has_problem.get() && store.is_server() && !store.is_following() {

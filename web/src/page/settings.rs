@@ -7,7 +7,7 @@ use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{bytes, counted, grouped, percent};
-use crate::model::route::{Address, SourceLink};
+use crate::model::route::{Route, SourceLink};
 use crate::reactive::{part, react};
 use crate::store::Store;
 use crate::zone::Zone;
@@ -230,7 +230,7 @@ fn row(session: &KeptSession, zone: Zone, forget: Callback<String>) -> AnyView {
     let KeptSession { name, events, bytes: size, used_ms } = session.clone();
     let link = if name.contains("://") { SourceLink::Server } else { SourceLink::File };
     let source = Some(link(name.clone()));
-    let href = Address { source, ..Address::default() }.to_string();
+    let href = Route { source, ..Route::default() }.to_string();
     let label = format!("Delete {name}");
     let deleted = name.clone();
     view! {

@@ -6,13 +6,13 @@ mod refused;
 use everview_protocol::session::{EventPage, EventRow, Filter, Reply, Request};
 use leptos::prelude::*;
 
-use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, RowMark, Sorting};
+use crate::component::grid::{ColumnSorting, Grid, GridColumn, GridRow, GridRows, RowMark};
 use crate::component::noticed::NoticedButton;
 use crate::model::axis::AxisKind;
 use crate::model::format::{counted, gap, grouped, position};
 use crate::model::route::Page;
 use crate::reactive::{When, part, react};
-use crate::store::{Store, Turn};
+use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 use filters::Filters;
 pub(crate) use refused::Refused;
@@ -28,7 +28,7 @@ pub(crate) fn StreamsPage() -> impl IntoView {
     let version = store.version();
     let filter = Memo::new(move |_| store.address.with(|address| address.filter.clone()));
 
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let (first, fit) = shown.get_untracked();
         let count = u32::try_from(fit).unwrap_or(u32::MAX);
@@ -220,7 +220,7 @@ fn columns() -> Vec<GridColumn> {
         title: title.into(),
         width_ch,
         is_number,
-        sorting: Sorting::Never,
+        sorting: ColumnSorting::Never,
     };
     vec![
         column("position", 8, true),

@@ -21,14 +21,14 @@ use head::ViewHead;
 use quarantine::Quarantine;
 use selection::{VisibleRows, cursor};
 
-use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
+use crate::component::grid::{ColumnSorting, Grid, GridColumn, GridRow, GridRows};
 use crate::dom::media;
 use crate::model::chart::unit_name;
 use crate::model::column::{ColumnFormat, KeyedCell};
 use crate::model::format::{counted, grouped, position};
 use crate::model::route::ViewForm;
 use crate::reactive::{When, react};
-use crate::store::{Store, Turn};
+use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
 /// The bounds for the width of a column in characters. It is as wide as its widest text so far.
@@ -73,7 +73,7 @@ pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
         store.session.with(|session| session.as_ref().map(|session| session.position))
     });
 
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let (first, fit) = shown.get_untracked();
         let query = ViewQuery {
@@ -217,7 +217,7 @@ fn Tools(
 fn grid_columns(
     columns: &[Column],
     widths: &[usize],
-    sorting: impl Fn(&str) -> Sorting,
+    sorting: impl Fn(&str) -> ColumnSorting,
 ) -> Vec<GridColumn> {
     let column = |(column, width): (&Column, &usize)| GridColumn {
         title: column.name.clone(),
@@ -236,9 +236,9 @@ fn columns(
     unit: Option<&'static str>,
 ) -> Vec<GridColumn> {
     let mut columns = grid_columns(&page.columns, widths, |name| match sort {
-        Some(sort) if sort.column == name && sort.is_descending => Sorting::Descending,
-        Some(sort) if sort.column == name => Sorting::Ascending,
-        _ => Sorting::Unsorted,
+        Some(sort) if sort.column == name && sort.is_descending => ColumnSorting::Descending,
+        Some(sort) if sort.column == name => ColumnSorting::Ascending,
+        _ => ColumnSorting::Unsorted,
     });
     for column in &mut columns {
         if Some(column.title.as_str()) == measure {

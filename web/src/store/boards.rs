@@ -13,7 +13,7 @@ use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
 use super::node::{Login, NodeError, json};
-use crate::backend::TakeAnswer;
+use crate::backend::ResponseHandler;
 use crate::model::board::merge;
 use crate::model::route::Page;
 use crate::reactive::react;
@@ -34,7 +34,7 @@ pub(crate) struct Boards {
     pub(crate) all: RwSignal<Option<Vec<BoardSpec>>>,
     /// The server's boards on which those are based.
     pub(crate) saved: RwSignal<SavedSpecs>,
-    pub(crate) saving: RwSignal<Saving>,
+    pub(crate) saving: RwSignal<SaveState>,
     /// The figure that the drawer explains.
     pub(crate) why: RwSignal<Option<AskedFigure>>,
     /// A number that grows with each source, so that late answers about another are dropped.
@@ -51,7 +51,7 @@ pub(crate) struct AskedFigure {
 
 /// The state of this tab's changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) enum Saving {
+pub(crate) enum SaveState {
     #[default]
     Done,
     Busy,
@@ -85,7 +85,7 @@ impl Store {
                 source.update_value(|number| *number += 1);
                 all.set(None);
                 saved.set(SavedSpecs::default());
-                saving.set(Saving::Done);
+                saving.set(SaveState::Done);
             }
             if generation.is_some() {
                 self.read_kept_boards();
@@ -122,7 +122,7 @@ impl Store {
             if boards.is_none() {
                 self.boards()
                     .saving
-                    .set(Saving::Unread("they are damaged, or of a later release".into()));
+                    .set(SaveState::Unread("they are damaged, or of a later release".into()));
             }
             self.boards().all.set(Some(boards.unwrap_or_default()));
         });
@@ -131,35 +131,36 @@ impl Store {
     async fn read_saved_boards(self) {
         let Boards { all, saved, saving, source, .. } = self.boards();
         match self.login.get_untracked() {
-            _ if saving.get_untracked() == Saving::Closed => return,
+            _ if saving.get_untracked() == SaveState::Closed => return,
             Login::Unknown => return,
             // The node would refuse a slice, and note that in its audit.
             Login::As { has_slice: true, .. } => {
                 all.set(Some(Vec::new()));
-                return saving.set(Saving::Closed);
+                return saving.set(SaveState::Closed);
             }
             Login::NotNeeded | Login::As { .. } => {}
         }
         let asked = (source.get_value(), saved.with_untracked(|saved| saved.version));
         let found = self.get("/boards").await.and_then(|answer| answer.json::<SavedSpecs>());
-        let is_idle = saving.with_untracked(|now| matches!(now, Saving::Done | Saving::Unread(_)));
+        let is_idle =
+            saving.with_untracked(|now| matches!(now, SaveState::Done | SaveState::Unread(_)));
         if !is_idle || asked != (source.get_value(), saved.with_untracked(|saved| saved.version)) {
             return;
         }
         let is_first =
-            all.with_untracked(Option::is_none) || saving.get_untracked() != Saving::Done;
+            all.with_untracked(Option::is_none) || saving.get_untracked() != SaveState::Done;
         match found {
             // A standby may lag behind the version that this tab has saved.
             Ok(found) if is_first || asked.1 < found.version => {
                 all.set(Some(found.boards.clone()));
                 saved.set(found);
-                saving.set(Saving::Done);
+                saving.set(SaveState::Done);
             }
             Err(error) if is_first => {
                 all.set(Some(all.get_untracked().unwrap_or_default()));
                 saving.set(match error {
-                    NodeError::Refused { status: 403 | 404, .. } => Saving::Closed,
-                    error => Saving::Unread(error.to_string()),
+                    NodeError::Refused { status: 403 | 404, .. } => SaveState::Closed,
+                    error => SaveState::Unread(error.to_string()),
                 });
             }
             Ok(_) | Err(_) => {}
@@ -179,8 +180,8 @@ impl Store {
         }
         if !untrack(|| self.is_server()) {
             self.send(Request::Board(BoardRequest::Keep(json(&boards))));
-            saving.set(Saving::Done);
-        } else if !matches!(saving.get_untracked(), Saving::Busy | Saving::Disputed(..)) {
+            saving.set(SaveState::Done);
+        } else if !matches!(saving.get_untracked(), SaveState::Busy | SaveState::Disputed(..)) {
             self.save_boards();
         }
         all.set(Some(boards));
@@ -189,7 +190,7 @@ impl Store {
     /// Ends a dispute, by this tab's boards or by the server's.
     pub(crate) fn settle_boards(self, keeps_own: bool) {
         let Boards { all, saved, saving, .. } = self.boards();
-        let Saving::Disputed(theirs, _) = saving.get_untracked() else { return };
+        let SaveState::Disputed(theirs, _) = saving.get_untracked() else { return };
         let (base, own) = (saved.get_untracked().boards, all.get_untracked().unwrap_or_default());
         let (first, second) =
             if keeps_own { (&own, &theirs.boards) } else { (&theirs.boards, &own) };
@@ -201,18 +202,18 @@ impl Store {
     /// Saves this tab's boards on the server.
     pub(crate) fn save_boards(self) {
         let source = self.boards().source.get_value();
-        self.boards().saving.set(Saving::Busy);
+        self.boards().saving.set(SaveState::Busy);
         spawn_local(async move {
             let outcome = self.push_boards(source).await;
             if source == self.boards().source.get_value() {
                 self.boards()
                     .saving
-                    .set(outcome.unwrap_or_else(|error| Saving::Failed(error.to_string())));
+                    .set(outcome.unwrap_or_else(|error| SaveState::Failed(error.to_string())));
             }
         });
     }
 
-    async fn push_boards(self, source: u32) -> Result<Saving, NodeError> {
+    async fn push_boards(self, source: u32) -> Result<SaveState, NodeError> {
         let Boards { all, saved, .. } = self.boards();
         let is_open = || source == self.boards().source.get_value();
         let own = || all.get_untracked().unwrap_or_default();
@@ -221,7 +222,7 @@ impl Store {
             sleep(COLLECTING).await;
             let base = saved.get_untracked();
             if !is_open() || own() == base.boards {
-                return Ok(Saving::Done);
+                return Ok(SaveState::Done);
             }
             let mut next = base.clone();
             next.boards = own();
@@ -239,21 +240,21 @@ impl Store {
             if is_newer {
                 let (joined, disputed) = merge(&base.boards, &own(), &found.boards);
                 if !disputed.is_empty() {
-                    return Ok(Saving::Disputed(found, disputed));
+                    return Ok(SaveState::Disputed(found, disputed));
                 }
                 all.set(Some(joined));
             }
             let is_done = own() == found.boards;
             saved.set(found);
             if is_done {
-                return Ok(Saving::Done);
+                return Ok(SaveState::Done);
             }
         }
-        Ok(Saving::Failed("others keep saving first".into()))
+        Ok(SaveState::Failed("others keep saving first".into()))
     }
 
     /// Answers a question at the playhead: in the worker, or on the node while the tab lacks the log.
-    pub(crate) fn ask_tiles(self, question: &TileQuestion, answer: TakeAnswer) {
+    pub(crate) fn ask_tiles(self, question: &TileQuestion, answer: ResponseHandler) {
         if !untrack(|| self.is_remote()) {
             return self
                 .backend

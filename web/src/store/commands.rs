@@ -12,7 +12,7 @@ use crate::dom::now_ms;
 
 /// The form for commands. All kinds of commands share its fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Draft {
+pub(crate) struct CommandDraft {
     /// The kind of the command.
     pub(crate) kind: CommandKind,
     /// The idempotency key. A command with the same key is carried out only once.
@@ -74,7 +74,7 @@ pub(crate) struct SentCommand {
     pub(crate) took_ms: Option<u64>,
 }
 
-impl Default for Draft {
+impl Default for CommandDraft {
     fn default() -> Self {
         Self {
             kind: CommandKind::default(),
@@ -112,12 +112,12 @@ impl CommandKind {
 
     /// Returns example data, as JSON text.
     pub(crate) fn example(self) -> String {
-        let draft = Draft { kind: self, ..Draft::default() };
+        let draft = CommandDraft { kind: self, ..CommandDraft::default() };
         draft.command().map(|command| command.data()).unwrap_or_default()
     }
 }
 
-impl Draft {
+impl CommandDraft {
     /// Returns the command of the form.
     ///
     /// # Errors

@@ -23,7 +23,7 @@ pub(crate) struct DraftText {
 
 /// The draft and the versions of the open source.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Editing {
+pub(crate) struct DefinitionsState {
     pub(crate) draft: RwSignal<Option<DraftText>>,
     /// The node's versions, while their page is shown.
     pub(crate) releases: RwSignal<Option<Releases>>,
@@ -31,7 +31,7 @@ pub(crate) struct Editing {
 
 impl Store {
     /// Returns the draft and the versions.
-    pub(crate) fn editing(self) -> Editing {
+    pub(crate) fn editing(self) -> DefinitionsState {
         self.editing.get_value()
     }
 

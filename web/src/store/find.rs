@@ -9,7 +9,7 @@ use crate::model::route::Page;
 
 /// A search that is under way.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Finding {
+pub(crate) struct ActiveSearch {
     number: u32,
     query: FindQuery,
     begin: u64,
@@ -18,7 +18,7 @@ pub(crate) struct Finding {
     again: u32,
 }
 
-impl Finding {
+impl ActiveSearch {
     /// Returns its progress in words.
     pub(crate) fn words(&self) -> String {
         let done = self.query.from.abs_diff(self.begin);
@@ -29,7 +29,7 @@ impl Finding {
 
 /// The result of a search, or another message above the time bar.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum SearchOutcome {
     /// A message.
     Said(String),
     /// The condition is invalid, with the reason.
@@ -38,7 +38,7 @@ pub(crate) enum Outcome {
 
 /// The position that a search for a condition returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum SearchTarget {
     /// The first of all positions at which it holds.
     First,
     /// The last position up to the playhead at which it holds.
@@ -47,10 +47,12 @@ pub(crate) enum Reach {
 
 impl Store {
     /// Goes to the first or last position at which a row of a view meets a condition.
-    pub(crate) fn find_holds(self, view: String, condition: String, reach: Reach) {
+    pub(crate) fn find_holds(self, view: String, condition: String, reach: SearchTarget) {
         let (from, to, what) = match reach {
-            Reach::First => (0, self.head_now(), "the first position at which it holds"),
-            Reach::Last => (self.playhead.get_untracked(), 0, "the last position at which it held"),
+            SearchTarget::First => (0, self.head_now(), "the first position at which it holds"),
+            SearchTarget::Last => {
+                (self.playhead.get_untracked(), 0, "the last position at which it held")
+            }
         };
         let goal = Goal::Holds { condition };
         self.find(FindQuery { view, goal, from, to }, what, 0);
@@ -72,7 +74,7 @@ impl Store {
             (false, false) => (0, "the previous change of this view"),
         };
         let mut now = self.travel().finding.get_untracked();
-        let is_same = |now: &&mut Finding| {
+        let is_same = |now: &&mut ActiveSearch| {
             (now.what, &now.query.view, &now.query.goal) == (what, &view, &goal)
         };
         if let Some(same) = now.as_mut().filter(is_same) {
@@ -93,7 +95,7 @@ impl Store {
 
     /// Shows a message above the time bar.
     pub(crate) fn say(self, words: String) {
-        self.travel().outcome.set(Some(Outcome::Said(words)));
+        self.travel().outcome.set(Some(SearchOutcome::Said(words)));
     }
 
     fn find(self, query: FindQuery, what: &'static str, again: u32) {
@@ -101,7 +103,7 @@ impl Store {
         self.travel().outcome.set(None);
         let number = self.travel().searches.get_value() + 1;
         self.travel().searches.set_value(number);
-        let finding = Finding { number, begin: query.from, query, what, again };
+        let finding = ActiveSearch { number, begin: query.from, query, what, again };
         self.travel().finding.set(Some(finding.clone()));
         self.go_on_finding(number, finding.query);
     }
@@ -127,7 +129,7 @@ impl Store {
                 }
                 Reply::Impossible(reason) => {
                     self.travel().finding.set(None);
-                    self.travel().outcome.set(Some(Outcome::Problem(reason)));
+                    self.travel().outcome.set(Some(SearchOutcome::Problem(reason)));
                 }
                 _ => {
                     self.travel().finding.set(None);

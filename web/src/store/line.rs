@@ -3,9 +3,9 @@
 use everview_protocol::session::{Reply, Request};
 use leptos::prelude::*;
 
-use super::{Store, Turn};
+use super::{SerialRequests, Store};
 use crate::model::axis::{Axis, AxisKind};
-use crate::model::line::{Line, Look, Stretch};
+use crate::model::line::{LogRange, TimeScale, ViewportChange};
 use crate::reactive::react;
 
 /// The stretches of the shown part. The times of events are loaded again when one changes.
@@ -22,12 +22,12 @@ impl Store {
     }
 
     /// Returns the line of the time bar.
-    pub(crate) fn line(self) -> Line {
-        Line::new(self.axis(), self.travel().shown.get())
+    pub(crate) fn line(self) -> TimeScale {
+        TimeScale::new(self.axis(), self.travel().shown.get())
     }
 
     /// Shows another part of the log.
-    pub(crate) fn look(self, look: Look) {
+    pub(crate) fn look(self, look: ViewportChange) {
         self.show(untrack(|| self.line()).looked(look));
     }
 
@@ -35,12 +35,12 @@ impl Store {
     pub(crate) fn zoom(self, times: f64) {
         let (at, line) = (self.playhead.get_untracked(), untrack(|| self.line()));
         let at = if line.shows(at) { line.percent(at) / 100.0 } else { 0.5 };
-        self.show(line.looked(Look::Zoom { at, times }));
+        self.show(line.looked(ViewportChange::Zoom { at, times }));
     }
 
-    fn show(self, shown: Option<Stretch>) {
+    fn show(self, shown: Option<LogRange>) {
         self.travel().shown.set(shown);
-        self.address.update(|address| address.zoom = shown.map(Stretch::rounded));
+        self.address.update(|address| address.zoom = shown.map(LogRange::rounded));
     }
 
     /// Shows the part that a newly opened address names.
@@ -48,8 +48,8 @@ impl Store {
         let zoom = Memo::new(move |_| self.address.with(|address| address.zoom));
         react(move || {
             let zoom = zoom.get();
-            if self.travel().shown.get_untracked().map(Stretch::rounded) != zoom {
-                self.travel().shown.set(zoom.map(Stretch::from));
+            if self.travel().shown.get_untracked().map(LogRange::rounded) != zoom {
+                self.travel().shown.set(zoom.map(LogRange::from));
             }
         });
     }
@@ -59,14 +59,14 @@ impl Store {
         let history = self.history();
         // They are loaded again only when one of the stretches between them has changed.
         let coarse = Memo::new(move |_| {
-            let zoom = self.travel().shown.get().map(Stretch::rounded);
+            let zoom = self.travel().shown.get().map(LogRange::rounded);
             let (from, to) = zoom.unwrap_or((0, self.head()));
             let stretch = ((to - from) / COARSE).max(1);
             (history.get(), zoom.is_some(), stretch, from / stretch, to / stretch)
         });
-        let turn = StoredValue::new(Turn::Free);
+        let turn = StoredValue::new(SerialRequests::Free);
         let want = move || {
-            let closer = self.travel().shown.get_untracked().map(Stretch::rounded);
+            let closer = self.travel().shown.get_untracked().map(LogRange::rounded);
             let answer = move |reply| {
                 if let Reply::Moments(moments) = reply {
                     self.travel().moments.set(moments);

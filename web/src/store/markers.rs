@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::focus_later;
-use crate::model::breakpoint::Scan;
+use crate::model::breakpoint::BreakpointScan;
 use crate::model::format::position;
 use crate::model::marker::{Marker, MarkerKind, beside, markers};
 use crate::model::route::{Breakpoint, Page};
@@ -13,7 +13,7 @@ use crate::reactive::react;
 
 /// Something at which playing can stop.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Stop {
+pub(crate) enum PlaybackStop {
     /// The positions at which a condition becomes true.
     Breakpoint(Breakpoint),
     /// The events that views set aside, if the user wants that.
@@ -24,10 +24,10 @@ pub(crate) enum Stop {
 
 /// Something at which playing can stop, with the positions.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Watched {
-    pub(crate) stop: Stop,
+pub(crate) struct WatchedStop {
+    pub(crate) stop: PlaybackStop,
     /// The positions that were found so far.
-    pub(crate) scan: Scan,
+    pub(crate) scan: BreakpointScan,
     /// The version of the log: the session's generation, and the number of rewinds.
     epoch: (u32, u32),
     is_asked: bool,
@@ -109,18 +109,18 @@ impl Store {
         if stops { untrack(|| self.faults()) } else { Vec::new() }
     }
 
-    fn is_stopped_by(self, watched: &Watched) -> bool {
+    fn is_stopped_by(self, watched: &WatchedStop) -> bool {
         match watched.stop {
-            Stop::Breakpoint(_) => true,
-            Stop::Aside => self.travel().stops_aside.is_on().get_untracked(),
-            Stop::Conflict => self.travel().stops_at_conflicts.is_on().get_untracked(),
+            PlaybackStop::Breakpoint(_) => true,
+            PlaybackStop::Aside => self.travel().stops_aside.is_on().get_untracked(),
+            PlaybackStop::Conflict => self.travel().stops_at_conflicts.is_on().get_untracked(),
         }
     }
 
     /// Returns the position that playing must not pass, if there is one.
     pub(super) fn play_limit(self) -> Option<u64> {
         let (at, head) = (self.playhead.get_untracked(), self.head_now());
-        let limits = |watched: &Vec<Watched>| {
+        let limits = |watched: &Vec<WatchedStop>| {
             let stopping = watched.iter().filter(|known| self.is_stopped_by(known));
             stopping.filter_map(|known| known.scan.limit(at, head)).min()
         };
@@ -154,17 +154,21 @@ impl Store {
         react(move || {
             let Some((epoch, _)) = version.get() else { return };
             let before = self.travel().watched.get_untracked();
-            let watch = |stop: Stop| {
-                let is_it = |known: &&Watched| known.stop == stop && known.epoch == epoch;
-                let fresh =
-                    Watched { stop: stop.clone(), scan: Scan::default(), epoch, is_asked: false };
+            let watch = |stop: PlaybackStop| {
+                let is_it = |known: &&WatchedStop| known.stop == stop && known.epoch == epoch;
+                let fresh = WatchedStop {
+                    stop: stop.clone(),
+                    scan: BreakpointScan::default(),
+                    epoch,
+                    is_asked: false,
+                };
                 before.iter().find(is_it).cloned().unwrap_or(fresh)
             };
-            let now: Vec<Watched> = breakpoints
+            let now: Vec<WatchedStop> = breakpoints
                 .get()
                 .into_iter()
-                .map(Stop::Breakpoint)
-                .chain([Stop::Aside, Stop::Conflict])
+                .map(PlaybackStop::Breakpoint)
+                .chain([PlaybackStop::Aside, PlaybackStop::Conflict])
                 .map(watch)
                 .collect();
             if now != before {
@@ -192,18 +196,18 @@ impl Store {
         }
     }
 
-    fn watch_stretch(self, known: Watched) {
-        let Watched { stop, scan, epoch, .. } = known;
+    fn watch_stretch(self, known: WatchedStop) {
+        let WatchedStop { stop, scan, epoch, .. } = known;
         let after = scan.reached;
         let request = match stop.clone() {
-            Stop::Breakpoint(Breakpoint { view, condition }) => {
+            PlaybackStop::Breakpoint(Breakpoint { view, condition }) => {
                 Request::Onsets(OnsetQuery { view, condition, after })
             }
-            Stop::Aside => Request::SetAside { after },
-            Stop::Conflict => Request::Conflicts { after },
+            PlaybackStop::Aside => Request::SetAside { after },
+            PlaybackStop::Conflict => Request::Conflicts { after },
         };
-        let found = move |watched: &mut Vec<Watched>, change: &dyn Fn(&mut Watched)| {
-            let is_it = |known: &&mut Watched| known.stop == stop && known.epoch == epoch;
+        let found = move |watched: &mut Vec<WatchedStop>, change: &dyn Fn(&mut WatchedStop)| {
+            let is_it = |known: &&mut WatchedStop| known.stop == stop && known.epoch == epoch;
             watched.iter_mut().find(is_it).is_some_and(|known| {
                 change(known);
                 true
@@ -228,7 +232,7 @@ impl Store {
     }
 }
 
-impl Stop {
+impl PlaybackStop {
     fn kind(&self) -> MarkerKind {
         match self {
             Self::Breakpoint(_) => MarkerKind::Breakpoint,

@@ -9,7 +9,7 @@ use wasm_bindgen::JsValue;
 use super::Store;
 use super::origin::own_server;
 use crate::dom::on_window;
-use crate::model::route::{Address, SourceLink};
+use crate::model::route::{Route, SourceLink};
 
 /// The time between two changes of the address bar, since browsers refuse more frequent ones.
 const LAG: Duration = Duration::from_millis(250);
@@ -50,7 +50,7 @@ impl Store {
 
     fn read_address(self, known: StoredValue<String>) {
         let hash = hash();
-        self.visit(&Address::from(hash.as_str()));
+        self.visit(&Route::from(hash.as_str()));
         known.set_value(hash);
     }
 
@@ -77,13 +77,13 @@ impl Store {
     }
 
     /// Goes to another place. The browser's Back returns to this one.
-    pub(crate) fn go(self, address: &Address) {
+    pub(crate) fn go(self, address: &Route) {
         self.note_jump();
         self.visit(address);
     }
 
     /// Opens an address that the user followed or typed.
-    fn visit(self, address: &Address) {
+    fn visit(self, address: &Route) {
         let before = self.address.get_untracked();
         // A link without a source stays in the open one, so that a reload does too. On a server's own
         // page it means that server, never the simulation.
@@ -93,7 +93,7 @@ impl Store {
             }
             open => open,
         };
-        let address = &Address { source: address.source.clone().or(kept), ..address.clone() };
+        let address = &Route { source: address.source.clone().or(kept), ..address.clone() };
         if address.source.as_ref().is_some_and(SourceLink::is_simulated) {
             self.note_way_back();
         }

@@ -40,12 +40,12 @@ pub(crate) enum NodeError {
 }
 
 /// The answer of a node.
-pub(crate) struct NodeAnswer {
+pub(crate) struct NodeResponse {
     response: Response,
     pub(crate) text: String,
 }
 
-impl NodeAnswer {
+impl NodeResponse {
     /// Returns a header.
     pub(crate) fn header(&self, name: &str) -> Option<String> {
         self.response.headers().get(name).ok().flatten()
@@ -70,7 +70,7 @@ impl NodeAnswer {
 
 impl Store {
     /// Asks the node that is followed for a path, such as `/cluster`.
-    pub(crate) async fn get(self, path: &str) -> Result<NodeAnswer, NodeError> {
+    pub(crate) async fn get(self, path: &str) -> Result<NodeResponse, NodeError> {
         self.call("GET", path, &[], None).await
     }
 
@@ -81,7 +81,7 @@ impl Store {
         path: &str,
         headers: &[(&str, &str)],
         body: Option<&str>,
-    ) -> Result<NodeAnswer, NodeError> {
+    ) -> Result<NodeResponse, NodeError> {
         self.call_until(None, (method, path), headers, body).await
     }
 
@@ -92,7 +92,7 @@ impl Store {
         (method, path): (&str, &str),
         headers: &[(&str, &str)],
         body: Option<&str>,
-    ) -> Result<NodeAnswer, NodeError> {
+    ) -> Result<NodeResponse, NodeError> {
         let node = untrack(|| self.node());
         let address = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
         let answer = fetch(method, &address, headers, (body, signal)).await;
@@ -171,7 +171,7 @@ async fn fetch(
     address: &str,
     headers: &[(&str, &str)],
     (body, signal): (Option<&str>, Option<&web_sys::AbortSignal>),
-) -> Result<NodeAnswer, JsValue> {
+) -> Result<NodeResponse, JsValue> {
     let (init, sent) = (RequestInit::new(), Headers::new()?);
     headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
     init.set_method(method);
@@ -184,5 +184,5 @@ async fn fetch(
     let response = JsFuture::from(window().fetch_with_str_and_init(address, &init)).await?;
     let response: Response = response.unchecked_into();
     let text = JsFuture::from(response.text()?).await?.as_string().unwrap_or_default();
-    Ok(NodeAnswer { response, text })
+    Ok(NodeResponse { response, text })
 }

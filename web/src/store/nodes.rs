@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::server_of_page;
-use crate::model::route::{Address, Page, SourceLink};
+use crate::model::route::{Page, Route, SourceLink};
 
 fn key(server: &str) -> String {
     format!("everview-nodes {server}")
@@ -67,7 +67,7 @@ impl Store {
 
     /// Returns a link to this place on the page that a node serves.
     pub(crate) fn link_at(self, node: &str) -> String {
-        format!("{node}/{}", Address { source: None, ..self.address.get_untracked() })
+        format!("{node}/{}", Route { source: None, ..self.address.get_untracked() })
     }
 
     /// Remembers the nodes of a connection. Leads a key for some views to these, since it opens nothing else.

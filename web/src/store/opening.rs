@@ -4,8 +4,8 @@ use everview_protocol::session::{Reply, Request, Source, StepState};
 use leptos::prelude::*;
 
 use super::Store;
-use crate::model::route::{Address, SourceLink};
-use crate::model::tour::Door;
+use crate::model::route::{Route, SourceLink};
+use crate::model::tour::EntryPoint;
 
 impl Store {
     /// Sets whether the next files are sorted by time.
@@ -17,7 +17,7 @@ impl Store {
     pub(crate) fn open_file(self, file: &web_sys::File) {
         self.begin_opening();
         // A link to a file that this browser lacks leads to its place once that file is opened.
-        let is_awaited = |address: &Address| {
+        let is_awaited = |address: &Route| {
             self.session.with_untracked(Option::is_none)
                 && address.source == Some(SourceLink::File(file.name()))
         };
@@ -118,7 +118,9 @@ impl Store {
         self.travel().capsule.set(None);
         self.travel().finding.set(None);
         self.travel().outcome.set(None);
-        self.travel().tour.update(|tour| *tour = tour.filter(|(door, _)| *door == Door::Events));
+        self.travel()
+            .tour
+            .update(|tour| *tour = tour.filter(|(door, _)| *door == EntryPoint::Events));
         self.sent.set(Vec::new());
         self.editing().draft.set(None);
         self.connection().set(None);
@@ -133,7 +135,7 @@ impl Store {
             let wanted = if is_there { wanted } else { wanted.on(address.page.clone()) };
             // Without a link, the time bar's axis stays too.
             let axis = if is_wanted { wanted.axis } else { address.axis };
-            *address = Address { source: Some(SourceLink::of(source)), axis, ..wanted };
+            *address = Route { source: Some(SourceLink::of(source)), axis, ..wanted };
         });
         if !matches!(source, Source::Server { .. }) {
             self.restore_playhead();

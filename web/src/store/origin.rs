@@ -7,7 +7,7 @@ use super::{FIRST_SEED, Store};
 use crate::component::header::name;
 use crate::dom::server_of_page;
 use crate::model::format::host;
-use crate::model::route::{Address, SourceLink};
+use crate::model::route::{Route, SourceLink};
 
 /// The key of the way back in the tab's storage, where it outlives a reload.
 const LEFT: &str = "everview-left";
@@ -40,7 +40,7 @@ impl Origin {
         self.left.get().or_else(|| {
             let url = own_server()?;
             let name = host(&url).to_owned();
-            let address = Address { source: Some(SourceLink::Server(url)), ..Address::default() };
+            let address = Route { source: Some(SourceLink::Server(url)), ..Route::default() };
             Some((name, address.to_string()))
         })
     }
@@ -53,7 +53,7 @@ pub(super) fn own_server() -> Option<String> {
 
 /// Returns the source of an address. Without one, it is the page's own server. Only a page that has
 /// no server begins with the simulation.
-pub(super) fn link(address: &Address) -> SourceLink {
+pub(super) fn link(address: &Route) -> SourceLink {
     let named = address.source.clone().or_else(|| own_server().map(SourceLink::Server));
     named.unwrap_or(SourceLink::Simulation(FIRST_SEED))
 }
@@ -74,7 +74,7 @@ impl Store {
         if address.source.as_ref().is_some_and(SourceLink::is_simulated) {
             return;
         }
-        let address = Address { source: Some(SourceLink::of(&source)), fork: None, ..address };
+        let address = Route { source: Some(SourceLink::of(&source)), fork: None, ..address };
         let left = (name(&source), address.to_string());
         // If the browser stores nothing, the way back lasts until a reload.
         drop(SessionStorage::set(LEFT, &left));

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use web_sys::AbortSignal;
 
 use super::Store;
-use super::node::{NodeAnswer, NodeError};
+use super::node::{NodeError, NodeResponse};
 use crate::model::json_tree::indented;
 
 /// Definitions that are in use.
@@ -22,7 +22,7 @@ pub(super) fn editable(text: String) -> String {
     if text.starts_with('{') && !text.trim_end().contains('\n') { indented(&text) } else { text }
 }
 
-fn version_of(answer: &NodeAnswer) -> Option<u64> {
+fn version_of(answer: &NodeResponse) -> Option<u64> {
     // A proxy that compresses makes tags weak.
     answer.header("etag")?.trim_matches(['W', '/', '"']).parse().ok()
 }

@@ -11,10 +11,10 @@ use serde::de::DeserializeOwned;
 use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
-use super::node::{NodeAnswer, NodeError};
+use super::node::{NodeError, NodeResponse};
 use crate::dom::now_ms;
 use crate::model::format::host;
-use crate::model::health::{Contact, Health};
+use crate::model::health::{Health, LastContact};
 use crate::model::route::Page;
 use crate::reactive::react;
 
@@ -24,12 +24,12 @@ const PAUSE_MS: u32 = 700;
 /// The time after which a node that has not answered counts as unreachable.
 const PATIENCE_MS: u32 = 3_000;
 
-type Hear = Rc<dyn Fn(Result<NodeAnswer, NodeError>)>;
+type StatusListener = Rc<dyn Fn(Result<NodeResponse, NodeError>)>;
 
 /// The state of the source now, wherever the playhead is.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Status {
-    pub(crate) contact: RwSignal<Contact>,
+    pub(crate) contact: RwSignal<LastContact>,
     /// It is empty for the simulation, and for a file without problems.
     pub(crate) health: RwSignal<Health>,
     /// It stays true while a fault silences the node.
@@ -45,7 +45,7 @@ impl Store {
         is_wanted: Signal<bool>,
     ) -> RwSignal<T> {
         let report = RwSignal::new(T::default());
-        let hear = move |answer: Result<NodeAnswer, _>| {
+        let hear = move |answer: Result<NodeResponse, _>| {
             if let Ok(found) = answer.and_then(|answer| answer.json()) {
                 report.set(found);
             }
@@ -57,7 +57,7 @@ impl Store {
     /// Reads the status of the node, while that tells one.
     pub(crate) fn with_status<T>(self, read: impl FnOnce(&StatusReport) -> T) -> Option<T> {
         self.status.contact.with(|contact| match contact {
-            Contact::Told(report) => Some(read(report)),
+            LastContact::Told(report) => Some(read(report)),
             _ => None,
         })
     }
@@ -83,7 +83,7 @@ impl Store {
         self.with_status(StatusReport::is_log_silent) == Some(true)
     }
 
-    fn poll(self, path: &str, pause_ms: u32, is_wanted: Signal<bool>, hear: Hear) {
+    fn poll(self, path: &str, pause_ms: u32, is_wanted: Signal<bool>, hear: StatusListener) {
         let path = path.to_owned();
         let asked = Memo::new(move |_| {
             self.node().filter(|_| is_wanted.get()).map(|node| (node, self.login.get()))
@@ -127,7 +127,7 @@ impl Store {
         react(move || {
             source.track();
             answered.set_value(None);
-            contact.set(Contact::Asking);
+            contact.set(LastContact::Asking);
             has_faults.set(false);
         });
         react(move || {
@@ -173,22 +173,22 @@ impl Store {
     )]
     fn contact_after(
         self,
-        answer: Result<NodeAnswer, NodeError>,
+        answer: Result<NodeResponse, NodeError>,
         answered: StoredValue<Option<f64>>,
-    ) -> Contact {
+    ) -> LastContact {
         match answer.and_then(|answer| answer.json()) {
             Ok(report) => {
                 answered.set_value(Some(now_ms()));
-                Contact::Told(report)
+                LastContact::Told(report)
             }
             // A proxy answers so for a node that is gone.
             Err(NodeError::Unreachable | NodeError::Refused { status: 502 | 504, .. }) => {
                 let url = untrack(|| self.node()).unwrap_or_default();
                 let ms = answered.get_value().map(|then| (now_ms() - then) as u64);
                 let host = host(&url).trim_end_matches('/').into();
-                Contact::Lost { host, ms, is_offline: !window().navigator().on_line() }
+                LastContact::Lost { host, ms, is_offline: !window().navigator().on_line() }
             }
-            Err(_) => Contact::Untold,
+            Err(_) => LastContact::Untold,
         }
     }
 }

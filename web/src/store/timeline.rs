@@ -8,7 +8,7 @@ use leptos::prelude::*;
 
 use super::Store;
 use crate::dom::{focus_later, now_ms};
-use crate::model::route::{Mark, Page, Pane};
+use crate::model::route::{DrawerPane, Mark, Page};
 
 /// The time between two movements of a playing playhead: about one frame.
 const TICK: Duration = Duration::from_millis(16);
@@ -117,7 +117,8 @@ impl Store {
         if !is_chosen {
             return self.say("Choose a cell of a view: w explains its value.".into());
         }
-        self.address.update(|address| (address.pane, address.event) = (Some(Pane::Why), None));
+        self.address
+            .update(|address| (address.pane, address.event) = (Some(DrawerPane::Why), None));
         focus_later("drawer");
     }
 

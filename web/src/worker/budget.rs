@@ -15,7 +15,7 @@ const BETWEEN: u32 = 64;
 
 /// A memory budget, and the file to which engines spill to stay within it.
 #[derive(Debug)]
-pub(super) struct Budget {
+pub(super) struct MemoryBudget {
     bytes: u64,
     /// The most memory that an engine can take, whatever the budget.
     most: u64,
@@ -25,13 +25,13 @@ pub(super) struct Budget {
     storage: Option<ColdStorage>,
 }
 
-impl Default for Budget {
+impl Default for MemoryBudget {
     fn default() -> Self {
         Self { bytes: FIRST_BUDGET, most: MOST_MEMORY, is_thinned: false, waited: 0, storage: None }
     }
 }
 
-impl Budget {
+impl MemoryBudget {
     /// Sets the budget.
     pub(super) fn set(&mut self, bytes: u64) {
         self.bytes = bytes;

@@ -16,8 +16,8 @@ use everview_core::{Definitions, Engine, Outcome, Position, Timestamp};
 use everview_protocol::session::{CommandOutcome, CommandResult, DigestCheck, StepState};
 
 use chaos::Chaos;
-use past::{Observed, Past};
-use sla::Observer;
+use past::{ClusterPast, ObservedCluster};
+use sla::AvailabilityObserver;
 use world::World;
 
 /// The speed of the shop, as a multiple of its customers' clocks, so that there are events every
@@ -52,17 +52,17 @@ const FOLDED: usize = 5_000;
 pub(super) struct Cluster {
     world: World,
     chaos: Chaos,
-    past: Past,
-    asked: Vec<Asked>,
+    past: ClusterPast,
+    asked: Vec<PendingCommand>,
     witness: Engine,
     check: Option<DigestCheck>,
     violation: Option<String>,
-    observer: Observer,
+    observer: AvailabilityObserver,
 }
 
 /// The change of the client's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum News {
+pub(super) enum LogUpdate {
     Nothing,
     /// Events were added.
     Events,
@@ -71,7 +71,7 @@ pub(super) enum News {
 }
 
 /// A command that is not decided yet.
-struct Asked {
+struct PendingCommand {
     id: u32,
     ticket: Ticket,
     at: Timestamp,
@@ -116,12 +116,12 @@ impl Cluster {
         Self {
             world: World::of(&script),
             chaos: Chaos::new(script),
-            past: Past::default(),
+            past: ClusterPast::default(),
             asked: Vec::new(),
             witness: Engine::default(),
             check: None,
             violation: None,
-            observer: Observer::new(),
+            observer: AvailabilityObserver::new(),
         }
     }
 
@@ -139,10 +139,10 @@ impl Cluster {
     }
 
     /// Observes the cluster now.
-    fn observed(&self) -> Observed {
+    fn observed(&self) -> ObservedCluster {
         match &self.world {
-            World::OneLog(simulation) => Observed::OneLog(simulation.status()),
-            World::PerRegion(regions, reader) => Observed::PerRegion(reader.seen(regions)),
+            World::OneLog(simulation) => ObservedCluster::OneLog(simulation.status()),
+            World::PerRegion(regions, reader) => ObservedCluster::PerRegion(reader.seen(regions)),
         }
     }
 
@@ -183,7 +183,7 @@ impl Cluster {
 
     /// Applies the changes from the cluster's follower to an engine, or those of the region's log
     /// that the page reads.
-    pub(super) fn feed(&mut self, engine: &mut Engine) -> News {
+    pub(super) fn feed(&mut self, engine: &mut Engine) -> LogUpdate {
         let start = self.world.start_time();
         let passed = self.world.passed_ms();
         match &mut self.world {
@@ -196,10 +196,10 @@ impl Cluster {
             World::PerRegion(regions, reader) => {
                 let news = reader.feed(regions, engine);
                 self.chaos.relocate(passed, |at| reader.position_at(start.plus_millis(at)));
-                if news != News::Nothing {
+                if news != LogUpdate::Nothing {
                     self.past.relocate(|time| reader.position_at(time));
                 }
-                if matches!(news, News::Rewind(_)) {
+                if matches!(news, LogUpdate::Rewind(_)) {
                     // The witness has folded the events in another order.
                     self.begin_witness(&self.witness.definitions().clone());
                 }
@@ -261,7 +261,7 @@ impl Cluster {
             return Err("these regions take changes of rows, under Cluster, Conflicts");
         };
         let ticket = simulation.submit(command);
-        self.asked.push(Asked { id, ticket, at, head });
+        self.asked.push(PendingCommand { id, ticket, at, head });
         Ok(())
     }
 
@@ -314,7 +314,7 @@ impl Cluster {
 }
 
 /// Applies the follower's changes to an engine. Returns the change and the last problem.
-fn follow(simulation: &mut Simulation, engine: &mut Engine) -> (News, Option<String>) {
+fn follow(simulation: &mut Simulation, engine: &mut Engine) -> (LogUpdate, Option<String>) {
     let (mut has_events, mut rewound, mut problem) = (false, None::<Position>, None);
     for change in simulation.drain() {
         match change {
@@ -346,9 +346,9 @@ fn follow(simulation: &mut Simulation, engine: &mut Engine) -> (News, Option<Str
         }
     }
     let news = match (rewound, has_events) {
-        (Some(to), _) => News::Rewind(to),
-        (None, true) => News::Events,
-        (None, false) => News::Nothing,
+        (Some(to), _) => LogUpdate::Rewind(to),
+        (None, true) => LogUpdate::Events,
+        (None, false) => LogUpdate::Nothing,
     };
     (news, problem)
 }

@@ -4,17 +4,17 @@ use everview_core::{Diff, Position};
 use everview_protocol::inquiry::diff::diff_page;
 use everview_protocol::session::{DiffPage, DiffQuery};
 
-use super::fork_set::Futures;
+use super::fork_set::ForkSet;
 
 /// The last difference, so that scrolling does not compute it again.
 #[derive(Debug, Default)]
 pub(super) struct DiffCache {
     /// The view and its positions, and the difference.
-    known: Option<(Compared, Diff)>,
+    known: Option<(DiffKey, Diff)>,
 }
 
 /// A view and two positions. Without the first one, a fork is compared with its parent.
-type Compared = (String, Option<Position>, Position);
+type DiffKey = (String, Option<Position>, Position);
 
 impl DiffCache {
     /// Forgets the difference, since events or rows may have changed.
@@ -23,7 +23,7 @@ impl DiffCache {
     }
 
     /// Returns some rows that differ, or nothing if there is no such view.
-    pub(super) fn page(&mut self, futures: &mut Futures, query: &DiffQuery) -> Option<DiffPage> {
+    pub(super) fn page(&mut self, futures: &mut ForkSet, query: &DiffQuery) -> Option<DiffPage> {
         // A mark after the head moves with it.
         let head = futures.engine().head();
         let within = |at| Position::new(at).min(head);

@@ -16,7 +16,7 @@ const COMMAND: &str = "command/what-if-";
 
 /// An engine with its forks.
 #[derive(Debug, Default)]
-pub(super) struct Futures {
+pub(super) struct ForkSet {
     root: Engine,
     forks: Forks,
     /// The fork that is shown; `None` for the log itself.
@@ -45,7 +45,7 @@ pub(super) enum WhatIfError {
     Nothing { after: u64 },
 }
 
-impl Futures {
+impl ForkSet {
     /// Creates the futures of an engine, without forks.
     pub(super) fn new(root: Engine) -> Self {
         Self { root, ..Self::default() }

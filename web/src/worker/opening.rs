@@ -46,7 +46,7 @@ const SUSPICIOUS_BYTES: u64 = 64 << 20;
 const SUSPICIOUS_RATIO: u64 = 500;
 
 /// A file that is being read.
-pub(super) struct Opening {
+pub(super) struct FileOpener {
     name: String,
     url: Option<String>,
     unpacker: Unpacker,
@@ -66,21 +66,21 @@ pub(super) struct Opening {
     confirmed: Option<(Mapping, Option<TimeFormat>)>,
     /// The last mapping with which no record of `start` could be read.
     failed: Option<Mapping>,
-    reading: Option<Reading>,
+    reading: Option<ActiveRead>,
     /// True if its engine is shown.
     is_shown: bool,
     /// The start time in milliseconds, for the rate.
     begun: f64,
 }
 
-struct Reading {
+struct ActiveRead {
     engine: Engine,
     reader: Reader,
     definitions: String,
 }
 
-/// The result of [`Opening::step`].
-pub(super) enum Step {
+/// The result of [`FileOpener::step`].
+pub(super) enum OpeningStep {
     /// There is more to read.
     Again,
     /// More bytes are needed.
@@ -146,7 +146,7 @@ pub(super) enum OpeningError {
 }
 
 /// A log that was opened.
-pub(super) struct Opened {
+pub(super) struct OpenedLog {
     pub(super) source: Source,
     pub(super) engine: Engine,
     pub(super) definitions: String,
@@ -158,7 +158,7 @@ pub(super) struct Opened {
     pub(super) is_stored: bool,
 }
 
-impl Opening {
+impl FileOpener {
     /// Begins to open a file. `now` is in milliseconds.
     pub(super) fn new(name: String, url: Option<String>, total: Option<u64>, now: f64) -> Self {
         Self {
@@ -199,7 +199,7 @@ impl Opening {
 
     /// Returns the events so far, to be shown, with the engine into which the rest is read. Returns
     /// nothing if there are none, or if they are shown already.
-    pub(super) fn show(&mut self) -> Option<Opened> {
+    pub(super) fn show(&mut self) -> Option<OpenedLog> {
         if self.is_clear() {
             self.begin().ok()?;
         }
@@ -226,10 +226,10 @@ impl Opening {
         self.reading.is_none() && records().iter().any(|record| is_cloud_events(record))
     }
 
-    fn opened(&self, mut engine: Engine, definitions: String) -> Opened {
+    fn opened(&self, mut engine: Engine, definitions: String) -> OpenedLog {
         engine.seek(engine.head());
         let source = Source::File { name: self.name.clone(), url: self.url.clone() };
-        Opened {
+        OpenedLog {
             source,
             engine,
             definitions,
@@ -244,17 +244,17 @@ impl Opening {
         self.is_shown
     }
 
-    /// Reads a piece of the file. `shown` is the engine that [`Opening::show`] returned, if it did.
+    /// Reads a piece of the file. `shown` is the engine that [`FileOpener::show`] returned, if it did.
     ///
     /// # Errors
     ///
     /// Returns an error if the file cannot be opened, or not be read to its end.
-    pub(super) fn step(&mut self, shown: Option<&mut Engine>) -> Result<Step, OpeningError> {
+    pub(super) fn step(&mut self, shown: Option<&mut Engine>) -> Result<OpeningStep, OpeningError> {
         if let Some(found) = self.total.filter(|total| LIMITS.input_bytes < *total) {
             return Err(OpeningError::TooLong { found });
         }
         let Some(piece) = self.unpacker.piece()? else {
-            return if self.is_ended { self.end_of_input() } else { Ok(Step::Hungry) };
+            return if self.is_ended { self.end_of_input() } else { Ok(OpeningStep::Hungry) };
         };
         self.unpacked += piece.len() as u64;
         let credible = self.unpacker.packed_bytes() * SUSPICIOUS_RATIO;
@@ -265,10 +265,14 @@ impl Opening {
             self.start.extend_from_slice(&piece);
             if Capsule::is_begun(&self.start) {
                 let is_too_long = LIMITS.input_bytes < self.unpacked;
-                return if is_too_long { Err(OpeningError::GoesOn) } else { Ok(Step::Again) };
+                return if is_too_long {
+                    Err(OpeningError::GoesOn)
+                } else {
+                    Ok(OpeningStep::Again)
+                };
             }
             return if self.start.len() < self.wanted_bytes {
-                Ok(Step::Again)
+                Ok(OpeningStep::Again)
             } else {
                 self.begin()
             };
@@ -277,7 +281,7 @@ impl Opening {
             shown.read(&mut reading.reader, &piece);
         } else {
             // Nobody reads the views before they are shown.
-            let Reading { engine, reader, .. } = reading;
+            let ActiveRead { engine, reader, .. } = reading;
             engine.receive(reader, &piece);
             engine.fold_ahead();
             // An engine that spills defers nothing, and must not fold all events at the end.
@@ -285,12 +289,12 @@ impl Opening {
                 engine.seek(engine.head());
             }
         }
-        if reading.reader.is_full() { Err(OpeningError::GoesOn) } else { Ok(Step::Again) }
+        if reading.reader.is_full() { Err(OpeningError::GoesOn) } else { Ok(OpeningStep::Again) }
     }
 
-    fn end_of_input(&mut self) -> Result<Step, OpeningError> {
+    fn end_of_input(&mut self) -> Result<OpeningStep, OpeningError> {
         if Capsule::is_begun(&self.start) {
-            return Ok(Step::Done);
+            return Ok(OpeningStep::Done);
         }
         if self.reading.is_none() {
             if self.start.trim_ascii().is_empty() {
@@ -299,11 +303,11 @@ impl Opening {
             self.is_whole = true;
             return self.begin();
         }
-        Ok(Step::Done)
+        Ok(OpeningStep::Done)
     }
 
     /// Decides on the format by the start of the file, and reads on if it is CloudEvents.
-    fn begin(&mut self) -> Result<Step, OpeningError> {
+    fn begin(&mut self) -> Result<OpeningStep, OpeningError> {
         let without_mark = self.start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&self.start);
         if without_mark.trim_ascii_start().starts_with(b"<") {
             return Err(OpeningError::Markup);
@@ -322,9 +326,9 @@ impl Opening {
         }
         if !self.is_whole && self.start.len() < TABLE_SAMPLE_BYTES {
             self.wanted_bytes = TABLE_SAMPLE_BYTES;
-            return Ok(Step::Again);
+            return Ok(OpeningStep::Again);
         }
-        Ok(Step::Asks(Box::new(self.question())))
+        Ok(OpeningStep::Asks(Box::new(self.question())))
     }
 
     fn question(&self) -> MappingQuestion {
@@ -346,7 +350,7 @@ impl Opening {
         &mut self,
         mapping: &Mapping,
         times: Option<&str>,
-    ) -> Result<Step, OpeningError> {
+    ) -> Result<OpeningStep, OpeningError> {
         self.confirmed = Some((mapping.clone(), times.and_then(|format| format.parse().ok())));
         self.begin()
     }
@@ -356,7 +360,7 @@ impl Opening {
         &mut self,
         mapping: &Mapping,
         times: Option<TimeFormat>,
-    ) -> Result<Step, OpeningError> {
+    ) -> Result<OpeningStep, OpeningError> {
         let format = Format::detect(&self.start);
         let source = format!("/{}", self.name);
         let reader = || {
@@ -369,7 +373,7 @@ impl Opening {
         let mut trial = reader()?;
         if !self.is_whole && trial.needs_longer_start(&self.start) {
             self.wanted_bytes = 4 * self.start.len();
-            return Ok(Step::Again);
+            return Ok(OpeningStep::Again);
         }
         let mut glance = Engine::new(LIMITS);
         glance.read(&mut trial, &self.start);
@@ -380,7 +384,7 @@ impl Opening {
             Box::new(MappingQuestion { guess: mapping.clone(), unclear_time, ..self.question() })
         };
         if let Some(time) = unclear_time(&glance).filter(|_| times.is_none()) {
-            return Ok(Step::Asks(asked(Some(time))));
+            return Ok(OpeningStep::Asks(asked(Some(time))));
         }
         // Whoever confirms the same mapping again may know that later records fit it.
         if let Some(first) = glance.intake().refusals.first()
@@ -393,16 +397,17 @@ impl Opening {
                 "{} cannot be read like this. Line {}: {}.",
                 self.name, first.line, first.reason
             );
-            return Ok(Step::Unreadable(asked, problem));
+            return Ok(OpeningStep::Unreadable(asked, problem));
         }
         let longer = self.total.unwrap_or(0) / self.unpacker.packed_bytes().max(1);
         let definitions = proposal_for(glance.log(), mapping, longer.max(1));
-        let mut reading = Reading { engine: Engine::new(LIMITS), reader: reader()?, definitions };
+        let mut reading =
+            ActiveRead { engine: Engine::new(LIMITS), reader: reader()?, definitions };
         define(&mut reading);
         reading.engine.read(&mut reading.reader, &self.start);
         self.start = Vec::new();
         self.reading = Some(reading);
-        Ok(Step::Again)
+        Ok(OpeningStep::Again)
     }
 
     /// Returns the bytes of the file after its end, if it is a capsule.
@@ -415,8 +420,8 @@ impl Opening {
     /// # Errors
     ///
     /// Returns an error if the file contains no events.
-    pub(super) fn finish(&mut self) -> Result<Opened, OpeningError> {
-        let Some(Reading { mut engine, mut reader, definitions }) = self.reading.take() else {
+    pub(super) fn finish(&mut self) -> Result<OpenedLog, OpeningError> {
+        let Some(ActiveRead { mut engine, mut reader, definitions }) = self.reading.take() else {
             return Err(OpeningError::Empty);
         };
         engine.finish(&mut reader);
@@ -440,7 +445,7 @@ impl Opening {
     }
 
     /// Returns the progress. `now` is in milliseconds, and `shown` is the engine that
-    /// [`Opening::show`] returned, if it did.
+    /// [`FileOpener::show`] returned, if it did.
     pub(super) fn state(&self, now: f64, shown: Option<&Engine>) -> OpeningState {
         let own = self.reading.as_ref().map(|reading| &reading.engine);
         let intake = shown.or(own).map(Engine::intake);
@@ -460,7 +465,7 @@ impl Opening {
 }
 
 /// Defines the proposed views. They are part of this program, and tests check that they are valid.
-fn define(reading: &mut Reading) {
+fn define(reading: &mut ActiveRead) {
     if let Ok(definitions) = definitions::parse(&reading.definitions) {
         let defined = reading.engine.define(&definitions);
         debug_assert_eq!(defined, Ok(()));

@@ -9,8 +9,8 @@ use everview_core::{
 use everview_protocol::definitions;
 use everview_protocol::session::{OpenedCapsule, SharedCapsule, SharedPlace, Source, Verdict};
 
-use super::fork_set::Futures;
-use super::opening::{LIMITS, Opened};
+use super::fork_set::ForkSet;
+use super::opening::{LIMITS, OpenedLog};
 use crate::model::format::host;
 
 /// The most bytes of a description.
@@ -39,7 +39,7 @@ pub(super) fn entry_of(boards: &str) -> Option<(String, String)> {
 }
 
 /// The parts of a session that the browser has to keep.
-pub(super) struct Parcel {
+pub(super) struct SessionParts {
     /// Its name.
     pub(super) name: String,
     /// The description of the events.
@@ -84,11 +84,11 @@ pub(super) enum ReopenError {
     Other(#[from] Divergence),
 }
 
-impl Parcel {
+impl SessionParts {
     pub(super) fn of(
         name: &str,
         (definitions, boards): (&str, &str),
-        futures: &mut Futures,
+        futures: &mut ForkSet,
         is_whole: bool,
     ) -> Self {
         let forks = futures.plans();
@@ -131,7 +131,7 @@ pub(super) fn log_in(about: &[u8], events: Vec<u8>, engine: &mut Engine) -> Opti
 /// # Errors
 ///
 /// Returns an error if a part is damaged, or if events are missing.
-pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<Opened, ReopenError> {
+pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<OpenedLog, ReopenError> {
     let capsule = Capsule::from_bytes(about, ABOUT_BYTES)?;
     let mut engine = replay(&capsule, events)?;
     match capsule.check(&mut engine) {
@@ -151,7 +151,7 @@ pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<Opened, ReopenError>
 pub(super) fn uncapsule(
     mut capsule: Capsule,
     events: &[u8],
-) -> Result<(Opened, OpenedCapsule), ReopenError> {
+) -> Result<(OpenedLog, OpenedCapsule), ReopenError> {
     let mut engine = replay(&capsule, events)?;
     let told = OpenedCapsule {
         name: capsule.name.clone(),
@@ -172,11 +172,11 @@ fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenError> {
     Ok(engine)
 }
 
-fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> Opened {
+fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> OpenedLog {
     let Capsule { name, definitions, forks, breakpoints, .. } = capsule;
     let boards = breakpoints.into_iter().find(|(view, _)| view == BOARDS).unwrap_or_default().1;
     let source = Source::File { name, url: None };
-    Opened { source, engine, definitions, boards, forks, is_stored }
+    OpenedLog { source, engine, definitions, boards, forks, is_stored }
 }
 
 fn verdict(capsule: &Capsule, engine: &mut Engine) -> Verdict {
@@ -217,7 +217,7 @@ fn place_of(capsule: &Capsule) -> SharedPlace {
 pub(super) fn capsule(
     source: &Source,
     definitions: &str,
-    futures: &mut Futures,
+    futures: &mut ForkSet,
     place: SharedPlace,
 ) -> Option<SharedCapsule> {
     let forks = futures.plans();

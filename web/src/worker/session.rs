@@ -21,23 +21,23 @@ use everview_protocol::session::{
     SearchState, SessionState, SharedPlace, Source, Told, Update, ViewPage, ViewQuery,
 };
 
-use super::budget::Budget;
-use super::cluster::News;
+use super::budget::MemoryBudget;
+use super::cluster::LogUpdate;
 use super::diff::DiffCache;
-use super::fork_set::Futures;
+use super::fork_set::ForkSet;
 use super::grid::Grid;
 use super::list::EventList;
-use super::opening::Opened;
+use super::opening::OpenedLog;
 use super::row::history;
 use super::rows::definition;
-use super::saved_session::{Parcel, TooLarge, capsule};
+use super::saved_session::{SessionParts, TooLarge, capsule};
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
-use mode::Mode;
-use remote::Remote;
+use mode::SessionMode;
+use remote::RemoteLog;
 pub(super) use remote::{Inquiry, InquiryError};
-use requests::Job;
+use requests::ShellJob;
 use simulated::RegionsPage;
 
 /// The reason why a capsule cannot be made.
@@ -53,10 +53,10 @@ const REFUSED: usize = 500;
 /// The open log, and what the page shows of it.
 pub(super) struct Session {
     source: Source,
-    mode: Mode,
+    mode: SessionMode,
     /// The number of inquiries so far, and those that the shell has yet to make.
     inquiries: (u64, Vec<Inquiry>),
-    futures: Futures,
+    futures: ForkSet,
     /// The text of the definitions.
     definitions: String,
     /// The definitions of the views that are being built.
@@ -74,23 +74,23 @@ pub(super) struct Session {
     grid: Grid,
     diff: DiffCache,
     boards: boards::SessionBoards,
-    budget: Budget,
+    budget: MemoryBudget,
     /// True if the page knows that spilled data cannot be read back.
     has_failed: bool,
     keeping: Keeping,
     /// The part that the browser has yet to keep.
-    unkept: Unkept,
+    unkept: UnsavedPart,
     /// The state that was sent last, so that only changes are sent.
     told: Option<(SessionState, SearchState)>,
     regions: RegionsPage,
     study: Option<StudyRun>,
     outbox: Vec<Told>,
-    jobs: Vec<Job>,
+    jobs: Vec<ShellJob>,
 }
 
 /// The part of a session that the browser has yet to keep.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Unkept {
+enum UnsavedPart {
     Nothing,
     /// The description of the events: definitions, forks and digests.
     About,
@@ -103,9 +103,9 @@ impl Session {
     pub(super) fn new() -> Self {
         Self {
             source: Source::Simulation { seed: 0 },
-            mode: Mode::File { was_sorted: false },
+            mode: SessionMode::File { was_sorted: false },
             inquiries: (0, Vec::new()),
-            futures: Futures::default(),
+            futures: ForkSet::default(),
             definitions: String::new(),
             building: None,
             builder: None,
@@ -119,10 +119,10 @@ impl Session {
             grid: Grid::default(),
             diff: DiffCache::default(),
             boards: boards::SessionBoards::default(),
-            budget: Budget::default(),
+            budget: MemoryBudget::default(),
             has_failed: false,
             keeping: Keeping::Never,
-            unkept: Unkept::Nothing,
+            unkept: UnsavedPart::Nothing,
             told: None,
             regions: RegionsPage::default(),
             study: None,
@@ -132,26 +132,26 @@ impl Session {
     }
 
     /// Replaces the open log.
-    pub(super) fn open(&mut self, opened: Opened) {
+    pub(super) fn open(&mut self, opened: OpenedLog) {
         self.leave_node();
         self.source = opened.source;
-        self.futures = Futures::new(opened.engine);
+        self.futures = ForkSet::new(opened.engine);
         self.futures.restore(opened.forks);
         self.definitions = opened.definitions;
         self.boards.text = opened.boards;
         (self.building, self.previous) = (None, None);
         self.end_build(Reply::Done);
         self.end_dry_run();
-        self.mode = Mode::File { was_sorted: false };
+        self.mode = SessionMode::File { was_sorted: false };
         self.is_following = true;
         self.generation += 1;
         self.list = EventList::default();
         self.diff.clear();
         let is_kept = matches!(self.source, Source::File { url: None, .. });
         (self.keeping, self.unkept) = match is_kept {
-            false => (Keeping::Never, Unkept::Nothing),
-            true if opened.is_stored => (Keeping::Kept, Unkept::About),
-            true => (Keeping::Writing, Unkept::Events),
+            false => (Keeping::Never, UnsavedPart::Nothing),
+            true if opened.is_stored => (Keeping::Kept, UnsavedPart::About),
+            true => (Keeping::Writing, UnsavedPart::Events),
         };
         self.budget.begin(self.futures.root());
         self.keep_budget();
@@ -172,27 +172,32 @@ impl Session {
     }
 
     /// Returns the part that the browser has yet to keep.
-    pub(super) fn parcel(&mut self) -> Option<Parcel> {
+    pub(super) fn parcel(&mut self) -> Option<SessionParts> {
         match self.mode {
-            Mode::Arriving | Mode::Simulation(_) => return None,
-            Mode::Server(_) => return self.log_parcel(),
-            Mode::File { .. } => {}
+            SessionMode::Arriving | SessionMode::Simulation(_) => return None,
+            SessionMode::Server(_) => return self.log_parcel(),
+            SessionMode::File { .. } => {}
         }
-        let unkept = std::mem::replace(&mut self.unkept, Unkept::Nothing);
+        let unkept = std::mem::replace(&mut self.unkept, UnsavedPart::Nothing);
         let Source::File { name, .. } = &self.source else { return None };
         if let Some(error) = self.futures.root().failure() {
             self.keeping = Keeping::Failed { reason: error.to_string() };
             return None;
         }
-        let is_whole = unkept == Unkept::Events;
+        let is_whole = unkept == UnsavedPart::Events;
         // The size is checked first, since making the bytes could take all the memory.
         let bytes = if is_whole { self.futures.root().log().stored_bytes() as u64 } else { 0 };
         if let Err(error) = TooLarge::check(bytes) {
             self.keeping = Keeping::Failed { reason: error.to_string() };
             return None;
         }
-        (unkept != Unkept::Nothing).then(|| {
-            Parcel::of(name, (&self.definitions, &self.boards.text), &mut self.futures, is_whole)
+        (unkept != UnsavedPart::Nothing).then(|| {
+            SessionParts::of(
+                name,
+                (&self.definitions, &self.boards.text),
+                &mut self.futures,
+                is_whole,
+            )
         })
     }
 
@@ -212,7 +217,7 @@ impl Session {
     }
 
     /// Returns the jobs for the shell since the last call.
-    pub(super) fn take_jobs(&mut self) -> Vec<Job> {
+    pub(super) fn take_jobs(&mut self) -> Vec<ShellJob> {
         std::mem::take(&mut self.jobs)
     }
 
@@ -256,8 +261,8 @@ impl Session {
 
     /// Keeps the description of the events again after it has changed.
     fn keep_again(&mut self) {
-        if self.keeping == Keeping::Kept && self.unkept == Unkept::Nothing {
-            self.unkept = Unkept::About;
+        if self.keeping == Keeping::Kept && self.unkept == UnsavedPart::Nothing {
+            self.unkept = UnsavedPart::About;
         }
     }
 
@@ -306,14 +311,16 @@ impl Session {
     /// Sends a command to the server or to the simulated cluster, which replies once it is decided.
     fn dispatch(&mut self, id: u32, command: Command) {
         let sent = match &mut self.mode {
-            Mode::Server(server) => {
+            SessionMode::Server(server) => {
                 server.note_command(id);
                 return self.leave(move |shell| shell::dispatch(shell, id, &command));
             }
-            Mode::Arriving | Mode::File { .. } => Err("events from a file take no commands"),
+            SessionMode::Arriving | SessionMode::File { .. } => {
+                Err("events from a file take no commands")
+            }
             _ if self.futures.current().is_some() => Err("another future takes no commands"),
             _ if !self.is_following => Err("the playhead is in the past"),
-            Mode::Simulation(cluster) => cluster.dispatch(id, command),
+            SessionMode::Simulation(cluster) => cluster.dispatch(id, command),
         };
         if let Err(problem) = sent {
             self.reply(id, Reply::Impossible(problem.into()));
@@ -338,10 +345,10 @@ impl Session {
     fn follow_log(
         &mut self,
         (base, position): (Position, Position),
-        news: News,
+        news: LogUpdate,
     ) -> Result<(), u64> {
         let engine = self.futures.root_mut();
-        if news != News::Nothing {
+        if news != LogUpdate::Nothing {
             // An engine at its head moves on with new events, but the user may have gone there to
             // look.
             let follows = self.is_following || self.mode.remote().is_some();
@@ -350,7 +357,7 @@ impl Session {
         if self.budget.keep_now_and_then(engine)? {
             self.previous = None;
         }
-        if let News::Rewind(to) = news {
+        if let LogUpdate::Rewind(to) = news {
             self.rewinds += 1;
             // A fork has its own events.
             if self.futures.current().is_none() {
@@ -397,7 +404,7 @@ impl Session {
         let remote = self.mode.remote();
         let Playhead { position, event, latest_ms, epoch, digest, views } =
             remote.map_or_else(|| playhead(engine), |remote| remote.playhead().clone());
-        let is_following = remote.map_or(self.is_following, Remote::is_following);
+        let is_following = remote.map_or(self.is_following, RemoteLog::is_following);
         // The views hold no event from after the time that is shown. Live, it is that of the news.
         let time_ms = if is_following && self.source.goes_on() {
             event.as_ref().and_then(|event| event.time_ms)
@@ -408,7 +415,7 @@ impl Session {
         SessionState {
             source: self.source.clone(),
             base: log.base().get(),
-            head: remote.map_or(log.head(), Remote::end).get(),
+            head: remote.map_or(log.head(), RemoteLog::end).get(),
             position,
             is_following: match self.futures.current() {
                 Some(_) => self.is_at_head(),

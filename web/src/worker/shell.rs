@@ -22,10 +22,10 @@ use wasm_bindgen_futures::spawn_local;
 use web_sys::{Blob, File};
 
 use super::example::{EXAMPLE, example};
-use super::opening::{Opened, Opening, Step};
+use super::opening::{FileOpener, OpenedLog, OpeningStep};
 use super::saved_session::{self, ReopenError};
 use super::session::Session;
-use port::{Attached, Port};
+use port::{Port, RequestAttachments};
 use server::Connection;
 use stream::{ByteStream, StreamError};
 
@@ -52,9 +52,9 @@ pub(super) struct Shell {
     /// The number of the current opening. It grows when another begins, or when it is cancelled.
     opening: RefCell<u32>,
     /// The file that is being read.
-    arriving: RefCell<Option<Task>>,
+    arriving: RefCell<Option<OpenTask>>,
     /// The file that waits for its mapping.
-    waiting: RefCell<Option<Task>>,
+    waiting: RefCell<Option<OpenTask>>,
     /// The connections to the server that is followed, and to one that is being opened.
     connections: RefCell<Vec<Rc<Connection>>>,
     is_working: RefCell<bool>,
@@ -64,9 +64,9 @@ pub(super) struct Shell {
 
 /// A file that is being opened, and the source of its bytes.
 #[derive(Clone)]
-struct Task {
+struct OpenTask {
     number: u32,
-    opening: Rc<RefCell<Opening>>,
+    opening: Rc<RefCell<FileOpener>>,
     bytes: ByteStream,
 }
 
@@ -107,7 +107,7 @@ pub(crate) fn start() {
 }
 
 /// Answers a message of the page.
-fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, more: Attached) {
+fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, more: RequestAttachments) {
     shell.posted.replace(more.file);
     shell.keeps_order.replace(more.keeps_order);
     with(shell, |session| session.answer(id, request));
@@ -148,7 +148,7 @@ fn tick(shell: &Rc<Shell>) {
 
 /// Sends the progress of the file that is being read.
 fn tell_progress(shell: &Shell) {
-    if let Some(Task { opening, .. }) = &*shell.arriving.borrow() {
+    if let Some(OpenTask { opening, .. }) = &*shell.arriving.borrow() {
         let session = shell.session.borrow();
         let state = session.progress(&opening.borrow(), js_sys::Date::now());
         shell.port.tell(&Told::Update(Update::Opening(Some(state))));
@@ -198,7 +198,9 @@ fn keep(shell: &Rc<Shell>) {
             let Some(parcel) = parcel else { break };
             let keeping = match record_store::keep(&parcel).await {
                 Ok(()) => Keeping::Kept,
-                Err(record_store::ShelfError::Unknown) if parcel.is_renewal => Keeping::Deleted,
+                Err(record_store::RecordStoreError::Unknown) if parcel.is_renewal => {
+                    Keeping::Deleted
+                }
                 Err(error) => Keeping::Failed { reason: error.to_string() },
             };
             with(&shell, |session| session.note_keeping(&parcel.name, keeping));
@@ -310,7 +312,7 @@ enum CapsuleReason {
 }
 
 /// Shows a log that was opened.
-fn place(shell: &Rc<Shell>, opened: Opened) {
+fn place(shell: &Rc<Shell>, opened: OpenedLog) {
     with(shell, |session| session.open(opened));
     flush(shell);
     work(shell);
@@ -357,11 +359,11 @@ fn open_blob(shell: &Rc<Shell>, name: String, file: &Blob) {
     let number = begin(shell);
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole number")]
     let total = Some(file.size() as u64);
-    let opening = Opening::new(name, None, total, js_sys::Date::now());
+    let opening = FileOpener::new(name, None, total, js_sys::Date::now());
     match ByteStream::of_blob(file) {
         Ok(bytes) => {
             let opening = Rc::new(RefCell::new(opening));
-            spawn_local(read(Rc::clone(shell), Task { number, opening, bytes }));
+            spawn_local(read(Rc::clone(shell), OpenTask { number, opening, bytes }));
         }
         Err(error) => fail(shell, opening.name(), &error),
     }
@@ -374,14 +376,15 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
         let number = begin(&shell);
         let path = url.split(['?', '#']).next().unwrap_or(&url);
         let name = path.rsplit('/').next().filter(|name| !name.is_empty()).unwrap_or(&url);
-        let opening = Opening::new(name.to_owned(), Some(url.clone()), None, js_sys::Date::now());
+        let opening =
+            FileOpener::new(name.to_owned(), Some(url.clone()), None, js_sys::Date::now());
         let state = opening.state(js_sys::Date::now(), None);
         shell.port.tell(&Told::Update(Update::Opening(Some(state))));
         match ByteStream::of_url(&url).await {
             _ if *shell.opening.borrow() != number => {}
             Ok(bytes) => {
                 let opening = Rc::new(RefCell::new(opening));
-                read(shell, Task { number, opening, bytes }).await;
+                read(shell, OpenTask { number, opening, bytes }).await;
             }
             Err(error) => fail(&shell, opening.name(), &error),
         }
@@ -393,8 +396,8 @@ pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times
     let Some(task) = shell.waiting.take() else { return };
     let confirmed = task.opening.borrow_mut().confirm(mapping, times);
     match confirmed {
-        Ok(Step::Asks(question)) => ask(shell, task, *question),
-        Ok(Step::Unreadable(question, problem)) => {
+        Ok(OpeningStep::Asks(question)) => ask(shell, task, *question),
+        Ok(OpeningStep::Unreadable(question, problem)) => {
             shell.port.tell(&Told::Update(Update::Notice(problem)));
             ask(shell, task, *question);
         }
@@ -413,7 +416,7 @@ pub(super) fn show_opening(shell: &Shell) {
 }
 
 /// Reads a file to its end, or until the user has to confirm its mapping.
-async fn read(shell: Rc<Shell>, mut task: Task) {
+async fn read(shell: Rc<Shell>, mut task: OpenTask) {
     *shell.arriving.borrow_mut() = Some(task.clone());
     let mut slice = js_sys::Date::now();
     loop {
@@ -426,23 +429,23 @@ async fn read(shell: Rc<Shell>, mut task: Task) {
         }
         let step = shell.session.borrow_mut().read_on(&mut task.opening.borrow_mut());
         match step {
-            Ok(Step::Again) => {}
-            Ok(Step::Hungry) => match task.bytes.next().await {
+            Ok(OpeningStep::Again) => {}
+            Ok(OpeningStep::Hungry) => match task.bytes.next().await {
                 _ if *shell.opening.borrow() != task.number => return,
                 Ok(Some(bytes)) => task.opening.borrow_mut().feed(&bytes),
                 Ok(None) => task.opening.borrow_mut().end(),
                 Err(error) => return fail_reading(&shell, &task, &error),
             },
-            Ok(Step::Asks(question)) => {
+            Ok(OpeningStep::Asks(question)) => {
                 *shell.arriving.borrow_mut() = None;
                 return ask(&shell, task, *question);
             }
-            Ok(Step::Unreadable(question, problem)) => {
+            Ok(OpeningStep::Unreadable(question, problem)) => {
                 *shell.arriving.borrow_mut() = None;
                 shell.port.tell(&Told::Update(Update::Notice(problem)));
                 return ask(&shell, task, *question);
             }
-            Ok(Step::Done) => return finish(&shell, &task.opening),
+            Ok(OpeningStep::Done) => return finish(&shell, &task.opening),
             Err(error) => {
                 task.bytes.cancel();
                 return fail_reading(&shell, &task, &error);
@@ -452,13 +455,13 @@ async fn read(shell: Rc<Shell>, mut task: Task) {
 }
 
 /// Asks the user how to read a file, which waits for the answer.
-fn ask(shell: &Shell, task: Task, question: MappingQuestion) {
+fn ask(shell: &Shell, task: OpenTask, question: MappingQuestion) {
     shell.port.tell(&Told::Update(Update::Mapping(question)));
     *shell.waiting.borrow_mut() = Some(task);
 }
 
 /// Shows a file that was read to its end, unless it is shown already.
-fn finish(shell: &Rc<Shell>, opening: &RefCell<Opening>) {
+fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
     let name = opening.borrow().name().to_owned();
     let capsule = opening.borrow_mut().capsule();
     if let Some(bytes) = capsule {
@@ -484,7 +487,7 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<Opening>) {
 }
 
 /// Reports that a file cannot be read to its end.
-fn fail_reading(shell: &Rc<Shell>, task: &Task, error: &dyn Error) {
+fn fail_reading(shell: &Rc<Shell>, task: &OpenTask, error: &dyn Error) {
     end_arriving(shell);
     let opening = task.opening.borrow();
     tell_failure(shell, opening.name(), opening.is_shown(), error);

@@ -17,7 +17,7 @@ const YEARS: u32 = 10_000;
 /// A study and its progress.
 #[derive(Debug)]
 pub(super) struct StudyRun {
-    stage: Stage,
+    stage: StudyStage,
     query: StudyQuery,
     objective: Objective,
     is_running: bool,
@@ -26,7 +26,7 @@ pub(super) struct StudyRun {
 }
 
 #[derive(Debug)]
-enum Stage {
+enum StudyStage {
     /// The failures are measured first.
     Measuring(Measuring),
     Years(Box<Study>),
@@ -48,7 +48,7 @@ impl StudyRun {
             machine_days: query.machine_days.max(1),
             ..query
         };
-        let stage = Stage::Measuring(Measuring::new(0, FAILURES));
+        let stage = StudyStage::Measuring(Measuring::new(0, FAILURES));
         let objective = Objective { availability, ..Objective::default() };
         Ok(Self { stage, query, objective, is_running: true, told: None })
     }
@@ -73,22 +73,22 @@ impl StudyRun {
     /// Simulates a failure, or runs a year of a design.
     pub(super) fn step(&mut self) {
         let next = match &mut self.stage {
-            Stage::Measuring(measuring) => match measuring.step() {
+            StudyStage::Measuring(measuring) => match measuring.step() {
                 Ok(true) => return,
                 Ok(false) => {
                     let recovery = measuring.clone().finish();
                     Study::new(self.config(recovery)).map_or_else(
-                        |error| Stage::Nothing(error.to_string()),
-                        |study| Stage::Years(Box::new(study)),
+                        |error| StudyStage::Nothing(error.to_string()),
+                        |study| StudyStage::Years(Box::new(study)),
                     )
                 }
-                Err(broken) => Stage::Nothing(broken.to_string()),
+                Err(broken) => StudyStage::Nothing(broken.to_string()),
             },
-            Stage::Years(study) => {
+            StudyStage::Years(study) => {
                 self.is_running = study.next().is_some();
                 return;
             }
-            Stage::Nothing(_) => return self.is_running = false,
+            StudyStage::Nothing(_) => return self.is_running = false,
         };
         self.stage = next;
     }
@@ -101,11 +101,11 @@ impl StudyRun {
     pub(super) fn news(&mut self) -> Option<StudyState> {
         let total = u64::from(self.query.years) * Configuration::standard().len() as u64;
         let (done, summaries, conditions): (_, Vec<Summary>, _) = match &self.stage {
-            Stage::Measuring(_) => (0, Vec::new(), Vec::new()),
-            Stage::Years(study) => {
+            StudyStage::Measuring(_) => (0, Vec::new(), Vec::new()),
+            StudyStage::Years(study) => {
                 (study.progress().done, study.summaries(), study::conditions(study.config()))
             }
-            Stage::Nothing(problem) => (0, Vec::new(), vec![problem.clone()]),
+            StudyStage::Nothing(problem) => (0, Vec::new(), vec![problem.clone()]),
         };
         // The last percent is reported twice, the second time when the study is over.
         let now = done * 100 / total.max(1) * 2 + u64::from(!self.is_running);

@@ -15,20 +15,22 @@ mod travel;
 
 use everview_core::Position;
 
-use super::opening::{Opened, Opening, OpeningError, Step};
+use super::opening::{FileOpener, OpenedLog, OpeningError, OpeningStep};
 use super::session::Session;
 
 /// Opens a file that needs no mapping.
-fn opened(name: &str, bytes: &[u8]) -> Result<Opened, OpeningError> {
-    let mut opening = Opening::new(name.into(), None, None, 0.0);
+fn opened(name: &str, bytes: &[u8]) -> Result<OpenedLog, OpeningError> {
+    let mut opening = FileOpener::new(name.into(), None, None, 0.0);
     opening.feed(bytes);
     opening.end();
     loop {
         match opening.step(None)? {
-            Step::Again => {}
-            Step::Done => return opening.finish(),
-            Step::Hungry => panic!("the end was told"),
-            Step::Asks(question) | Step::Unreadable(question, _) => panic!("it asks: {question:?}"),
+            OpeningStep::Again => {}
+            OpeningStep::Done => return opening.finish(),
+            OpeningStep::Hungry => panic!("the end was told"),
+            OpeningStep::Asks(question) | OpeningStep::Unreadable(question, _) => {
+                panic!("it asks: {question:?}")
+            }
         }
     }
 }
@@ -340,13 +342,13 @@ fn a_gzip_bomb_is_given_up_early() {
 
 #[test]
 fn a_plain_table_asks_what_is_what_and_is_read_like_that() {
-    let mut opening = Opening::new("plain.csv".into(), None, None, 0.0);
+    let mut opening = FileOpener::new("plain.csv".into(), None, None, 0.0);
     opening.feed(b"case,activity,at\n1,Began,2026-01-01T10:00:00Z\n1,Ended,2026-01-01T11:00:00Z");
     opening.end();
     let question = loop {
         match opening.step(None) {
-            Ok(Step::Again) => {}
-            Ok(Step::Asks(question)) => break question,
+            Ok(OpeningStep::Again) => {}
+            Ok(OpeningStep::Asks(question)) => break question,
             _ => panic!("expected a question"),
         }
     };
@@ -361,7 +363,7 @@ fn a_plain_table_asks_what_is_what_and_is_read_like_that() {
     };
     assert_eq!(question.guess, expected);
     assert!(opening.confirm(&question.guess, None).is_ok());
-    assert!(matches!(opening.step(None), Ok(Step::Done)));
+    assert!(matches!(opening.step(None), Ok(OpeningStep::Done)));
     let opened = opening.finish().unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(opened.source, Source::File { name: "plain.csv".into(), url: None });
     assert_eq!(opened.engine.log().streams().collect::<Vec<_>>(), [("1", 2)]);
@@ -369,7 +371,7 @@ fn a_plain_table_asks_what_is_what_and_is_read_like_that() {
 
 #[test]
 fn times_that_can_be_read_in_two_ways_are_asked_about() {
-    let mut opening = Opening::new("days.ndjson".into(), None, None, 0.0);
+    let mut opening = FileOpener::new("days.ndjson".into(), None, None, 0.0);
     for day in ["01/02/2026", "03/02/2026"] {
         let event = format!(
             r#"{{"specversion":"1.0","id":"{day}","source":"/s","type":"T","time":"{day}"}}"#
@@ -379,13 +381,16 @@ fn times_that_can_be_read_in_two_ways_are_asked_about() {
     opening.end();
     let question = loop {
         match opening.step(None) {
-            Ok(Step::Again) => {}
-            Ok(Step::Asks(question)) => break question,
+            Ok(OpeningStep::Again) => {}
+            Ok(OpeningStep::Asks(question)) => break question,
             _ => panic!("expected a question"),
         }
     };
     assert_eq!(question.unclear_time.as_deref(), Some("01/02/2026"));
-    assert!(matches!(opening.confirm(&question.guess, Some("month-first")), Ok(Step::Again)));
+    assert!(matches!(
+        opening.confirm(&question.guess, Some("month-first")),
+        Ok(OpeningStep::Again)
+    ));
     let opened = opening.finish().unwrap_or_else(|error| panic!("{error}"));
     let times: Vec<_> =
         opened.engine.log().after(Position::START).map(|event| event.time).collect();
@@ -533,10 +538,11 @@ fn whoever_looks_at_the_past_stays_there_while_events_arrive() {
 }
 
 /// Opens a file of which only these bytes have arrived.
-fn arriving(bytes: &str) -> Opening {
-    let mut opening = Opening::new("orders.ndjson".into(), Some("http://here".into()), None, 0.0);
+fn arriving(bytes: &str) -> FileOpener {
+    let mut opening =
+        FileOpener::new("orders.ndjson".into(), Some("http://here".into()), None, 0.0);
     opening.feed(bytes.as_bytes());
-    while matches!(opening.step(None), Ok(Step::Again)) {}
+    while matches!(opening.step(None), Ok(OpeningStep::Again)) {}
     opening
 }
 
@@ -556,7 +562,7 @@ fn what_has_come_of_a_file_is_shown_and_the_rest_is_read_into_it() {
         reply(&mut session, Request::Seek { position: 0 });
         opening.feed(&text.as_bytes()[cut..]);
         opening.end();
-        while !matches!(session.read_on(&mut opening), Ok(Step::Done)) {}
+        while !matches!(session.read_on(&mut opening), Ok(OpeningStep::Done)) {}
         let progress = session.progress(&opening, 1.0);
         assert!(progress.is_shown && !progress.can_show);
         session.finish_arriving(&mut opening);
@@ -569,9 +575,9 @@ fn what_has_come_of_a_file_is_shown_and_the_rest_is_read_into_it() {
 
 #[test]
 fn nothing_is_shown_of_a_file_that_somebody_has_to_be_asked_about() {
-    let mut opening = Opening::new("a.csv".into(), None, None, 0.0);
+    let mut opening = FileOpener::new("a.csv".into(), None, None, 0.0);
     opening.feed(b"case,activity\n1,begin\n2,begin\n");
-    while matches!(opening.step(None), Ok(Step::Again)) {}
+    while matches!(opening.step(None), Ok(OpeningStep::Again)) {}
     assert!(!opening.state(1.0, None).can_show);
     assert!(opening.show().is_none());
 }

@@ -22,12 +22,12 @@ pub(super) struct Unpacker {
     taken: usize,
     /// The number of bytes that were unpacked before those in `packed`.
     passed: u64,
-    form: Option<Form>,
+    form: Option<CompressionForm>,
     is_ended: bool,
 }
 
 #[derive(Debug)]
-enum Form {
+enum CompressionForm {
     Plain,
     Gzip(Box<MultiGzDecoder<Vec<u8>>>),
 }
@@ -62,11 +62,11 @@ impl Unpacker {
         }
     }
 
-    fn detect(&self) -> Form {
+    fn detect(&self) -> CompressionForm {
         if self.packed.starts_with(&GZIP) {
-            Form::Gzip(Box::new(MultiGzDecoder::new(Vec::new())))
+            CompressionForm::Gzip(Box::new(MultiGzDecoder::new(Vec::new())))
         } else {
-            Form::Plain
+            CompressionForm::Plain
         }
     }
 
@@ -79,12 +79,12 @@ impl Unpacker {
         let rest = self.packed.get(self.taken..).unwrap_or_default();
         match &mut self.form {
             None => Ok(None),
-            Some(Form::Plain) => {
+            Some(CompressionForm::Plain) => {
                 let piece = rest[..rest.len().min(PIECE)].to_vec();
                 self.taken += piece.len();
                 Ok((!piece.is_empty()).then_some(piece))
             }
-            Some(Form::Gzip(decoder)) => {
+            Some(CompressionForm::Gzip(decoder)) => {
                 if !rest.is_empty() {
                     // One call unpacks at most 32 KiB, the size of the decoder's own buffer.
                     self.taken += decoder.write(rest)?;

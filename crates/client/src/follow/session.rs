@@ -17,14 +17,14 @@ use super::panic::{catch_panic, last_panic};
 use super::queue::{CommandQueue, CommandResult, QueuedCommand};
 use super::store::CommandStore;
 use super::{Connection, Follow, Live, Outdated, PendingCommand, RejectedCommand};
-use crate::state::{SharedState, State};
+use crate::state::{ClientState, SharedState};
 use crate::{Error, Result};
 
 /// The time for which `ready` waits while there is a problem, in milliseconds.
 const READY_MS: i64 = 15_000;
 
 /// The part of the state that only a follower has.
-pub(crate) struct Session {
+pub(crate) struct FollowerSession {
     driver: Rc<Driver>,
     outbox: Outbox,
     predictions: Predictions,
@@ -48,7 +48,7 @@ pub(crate) struct Session {
     _page: everview_driver::PageWatch,
 }
 
-impl Session {
+impl FollowerSession {
     pub(super) fn start(shared: &SharedState, settings: Follow) -> Result<Live<Connection>> {
         let storage = settings.open_storage()?;
         let Follow { urls, token, mut domain, .. } = settings;
@@ -118,10 +118,10 @@ impl Session {
 
     fn predict(
         &mut self,
-        state: &mut State,
+        state: &mut ClientState,
         change: impl FnOnce(&mut Predictions, &mut Ahead<'_>),
     ) {
-        let State { engine, bus, .. } = state;
+        let ClientState { engine, bus, .. } = state;
         let playhead = engine.position();
         change(&mut self.predictions, &mut Ahead { engine, bus, outbox: &mut self.outbox });
         if self.is_in_past {
@@ -130,7 +130,7 @@ impl Session {
     }
 
     /// Brings the engine up to date.
-    fn receive(&mut self, state: &mut State, client: &mut Client) -> Result<()> {
+    fn receive(&mut self, state: &mut ClientState, client: &mut Client) -> Result<()> {
         self.panic().map_or(Ok(()), Err)?;
         self.predict(state, |all, ahead| all.set_identity(ahead, client.identity()));
         while client.has_news() && self.error.is_none() {
@@ -150,7 +150,7 @@ impl Session {
 
     fn carry_out(
         &mut self,
-        state: &mut State,
+        state: &mut ClientState,
         client: &mut Client,
         output: ClientOutput,
     ) -> Result<()> {
@@ -192,7 +192,7 @@ impl Session {
     }
 
     /// Tells all readers the present state.
-    fn publish(&mut self, state: &mut State, client: &Client) {
+    fn publish(&mut self, state: &mut ClientState, client: &Client) {
         self.release_callers(client);
         self.lists.retain(|list| list.has_reader());
         let connection = match self.panic() {
@@ -208,7 +208,7 @@ impl Session {
         }
     }
 
-    fn publish_panic(&mut self, state: &mut State, panic: Error) -> Connection {
+    fn publish_panic(&mut self, state: &mut ClientState, panic: Error) -> Connection {
         state.unready = Some(panic.clone());
         for list in &mut self.lists {
             list.refresh(Err(panic.clone()));
@@ -220,11 +220,11 @@ impl Session {
         connection
     }
 
-    fn publish_rows(&mut self, state: &mut State, client: &Client) -> Connection {
+    fn publish_rows(&mut self, state: &mut ClientState, client: &Client) -> Connection {
         if !self.finished.is_empty() {
             self.predict(state, Predictions::settle);
         }
-        let State { engine, unready, .. } = state;
+        let ClientState { engine, unready, .. } = state;
         if !self.is_in_past {
             engine.seek(engine.head());
         }
@@ -285,7 +285,7 @@ fn random() -> Result<u64> {
 /// Runs a function with the session and the rest of the state. A panic in it ends the session.
 fn with_session<T>(
     shared: &SharedState,
-    run: impl FnOnce(&mut Session, &mut State) -> T,
+    run: impl FnOnce(&mut FollowerSession, &mut ClientState) -> T,
 ) -> Result<T> {
     // Where panics abort, one in the function of `ask` leaves the state borrowed.
     let mut state = shared.try_borrow_mut().map_err(|_| last_panic())?;
@@ -301,7 +301,7 @@ fn with_session<T>(
 }
 
 /// Says that the rows follow no longer.
-impl Drop for Session {
+impl Drop for FollowerSession {
     fn drop(&mut self) {
         self.connection.send_modify(|connection| connection.close(Error::stopped()));
     }
@@ -309,7 +309,7 @@ impl Drop for Session {
 
 /// The state does not belong to its driver, so that it ends with the last follower.
 struct SessionListener {
-    state: Weak<RefCell<State>>,
+    state: Weak<RefCell<ClientState>>,
     connection: Weak<watch::Sender<Connection>>,
 }
 
@@ -318,7 +318,7 @@ impl SessionListener {
     fn run(
         &self,
         client: &mut Client,
-        run: impl FnOnce(&mut Session, &mut State, &mut Client) -> Result<()>,
+        run: impl FnOnce(&mut FollowerSession, &mut ClientState, &mut Client) -> Result<()>,
     ) {
         let result = self.state.upgrade().ok_or_else(Error::stopped).and_then(|shared| {
             with_session(&shared, |session, state| {
@@ -339,7 +339,7 @@ impl SessionListener {
 
 impl Listener for SessionListener {
     fn take_news(&self, client: &mut Client) {
-        self.run(client, Session::receive);
+        self.run(client, FollowerSession::receive);
     }
 
     fn carry_out(&self, client: &mut Client, output: ClientOutput) {

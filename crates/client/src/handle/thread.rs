@@ -9,19 +9,19 @@ use tokio::task::LocalSet;
 use crate::state::SharedState;
 use crate::{Error, Result};
 
-type Task = Box<dyn FnOnce(&SharedState) + Send>;
+type StateTask = Box<dyn FnOnce(&SharedState) + Send>;
 
 /// The thread ends with the last clone of this.
 #[derive(Clone)]
 pub(crate) struct ThreadHandle {
-    tasks: UnboundedSender<Task>,
+    tasks: UnboundedSender<StateTask>,
     /// The thread, or the reason why the system has refused it.
     thread: Result<ThreadId>,
 }
 
 impl Default for ThreadHandle {
     fn default() -> Self {
-        let (tasks, mut waiting) = unbounded_channel::<Task>();
+        let (tasks, mut waiting) = unbounded_channel::<StateTask>();
         let work = async move || {
             let state = SharedState::default();
             while let Some(task) = waiting.recv().await {

@@ -12,9 +12,9 @@ use crate::clock::{Region, VersionVector};
 /// A region has seen its own changes, so only the last one of each region can be unseen by all
 /// others. That is why the search for conflicts depends on the number of regions, not of changes.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Lines<'a>(BTreeMap<Region, Vec<&'a Arc<Change>>>);
+pub(super) struct ChangesByRegion<'a>(BTreeMap<Region, Vec<&'a Arc<Change>>>);
 
-impl<'a> FromIterator<&'a Arc<Change>> for Lines<'a> {
+impl<'a> FromIterator<&'a Arc<Change>> for ChangesByRegion<'a> {
     /// Expects the changes of each region in order.
     fn from_iter<I: IntoIterator<Item = &'a Arc<Change>>>(changes: I) -> Self {
         let mut lines = Self::default();
@@ -25,7 +25,7 @@ impl<'a> FromIterator<&'a Arc<Change>> for Lines<'a> {
     }
 }
 
-impl<'a> Lines<'a> {
+impl<'a> ChangesByRegion<'a> {
     pub(super) fn iter(&self) -> impl Iterator<Item = &'a Arc<Change>> {
         self.0.values().flatten().copied()
     }

@@ -7,17 +7,17 @@ use alloc::vec::Vec;
 
 use everview_core::{Decimal, Value};
 
-use super::lines::Lines;
+use super::lines::ChangesByRegion;
 use super::{
     Basis, Change, Conflict, Deed, Field, Outcome, Policy, Resolution, Resolved, Rule, Version,
     Write,
 };
 use crate::clock::{Causality, Stamp, VersionVector};
 
-type Tips<'a> = Vec<&'a Arc<Change>>;
+type ConcurrentTips<'a> = Vec<&'a Arc<Change>>;
 
 /// Resolves the whole row: the last writer's change, on top of what that writer had seen.
-pub(super) fn whole(lines: &Lines<'_>) -> Resolved {
+pub(super) fn whole(lines: &ChangesByRegion<'_>) -> Resolved {
     let mut chain = Vec::new();
     let mut last = lines.tips(None).pop();
     while let Some(change) = last {
@@ -60,14 +60,14 @@ pub(super) fn whole(lines: &Lines<'_>) -> Resolved {
     Resolved { fields, conflicts: in_order(conflicts.collect()) }
 }
 
-pub(super) fn by_field(policy: &Policy, lines: &Lines<'_>) -> Resolved {
+pub(super) fn by_field(policy: &Policy, lines: &ChangesByRegion<'_>) -> Resolved {
     // Everything that a delete had seen is removed.
     let (mut gone, mut conflicts) = (VersionVector::new(), Vec::new());
     for delete in lines.iter().filter(|change| change.is_delete()) {
         gone.merge(&delete.seen);
         conflicts.extend(against_delete(lines, delete));
     }
-    let mut writes: BTreeMap<Arc<str>, Tips<'_>> = BTreeMap::new();
+    let mut writes: BTreeMap<Arc<str>, ConcurrentTips<'_>> = BTreeMap::new();
     let mut is_there = false;
     for change in lines.unseen_by(&gone) {
         if let Deed::Write(written) = &change.deed {
@@ -96,8 +96,11 @@ pub(super) fn by_field(policy: &Policy, lines: &Lines<'_>) -> Resolved {
 
 /// Finds all conflicts: sets of changes that had not seen each other. With each comes the first
 /// later change that had seen all of them, if there is one.
-fn find_conflicts<'a>(lines: &Lines<'a>) -> Vec<(Tips<'a>, Option<&'a Arc<Change>>)> {
-    let mut met: BTreeMap<Vec<Stamp>, (Tips<'a>, Option<&'a Arc<Change>>)> = BTreeMap::new();
+fn find_conflicts<'a>(
+    lines: &ChangesByRegion<'a>,
+) -> Vec<(ConcurrentTips<'a>, Option<&'a Arc<Change>>)> {
+    let mut met: BTreeMap<Vec<Stamp>, (ConcurrentTips<'a>, Option<&'a Arc<Change>>)> =
+        BTreeMap::new();
     let mut knowing: Vec<_> = lines.iter().collect();
     knowing.sort_by_key(|change| change.stamp);
     for by in knowing.into_iter().map(Some).chain([None]) {
@@ -111,7 +114,7 @@ fn find_conflicts<'a>(lines: &Lines<'a>) -> Vec<(Tips<'a>, Option<&'a Arc<Change
 }
 
 /// Returns the conflict of a delete with the changes it had not seen, if there are any.
-fn against_delete(lines: &Lines<'_>, delete: &Arc<Change>) -> Option<Conflict> {
+fn against_delete(lines: &ChangesByRegion<'_>, delete: &Arc<Change>) -> Option<Conflict> {
     let is_unseen = |change: &&Arc<Change>| {
         !change.is_delete() && delete.compare(change) == Causality::Concurrent
     };
@@ -130,7 +133,12 @@ fn against_delete(lines: &Lines<'_>, delete: &Arc<Change>) -> Option<Conflict> {
     Some(Conflict { field: None, versions, basis, outcome, settled })
 }
 
-fn decide(name: &Arc<str>, rule: &Rule, tips: &Tips<'_>, by: Option<&Arc<Change>>) -> Conflict {
+fn decide(
+    name: &Arc<str>,
+    rule: &Rule,
+    tips: &ConcurrentTips<'_>,
+    by: Option<&Arc<Change>>,
+) -> Conflict {
     let value = |change: &Arc<Change>| put(change, name).cloned();
     let version =
         |change: &&Arc<Change>| Version { change: (*change).clone(), value: value(change) };
@@ -156,7 +164,7 @@ fn decide(name: &Arc<str>, rule: &Rule, tips: &Tips<'_>, by: Option<&Arc<Change>
 }
 
 /// Returns the value of a field under a rule that is not a counter or a set.
-fn put_field(name: &Arc<str>, rule: &Rule, lines: &Lines<'_>) -> Option<Field> {
+fn put_field(name: &Arc<str>, rule: &Rule, lines: &ChangesByRegion<'_>) -> Option<Field> {
     let mut horizon: Option<VersionVector> = None;
     let chosen = loop {
         let tips = lines.tips(horizon.as_ref());
@@ -187,7 +195,7 @@ fn put<'a>(change: &'a Change, name: &str) -> Option<&'a Value> {
     }
 }
 
-fn counter(name: &str, writes: &Tips<'_>) -> Field {
+fn counter(name: &str, writes: &ConcurrentTips<'_>) -> Field {
     let added = |change: &&Arc<Change>| match change.write(name) {
         Some(Write::Add(amount)) => i128::from(*amount),
         _ => 0,
@@ -198,7 +206,7 @@ fn counter(name: &str, writes: &Tips<'_>) -> Field {
 }
 
 /// Returns the inserted values without those whose insert a remove had seen.
-fn set(name: &str, writes: &Tips<'_>) -> Field {
+fn set(name: &str, writes: &ConcurrentTips<'_>) -> Field {
     let mut removed: BTreeMap<&Value, VersionVector> = BTreeMap::new();
     for change in writes {
         if let Some(Write::Remove(values)) = change.write(name) {

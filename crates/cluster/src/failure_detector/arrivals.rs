@@ -7,7 +7,7 @@ use crate::Timing;
 
 /// The last intervals between heartbeats of a node, in microseconds.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Arrivals {
+pub(crate) struct HeartbeatIntervals {
     intervals: VecDeque<u32>,
     sum: u64,
     squares: u64,
@@ -16,7 +16,7 @@ pub(crate) struct Arrivals {
 /// Longer intervals count as this one. The squares of a thousand of them still fit into a `u64`.
 const LONGEST_MICROS: u32 = 60_000_000;
 
-impl Arrivals {
+impl HeartbeatIntervals {
     /// Begins with two intervals around the configured one, which give a mean and a deviation.
     pub(crate) fn new(timing: &Timing) -> Self {
         let mut arrivals = Self::default();

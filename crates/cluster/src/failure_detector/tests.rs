@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use everview_core::Timestamp;
 
-use super::{Arrivals, Detection, Detector, Phi, Verdict, phi};
+use super::{Detection, Detector, HeartbeatIntervals, Phi, Verdict, phi};
 use crate::{NodeId, Timing};
 
 const A: NodeId = NodeId::new(0);
@@ -142,7 +142,7 @@ fn settings_that_make_no_sense_still_have_the_deadline() {
             detector.phi_milli(A, at(now + 1));
         }
     }
-    let arrivals = Arrivals::new(&PHI);
+    let arrivals = HeartbeatIntervals::new(&PHI);
     assert_eq!(arrivals.phi_milli(&PHI, i64::MAX), Some(23_118));
     assert_eq!(arrivals.phi_milli(&PHI, i64::MIN), Some(0));
 }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Position, Timestamp};
 
-use super::{Context, Follower, FollowerOutput, GiveUpReason, Link};
+use super::{Follower, FollowerContext, FollowerOutput, GiveUpReason, Link};
 use crate::Cursor;
 
 impl Follower {
@@ -45,7 +45,7 @@ impl Follower {
 
     /// Gives the connection up and asks the same node again at once, as that node has told it to.
     pub fn ask_again(&mut self, now: Timestamp, out: &mut Vec<FollowerOutput>) {
-        self.give_up(&mut Context { now, out }, GiveUpReason::Connection);
+        self.give_up(&mut FollowerContext { now, out }, GiveUpReason::Connection);
         out.push(FollowerOutput::WaitUntil(self.deadline()));
     }
 

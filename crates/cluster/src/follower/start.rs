@@ -2,11 +2,11 @@
 
 use everview_core::{Epoch, Position, RestoreError};
 
-use super::{Context, Follower, FollowerOutput, GiveUpReason, Link};
+use super::{Follower, FollowerContext, FollowerOutput, GiveUpReason, Link};
 use crate::{Cursor, History, NodeId, Snapshot, SnapshotRefused};
 
 /// A snapshot that a node sends instead of events.
-pub(super) struct Offer {
+pub(super) struct SnapshotOffer {
     pub(super) epoch: Epoch,
     pub(super) history: History,
     pub(super) shared: Position,
@@ -15,7 +15,12 @@ pub(super) struct Offer {
 
 impl Follower {
     /// Restores the views from a node's snapshot, unless there is a reason against it.
-    pub(super) fn hear_offer(&mut self, ctx: &mut Context<'_>, node: NodeId, offer: Offer) {
+    pub(super) fn hear_offer(
+        &mut self,
+        ctx: &mut FollowerContext<'_>,
+        node: NodeId,
+        offer: SnapshotOffer,
+    ) {
         if let Err(refused) = self.judge(&offer) {
             return self.refuse(ctx, node, refused);
         }
@@ -25,8 +30,8 @@ impl Follower {
         ctx.out.push(FollowerOutput::Restore(offer.snapshot));
     }
 
-    fn judge(&self, offer: &Offer) -> Result<(), SnapshotRefused> {
-        let Offer { epoch, history, shared, snapshot: Snapshot { at, .. } } = offer;
+    fn judge(&self, offer: &SnapshotOffer) -> Result<(), SnapshotRefused> {
+        let SnapshotOffer { epoch, history, shared, snapshot: Snapshot { at, .. } } = offer;
         let found = at.position;
         if self.needs_all {
             return Err(SnapshotRefused::Unasked { found });
@@ -44,7 +49,7 @@ impl Follower {
         }
     }
 
-    fn refuse(&mut self, ctx: &mut Context<'_>, node: NodeId, refused: SnapshotRefused) {
+    fn refuse(&mut self, ctx: &mut FollowerContext<'_>, node: NodeId, refused: SnapshotRefused) {
         ctx.out.push(FollowerOutput::Refuse { node, refused });
         self.give_up(ctx, GiveUpReason::Node);
     }
@@ -52,7 +57,7 @@ impl Follower {
     /// Continues after the restored snapshot, or asks for all events if it could not be restored.
     pub(super) fn hear_restored(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut FollowerContext<'_>,
         restored: Result<(), RestoreError>,
     ) {
         let Link::Restoring { node } = self.link else { return };

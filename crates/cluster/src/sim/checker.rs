@@ -27,7 +27,7 @@ pub(super) struct LogCopy<'a> {
 
 /// Sees every node and client, and compares them with the promises.
 #[derive(Debug)]
-pub(super) struct Checker {
+pub(super) struct InvariantChecker {
     serve: Serve,
     replication: Replication,
     /// Whether no two commands of the workload ask for the same thing.
@@ -45,17 +45,17 @@ pub(super) struct Checker {
     acknowledged: BTreeSet<Position>,
     /// The number of events that clients were told of and that an asynchronous promotion lost.
     lost: u64,
-    followed: Vec<Followed>,
+    followed: Vec<FollowedEvents>,
 }
 
 /// The events of a follower, after the snapshot that it started from.
 #[derive(Debug, Clone, Default)]
-struct Followed {
+struct FollowedEvents {
     base: Position,
     entries: Vec<Entry>,
 }
 
-impl Followed {
+impl FollowedEvents {
     fn head(&self) -> Position {
         Position::new(self.base.get() + self.entries.len() as u64)
     }
@@ -72,7 +72,7 @@ impl Followed {
     }
 }
 
-impl Checker {
+impl InvariantChecker {
     pub(super) fn new(serve: Serve, replication: Replication, clients: usize) -> Self {
         Self {
             serve,
@@ -87,7 +87,7 @@ impl Checker {
             effects: BTreeSet::new(),
             acknowledged: BTreeSet::new(),
             lost: 0,
-            followed: vec![Followed::default(); clients],
+            followed: vec![FollowedEvents::default(); clients],
         }
     }
 
@@ -121,10 +121,10 @@ impl Checker {
 
     pub(super) fn followed(&self, client: ClientId) -> Position {
         let followed = usize::try_from(client.0).ok().and_then(|index| self.followed.get(index));
-        followed.map_or(Position::START, Followed::head)
+        followed.map_or(Position::START, FollowedEvents::head)
     }
 
-    fn followed_mut(&mut self, client: ClientId) -> Option<&mut Followed> {
+    fn followed_mut(&mut self, client: ClientId) -> Option<&mut FollowedEvents> {
         self.followed.get_mut(usize::try_from(client.0).ok()?)
     }
 
@@ -305,14 +305,14 @@ impl Checker {
     /// Marks that a follower starts over without events.
     pub(super) fn forgets(&mut self, client: ClientId) {
         if let Some(followed) = self.followed_mut(client) {
-            *followed = Followed::default();
+            *followed = FollowedEvents::default();
         }
     }
 
     /// Marks that a client has the views of a snapshot, and no events before it.
     pub(super) fn starts(&mut self, client: ClientId, base: Position) {
         if let Some(followed) = self.followed_mut(client) {
-            *followed = Followed { base, entries: Vec::new() };
+            *followed = FollowedEvents { base, entries: Vec::new() };
         }
     }
 

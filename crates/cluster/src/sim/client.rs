@@ -19,7 +19,7 @@ pub type Decided = Result<Outcome, DispatchError>;
 
 /// A client of the cluster.
 #[derive(Debug)]
-pub(super) struct Client {
+pub(super) struct SimClient {
     pub(super) id: ClientId,
     pub(super) follower: Follower,
     /// Its times and commands until `seen`.
@@ -53,12 +53,12 @@ struct PendingCommand {
     sent_to: Option<Endpoint>,
     first_sent_to: Option<Endpoint>,
     since: Timestamp,
-    asker: Asker,
+    asker: OutcomeReceiver,
 }
 
 /// The receiver of the outcome of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Asker {
+pub(super) enum OutcomeReceiver {
     Person,
     Nobody,
 }
@@ -89,7 +89,7 @@ impl From<FollowerOutput> for ClientOutput {
     }
 }
 
-impl Client {
+impl SimClient {
     pub(super) fn new(
         id: ClientId,
         config: FollowerConfig,
@@ -120,7 +120,12 @@ impl Client {
     }
 
     /// Accepts a command, which is sent with the next step.
-    pub(super) fn submit(&mut self, now: Timestamp, mut command: Command, asker: Asker) -> Ticket {
+    pub(super) fn submit(
+        &mut self,
+        now: Timestamp,
+        mut command: Command,
+        asker: OutcomeReceiver,
+    ) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         // Without a key, a command that is sent again could be carried out twice.
@@ -228,7 +233,7 @@ impl Client {
         self.due = self.due.min(open.due);
         let elsewhere = match reply {
             Reply::Decided(decided) => {
-                if open.asker == Asker::Person {
+                if open.asker == OutcomeReceiver::Person {
                     self.decided.insert(ticket, decided.clone());
                 }
                 let since = open.since;

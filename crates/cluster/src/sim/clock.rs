@@ -5,7 +5,7 @@ use everview_core::Timestamp;
 const MILLION: i128 = 1_000_000;
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Clock {
+pub(super) struct SimClock {
     /// When its rate last changed or it was set, and the time that it showed then.
     since: Timestamp,
     showed: Timestamp,
@@ -13,7 +13,7 @@ pub(super) struct Clock {
     drift_ppm: i64,
 }
 
-impl Clock {
+impl SimClock {
     pub(super) const fn right(now: Timestamp) -> Self {
         Self { since: now, showed: now, drift_ppm: 0 }
     }
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn a_clock_that_is_set_back_shows_the_same_time_twice() {
-        let mut clock = Clock::right(at(0));
+        let mut clock = SimClock::right(at(0));
         clock.skew(at(1_000), -400);
 
         assert_eq!(clock.at(at(1_400)), at(1_000));
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn a_clock_that_drifts_keeps_what_it_showed_when_it_is_mended() {
-        let mut clock = Clock::right(at(0));
+        let mut clock = SimClock::right(at(0));
         clock.drift(at(1_000), 100_000);
         assert_eq!(clock.at(at(2_000)), at(2_100));
         clock.drift(at(2_000), 0);
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn when_a_clock_is_to_show_a_time_it_does() {
         for ppm in [-250_000, -3, 0, 7, 333_333] {
-            let mut clock = Clock::right(at(5));
+            let mut clock = SimClock::right(at(5));
             clock.drift(at(10), ppm);
             for shown in [11, 12, 999, 123_456] {
                 let when = clock.when(at(shown));

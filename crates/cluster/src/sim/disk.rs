@@ -15,13 +15,13 @@ use crate::{Durable, Entry, History, Output};
 
 /// The length, history and promise of a log, to compare it without reading it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Mark {
+pub(super) struct LogMark {
     head: Position,
     history: History,
     promised: Epoch,
 }
 
-impl Mark {
+impl LogMark {
     pub(super) fn of(durable: &Durable) -> Self {
         let (history, promised) = (durable.history.clone(), durable.promised);
         Self { head: durable.log.head(), history, promised }
@@ -37,7 +37,7 @@ impl Mark {
 /// A write that is not synced yet.
 #[derive(Debug)]
 struct PendingWrite {
-    before: Mark,
+    before: LogMark,
     /// The events removed from the log, to undo that.
     forgot: Vec<Entry>,
     /// The outputs to release after the sync.
@@ -48,16 +48,16 @@ struct PendingWrite {
 
 /// The outputs that a sync releases.
 #[derive(Debug)]
-pub(super) struct Released {
+pub(super) struct ReleasedOutputs {
     pub(super) outputs: Vec<Output>,
     pub(super) committed: Position,
 }
 
 /// A disk.
 #[derive(Debug, Default)]
-pub(super) struct Disk {
+pub(super) struct SimDisk {
     /// The state after the last write.
-    written: Mark,
+    written: LogMark,
     waiting: VecDeque<PendingWrite>,
     /// The number of waiting writes that the running sync covers.
     covered: usize,
@@ -91,10 +91,10 @@ pub(super) struct Damage {
     pub(super) came_back: bool,
 }
 
-impl Disk {
+impl SimDisk {
     /// Begins with the state that was read from the disk.
     pub(super) fn begin(&mut self, durable: &Durable) {
-        self.written = Mark::of(durable);
+        self.written = LogMark::of(durable);
     }
 
     pub(super) const fn is_stalled(&self) -> bool {
@@ -111,19 +111,19 @@ impl Disk {
         &mut self,
         durable: &Durable,
         forgot: Vec<Entry>,
-        released: Released,
-    ) -> Option<Released> {
-        let Released { outputs, committed } = released;
+        released: ReleasedOutputs,
+    ) -> Option<ReleasedOutputs> {
+        let ReleasedOutputs { outputs, committed } = released;
         if forgot.is_empty() && self.written.is_of(durable) {
             let Some(last) = self.waiting.back_mut() else {
-                return Some(Released { outputs, committed });
+                return Some(ReleasedOutputs { outputs, committed });
             };
             // The outputs may depend on unsynced writes, and must not overtake earlier ones.
             last.outputs.extend(outputs);
             last.committed = committed;
             return None;
         }
-        let before = core::mem::replace(&mut self.written, Mark::of(durable));
+        let before = core::mem::replace(&mut self.written, LogMark::of(durable));
         self.waiting.push_back(PendingWrite { before, forgot, outputs, committed });
         None
     }
@@ -140,17 +140,17 @@ impl Disk {
     }
 
     /// Ends the sync with this number, and returns the outputs that it releases, in order.
-    pub(super) fn synced(&mut self, number: u64) -> Vec<Released> {
+    pub(super) fn synced(&mut self, number: u64) -> Vec<ReleasedOutputs> {
         if number != self.number || self.is_stalled {
             return Vec::new();
         }
         let covered = core::mem::take(&mut self.covered);
         let done = self.waiting.drain(..covered);
-        done.map(|PendingWrite { outputs, committed, .. }| Released { outputs, committed })
+        done.map(|PendingWrite { outputs, committed, .. }| ReleasedOutputs { outputs, committed })
             .collect()
     }
 
-    /// Stops all syncs until [`Disk::resume`].
+    /// Stops all syncs until [`SimDisk::resume`].
     pub(super) fn stall(&mut self) {
         self.is_stalled = true;
         (self.covered, self.number) = (0, self.number + 1);

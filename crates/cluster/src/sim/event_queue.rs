@@ -6,10 +6,10 @@ use core::cmp::Reverse;
 
 use everview_core::Timestamp;
 
-use super::Happening;
+use super::SimEvent;
 
 #[derive(Debug)]
-pub(super) struct Agenda<H = Happening> {
+pub(super) struct EventQueue<H = SimEvent> {
     order: BinaryHeap<Reverse<(Timestamp, u64, usize)>>,
     decided_on: u64,
     /// The happenings. The heap holds only their indices, so that it moves little data.
@@ -17,13 +17,13 @@ pub(super) struct Agenda<H = Happening> {
     free: Vec<usize>,
 }
 
-impl<H> Default for Agenda<H> {
+impl<H> Default for EventQueue<H> {
     fn default() -> Self {
         Self { order: BinaryHeap::new(), decided_on: 0, happenings: Vec::new(), free: Vec::new() }
     }
 }
 
-impl<H> Agenda<H> {
+impl<H> EventQueue<H> {
     pub(super) fn add(&mut self, at: Timestamp, happening: H) {
         self.decided_on += 1;
         let place = self.free.pop().unwrap_or(self.happenings.len());
@@ -47,9 +47,9 @@ impl<H> Agenda<H> {
     }
 }
 
-impl Agenda {
+impl EventQueue {
     /// Returns the time of the first happening that `is_such` accepts.
-    pub(super) fn next(&self, is_such: impl Fn(&Happening) -> bool) -> Option<Timestamp> {
+    pub(super) fn next(&self, is_such: impl Fn(&SimEvent) -> bool) -> Option<Timestamp> {
         let such = self
             .order
             .iter()

@@ -259,12 +259,14 @@ impl fmt::Display for Fault {
             }
             Self::Cut(from, to) => write!(f, "{from} to {to} cut"),
             Self::Slow(from, to, millis) => write!(f, "{from} to {to} slower by {millis} ms"),
-            Self::Lossy(from, to, chance) => write!(f, "{from} to {to} loses {}", Share(*chance)),
+            Self::Lossy(from, to, chance) => {
+                write!(f, "{from} to {to} loses {}", Probability(*chance))
+            }
             Self::Duplicating(from, to, chance) => {
-                write!(f, "{from} to {to} repeats {}", Share(*chance))
+                write!(f, "{from} to {to} repeats {}", Probability(*chance))
             }
             Self::Reordering(from, to, chance) => {
-                write!(f, "{from} to {to} holds up {}", Share(*chance))
+                write!(f, "{from} to {to} holds up {}", Probability(*chance))
             }
             Self::Skew(_, millis) => write!(f, "clock set by {millis:+} ms"),
             Self::Drift(_, 0) => f.write_str("clock runs right"),
@@ -283,9 +285,9 @@ impl fmt::Display for Fault {
 }
 
 /// A probability in millionths, shown as a percentage.
-struct Share(u64);
+struct Probability(u64);
 
-impl fmt::Display for Share {
+impl fmt::Display for Probability {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{} %", self.0 / 10_000, self.0 / 1_000 % 10)
     }

@@ -7,7 +7,7 @@
 use everview_core::Timestamp;
 
 use super::machine::{Machine, MachineState};
-use super::{Happening, Packet, Simulation};
+use super::{Packet, SimEvent, Simulation};
 use crate::{Health, Node, NodeId};
 
 impl Simulation {
@@ -18,7 +18,7 @@ impl Simulation {
         if self.now.millis_since(self.last_activity) < settled_ms {
             return;
         }
-        let until = self.agenda.next(Happening::is_from_outside).map_or(to, |next| next.min(to));
+        let until = self.agenda.next(SimEvent::is_from_outside).map_or(to, |next| next.min(to));
         let millis = until.millis_since(self.now);
         if settled_ms < millis && self.is_idle() {
             self.shift(millis);
@@ -85,7 +85,7 @@ impl Simulation {
     }
 }
 
-impl Happening {
+impl SimEvent {
     /// Returns true for commands and remedies. They were planned from outside the cluster, so they
     /// keep their time.
     fn is_from_outside(&self) -> bool {

@@ -4,19 +4,19 @@ use alloc::vec::Vec;
 
 use super::disk::{Crash, Damage};
 use super::machine::{MachineState, Outage, Power};
-use super::network::{Condition, Trouble, Which};
+use super::network::{ConditionId, LinkFault, LinkSelector};
 use super::{
-    Endpoint, Fault, Happening, Simulation, Sometimes, Target, TraceEvent, Violation, Weakness,
+    Endpoint, Fault, SimEvent, Simulation, Sometimes, Target, TraceEvent, Violation, Weakness,
 };
 use crate::{Input, NodeId, Place, Role};
 
 /// The end of a fault.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Remedy {
+pub(super) enum FaultEnd {
     /// Another fault undoes it, if it still applies.
     Fault(Fault),
     /// The trouble on some links ends.
-    Condition(Condition, Fault),
+    Condition(ConditionId, Fault),
     /// Power returns to a place.
     Power(Fault),
 }
@@ -89,28 +89,28 @@ impl Simulation {
         self.faults += 1;
         let remedy = self.apply_fault(fault)?;
         if let (Some(remedy), Some(millis)) = (remedy, millis) {
-            self.plan(self.now.plus_millis(millis), Happening::Remedy(remedy));
+            self.plan(self.now.plus_millis(millis), SimEvent::Remedy(remedy));
         }
         Ok(())
     }
 
     /// Ends a fault, if it has not ended yet.
-    pub(super) fn remedy(&mut self, remedy: Remedy) -> Result<(), Violation> {
+    pub(super) fn remedy(&mut self, remedy: FaultEnd) -> Result<(), Violation> {
         self.record_activity();
         match remedy {
-            Remedy::Fault(fault) if self.is_possible(fault) => {
+            FaultEnd::Fault(fault) if self.is_possible(fault) => {
                 self.trace(fault.target().and_then(endpoint), TraceEvent::Fault(fault));
                 self.apply_fault(fault).map(drop)
             }
-            Remedy::Fault(_) => Ok(()),
-            Remedy::Condition(condition, fault) => {
+            FaultEnd::Fault(_) => Ok(()),
+            FaultEnd::Condition(condition, fault) => {
                 if self.network.end(condition) {
                     self.trace(fault.target().and_then(endpoint), TraceEvent::Ended(fault));
                     self.failovers.mended();
                 }
                 Ok(())
             }
-            Remedy::Power(fault) => {
+            FaultEnd::Power(fault) => {
                 self.trace(None, TraceEvent::Ended(fault));
                 self.power_on(|place| is_at(fault, place))
             }
@@ -154,7 +154,7 @@ impl Simulation {
     }
 
     /// Applies a fault, and returns its remedy.
-    fn apply_fault(&mut self, fault: Fault) -> Result<Option<Remedy>, Violation> {
+    fn apply_fault(&mut self, fault: Fault) -> Result<Option<FaultEnd>, Violation> {
         if let Some((which, trouble)) = trouble(fault) {
             match fault {
                 Fault::Isolate(Target::Node(id)) => self.failovers.hit(id, self.now),
@@ -164,7 +164,7 @@ impl Simulation {
                 _ => {}
             }
             let condition = self.network.begin(which, trouble);
-            return Ok(Some(Remedy::Condition(condition, fault)));
+            return Ok(Some(FaultEnd::Condition(condition, fault)));
         }
         match fault.target() {
             Some(Target::Node(id)) => return self.apply_node_fault(id, fault),
@@ -174,12 +174,12 @@ impl Simulation {
         match fault {
             Fault::ZoneOutage(_) | Fault::RegionOutage(_) => {
                 self.power_off(|place| is_at(fault, place));
-                return Ok(Some(Remedy::Power(fault)));
+                return Ok(Some(FaultEnd::Power(fault)));
             }
             Fault::HandOver(to) => self.hand_over(to)?,
             Fault::Drain(server) => {
                 self.administer_balancer(fault);
-                return Ok(Some(Remedy::Fault(Fault::Undrain(server))));
+                return Ok(Some(FaultEnd::Fault(Fault::Undrain(server))));
             }
             Fault::Undrain(_) | Fault::Weigh(..) => self.administer_balancer(fault),
             Fault::Heal => {
@@ -193,9 +193,13 @@ impl Simulation {
         Ok(None)
     }
 
-    fn apply_node_fault(&mut self, id: NodeId, fault: Fault) -> Result<Option<Remedy>, Violation> {
+    fn apply_node_fault(
+        &mut self,
+        id: NodeId,
+        fault: Fault,
+    ) -> Result<Option<FaultEnd>, Violation> {
         let target = Target::Node(id);
-        let restart = Some(Remedy::Fault(Fault::Restart(target)));
+        let restart = Some(FaultEnd::Fault(Fault::Restart(target)));
         match fault {
             Fault::Kill(_) => self.crash(id, Crash::Process),
             Fault::PowerLoss(_) | Fault::StoreLoss(_) => self.crash(id, Crash::Power),
@@ -218,7 +222,7 @@ impl Simulation {
             }
             Fault::Freeze(_) => {
                 self.freeze(id);
-                return Ok(Some(Remedy::Fault(Fault::Thaw(target))));
+                return Ok(Some(FaultEnd::Fault(Fault::Thaw(target))));
             }
             Fault::Thaw(_) => {
                 self.thaw(id)?;
@@ -234,12 +238,12 @@ impl Simulation {
                 let now = self.now;
                 self.machine_mut(id).clock.drift(now, ppm);
                 self.tick(id)?;
-                return Ok(Some(Remedy::Fault(Fault::Drift(target, 0))));
+                return Ok(Some(FaultEnd::Fault(Fault::Drift(target, 0))));
             }
             Fault::StallDisk(_) => {
                 self.failovers.hit(id, self.now);
                 self.machine_mut(id).disk.stall();
-                return Ok(Some(Remedy::Fault(Fault::ResumeDisk(target))));
+                return Ok(Some(FaultEnd::Fault(Fault::ResumeDisk(target))));
             }
             Fault::ResumeDisk(_) => {
                 self.machine_mut(id).disk.resume();
@@ -358,7 +362,7 @@ impl Simulation {
         let nodes = self.ids().into_iter().map(Target::Node);
         for target in nodes.chain(self.server_ids().into_iter().map(Target::Server)) {
             for fault in Fault::mending(target) {
-                self.remedy(Remedy::Fault(fault))?;
+                self.remedy(FaultEnd::Fault(fault))?;
             }
         }
         for id in self.server_ids() {
@@ -373,18 +377,22 @@ impl Simulation {
 }
 
 /// Returns the links that a fault hits, and its effect on them.
-pub(super) fn trouble(fault: Fault) -> Option<(Which, Trouble)> {
-    let one_way = |from, to| Some(Which::OneWay(endpoint(from)?, endpoint(to)?));
+pub(super) fn trouble(fault: Fault) -> Option<(LinkSelector, LinkFault)> {
+    let one_way = |from, to| Some(LinkSelector::OneWay(endpoint(from)?, endpoint(to)?));
     Some(match fault {
-        Fault::Isolate(target) => (Which::Around([endpoint(target)?].into()), Trouble::Cut),
-        Fault::Partition(group) => {
-            (Which::Around(group.nodes().map(Endpoint::Node).collect()), Trouble::Cut)
+        Fault::Isolate(target) => {
+            (LinkSelector::Around([endpoint(target)?].into()), LinkFault::Cut)
         }
-        Fault::Cut(from, to) => (one_way(from, to)?, Trouble::Cut),
-        Fault::Slow(from, to, millis) => (one_way(from, to)?, Trouble::Slow(millis)),
-        Fault::Lossy(from, to, chance) => (one_way(from, to)?, Trouble::Lossy(chance)),
-        Fault::Duplicating(from, to, chance) => (one_way(from, to)?, Trouble::Duplicating(chance)),
-        Fault::Reordering(from, to, chance) => (one_way(from, to)?, Trouble::Reordering(chance)),
+        Fault::Partition(group) => {
+            (LinkSelector::Around(group.nodes().map(Endpoint::Node).collect()), LinkFault::Cut)
+        }
+        Fault::Cut(from, to) => (one_way(from, to)?, LinkFault::Cut),
+        Fault::Slow(from, to, millis) => (one_way(from, to)?, LinkFault::Slow(millis)),
+        Fault::Lossy(from, to, chance) => (one_way(from, to)?, LinkFault::Lossy(chance)),
+        Fault::Duplicating(from, to, chance) => {
+            (one_way(from, to)?, LinkFault::Duplicating(chance))
+        }
+        Fault::Reordering(from, to, chance) => (one_way(from, to)?, LinkFault::Reordering(chance)),
         _ => return None,
     })
 }

@@ -12,7 +12,7 @@ use super::model::balance::{
     Ask, Balancer, BalancerConfig, Outcome, Probe, Standing, Strategy, Target, affinity,
 };
 use super::servers::HostPower;
-use super::{Endpoint, Fault, Happening, Packet, Simulation, Sometimes, TraceEvent, Violation};
+use super::{Endpoint, Fault, Packet, SimEvent, Simulation, Sometimes, TraceEvent, Violation};
 use crate::{ClientId, Reply, Request, Response, ServerId, Ticket};
 
 /// The settings of the balancer.
@@ -33,7 +33,7 @@ impl Default for Balance {
 
 /// The balancer and the commands that it has forwarded.
 #[derive(Debug)]
-pub(super) struct Front {
+pub(super) struct SimBalancer {
     pub(super) balancer: Balancer,
     commands: BTreeMap<(ClientId, Ticket), ForwardedCommand>,
     sent: u64,
@@ -50,17 +50,17 @@ pub(super) struct Front {
 struct ForwardedCommand {
     key: Option<String>,
     first: ServerId,
-    attempt: Option<Attempt>,
+    attempt: Option<ForwardAttempt>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Attempt {
+struct ForwardAttempt {
     ticket: Ticket,
     server: ServerId,
     since: Timestamp,
 }
 
-impl Front {
+impl SimBalancer {
     pub(super) fn new(balance: Balance, servers: &[ServerId]) -> Self {
         let target = |&server| Target { server, weight: 1, capacity: balance.capacity };
         let config = BalancerConfig { strategy: balance.strategy, ..BalancerConfig::default() };
@@ -109,7 +109,7 @@ impl Simulation {
         match front.balancer.pick(now, ask) {
             Ok(server) => {
                 front.sent += 1;
-                let attempt = Attempt { ticket: Ticket(front.sent), server, since: now };
+                let attempt = ForwardAttempt { ticket: Ticket(front.sent), server, since: now };
                 let key = command.idempotency_key.clone();
                 let forwarded = ForwardedCommand { key, first: server, attempt: None };
                 front.commands.entry(place).or_insert(forwarded).attempt = Some(attempt);
@@ -178,7 +178,7 @@ impl Simulation {
             self.send(Endpoint::Balancer, Endpoint::Server(id), Packet::Probe(number));
         }
         self.trace_standings();
-        self.plan(now.plus_millis(self.config.timing.heartbeat_ms), Happening::Probe);
+        self.plan(now.plus_millis(self.config.timing.heartbeat_ms), SimEvent::Probe);
     }
 
     /// Answers a health check, if the server's machine is running.

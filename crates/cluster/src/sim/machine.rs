@@ -5,8 +5,8 @@ use alloc::collections::VecDeque;
 use everview_core::{Epoch, Position, Timestamp};
 
 use super::checker::EventHashes;
-use super::clock::Clock;
-use super::disk::Disk;
+use super::clock::SimClock;
+use super::disk::SimDisk;
 use crate::{Durable, Input, Node, NodeId, Place, Snapshot};
 
 #[derive(Debug)]
@@ -14,8 +14,8 @@ pub(super) struct Machine {
     pub(super) id: NodeId,
     pub(super) place: Place,
     pub(super) power: Power,
-    pub(super) clock: Clock,
-    pub(super) disk: Disk,
+    pub(super) clock: SimClock,
+    pub(super) disk: SimDisk,
     pub(super) starts: u64,
     pub(super) wake: Option<Timestamp>,
     /// The last committed position that its node reported.
@@ -74,8 +74,8 @@ impl Machine {
             id,
             place,
             power: Power::Down(Durable::default()),
-            clock: Clock::right(now),
-            disk: Disk::default(),
+            clock: SimClock::right(now),
+            disk: SimDisk::default(),
             starts: 0,
             wake: None,
             committed: Position::START,

@@ -4,12 +4,12 @@ use alloc::vec::Vec;
 
 use everview_core::{Position, Rng, Timestamp};
 
-use super::checker::{Checker, LogCopy};
-use super::client::{Asker, Client, ClientOutput};
-use super::disk::Released;
+use super::checker::{InvariantChecker, LogCopy};
+use super::client::{ClientOutput, OutcomeReceiver, SimClient};
+use super::disk::ReleasedOutputs;
 use super::machine::{Machine, Power};
 use super::{
-    Endpoint, Happening, MachineState, Packet, Simulation, Sometimes, TraceEvent, Violation,
+    Endpoint, MachineState, Packet, SimEvent, Simulation, Sometimes, TraceEvent, Violation,
     Weakness,
 };
 use crate::{
@@ -18,17 +18,17 @@ use crate::{
 };
 
 impl Simulation {
-    pub(super) fn happen(&mut self, happening: Happening) -> Result<(), Violation> {
+    pub(super) fn happen(&mut self, happening: SimEvent) -> Result<(), Violation> {
         match happening {
-            Happening::Start(id) => self.start(id),
-            Happening::Wake(id) => {
+            SimEvent::Start(id) => self.start(id),
+            SimEvent::Wake(id) => {
                 let now = self.now;
                 if self.machine_mut(id).wake.take_if(|wake| *wake <= now).is_some() {
                     self.tick(id)?;
                 }
                 Ok(())
             }
-            Happening::WakeClient(id) => {
+            SimEvent::WakeClient(id) => {
                 let now = self.now;
                 let client = self.client_mut(id);
                 if client.wake.take_if(|wake| *wake <= now).is_some() {
@@ -39,37 +39,37 @@ impl Simulation {
                 }
                 Ok(())
             }
-            Happening::StartServer(id) => self.start_server(id),
-            Happening::WakeServer(id) => self.wake_server(id),
-            Happening::Probe => {
+            SimEvent::StartServer(id) => self.start_server(id),
+            SimEvent::WakeServer(id) => self.wake_server(id),
+            SimEvent::Probe => {
                 self.probe_servers();
                 Ok(())
             }
-            Happening::Arrival(command) => {
+            SimEvent::Arrival(command) => {
                 self.record_activity();
                 let id = ClientId((self.arrived % self.clients.len()) as u64);
                 self.arrived += 1;
                 let now = self.now;
-                self.client_mut(id).submit(now, command, Asker::Nobody);
+                self.client_mut(id).submit(now, command, OutcomeReceiver::Nobody);
                 self.wake_client(id, now);
                 self.plan_arrival();
                 Ok(())
             }
-            Happening::Synced(id, number) => self.synced(id, number),
-            Happening::Snapshot(id) => self.make_snapshot(id),
-            Happening::Restored(id, snapshot) => self.end_restore(id, snapshot),
-            Happening::Remedy(remedy) => self.remedy(remedy),
-            Happening::Delivery { from, to, packet } => self.deliver(from, to, packet),
+            SimEvent::Synced(id, number) => self.synced(id, number),
+            SimEvent::Snapshot(id) => self.make_snapshot(id),
+            SimEvent::Restored(id, snapshot) => self.end_restore(id, snapshot),
+            SimEvent::Remedy(remedy) => self.remedy(remedy),
+            SimEvent::Delivery { from, to, packet } => self.deliver(from, to, packet),
         }
     }
 
     pub(super) fn send(&mut self, from: Endpoint, to: Endpoint, packet: Packet) {
         let (first, again) = self.network.arrivals(self.now, from, to);
         if let Some(at) = again {
-            self.plan(at, Happening::Delivery { from, to, packet: packet.clone() });
+            self.plan(at, SimEvent::Delivery { from, to, packet: packet.clone() });
         }
         if let Some(at) = first {
-            self.plan(at, Happening::Delivery { from, to, packet });
+            self.plan(at, SimEvent::Delivery { from, to, packet });
         }
     }
 
@@ -225,9 +225,10 @@ impl Simulation {
         let (durable, committed) = (node.durable(), node.committed());
         let is_hasty = self.config.weakness == Some(Weakness::AckBeforeSync);
         let waits = if is_hasty { Vec::new() } else { core::mem::take(&mut said) };
-        let waiting = Released { outputs: waits, committed };
+        let waiting = ReleasedOutputs { outputs: waits, committed };
         let now = machine.disk.write(durable, forgot, waiting);
-        let released = if is_hasty { Some(Released { outputs: said, committed }) } else { now };
+        let released =
+            if is_hasty { Some(ReleasedOutputs { outputs: said, committed }) } else { now };
         released.into_iter().try_for_each(|released| self.release(id, released))?;
         self.sync(id);
         Ok(())
@@ -252,7 +253,7 @@ impl Simulation {
         let machine = &mut self.machines[usize::from(id.get())];
         if let Some((number, micros)) = machine.disk.begin_sync(&mut self.disk_rng) {
             let at = self.now.micros().saturating_add_unsigned(micros);
-            self.plan(Timestamp::from_micros(at), Happening::Synced(id, number));
+            self.plan(Timestamp::from_micros(at), SimEvent::Synced(id, number));
         }
     }
 
@@ -271,7 +272,7 @@ impl Simulation {
         Ok(())
     }
 
-    fn release(&mut self, id: NodeId, released: Released) -> Result<(), Violation> {
+    fn release(&mut self, id: NodeId, released: ReleasedOutputs) -> Result<(), Violation> {
         let machine = &mut self.machines[usize::from(id.get())];
         let known = (machine.committed, released.committed.min(machine.seen.head()));
         if known.0 < known.1 {
@@ -368,7 +369,7 @@ impl Simulation {
         let machine = self.machine_mut(id);
         if machine.wake.is_none_or(|wake| at < wake) {
             machine.wake = Some(at);
-            self.plan(at, Happening::Wake(id));
+            self.plan(at, SimEvent::Wake(id));
         }
     }
 
@@ -377,7 +378,7 @@ impl Simulation {
         let client = self.client_mut(id);
         if client.wake.is_none_or(|wake| at < wake) {
             client.wake = Some(at);
-            self.plan(at, Happening::WakeClient(id));
+            self.plan(at, SimEvent::WakeClient(id));
         }
     }
 
@@ -412,7 +413,7 @@ impl Simulation {
             }
         }
         let (client, passed) = (self.client(id), self.now.micros() - self.config.start.micros());
-        Checker::adds_up(id, client.service, (passed, client.waiting() as u64))?;
+        InvariantChecker::adds_up(id, client.service, (passed, client.waiting() as u64))?;
         if id == ClientId(0)
             && let Some(node) = client.follower.node()
         {
@@ -448,11 +449,11 @@ impl Simulation {
     }
 
     /// Returns a client, which must exist.
-    pub(super) fn client(&self, id: ClientId) -> &Client {
+    pub(super) fn client(&self, id: ClientId) -> &SimClient {
         &self.clients[usize::try_from(id.0).unwrap_or(0)]
     }
 
-    pub(super) fn client_mut(&mut self, id: ClientId) -> &mut Client {
+    pub(super) fn client_mut(&mut self, id: ClientId) -> &mut SimClient {
         &mut self.clients[usize::try_from(id.0).unwrap_or(0)]
     }
 }

@@ -82,7 +82,7 @@ pub struct LinkStatus {
 
 /// The links that a condition applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Which {
+pub(super) enum LinkSelector {
     /// The link from the first end to the second.
     OneWay(Endpoint, Endpoint),
     /// All links between these ends and the others, except clients and the balancer.
@@ -91,7 +91,7 @@ pub(super) enum Which {
 
 /// The effect of a condition on a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Trouble {
+pub(super) enum LinkFault {
     Cut,
     Slow(i64),
     /// The probability in millionths.
@@ -104,7 +104,7 @@ pub(super) enum Trouble {
 
 /// Identifies a condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Condition(u64);
+pub(super) struct ConditionId(u64);
 
 /// The combined effect of all conditions on a link.
 #[derive(Debug, Clone)]
@@ -124,8 +124,8 @@ struct LinkState {
 pub(super) struct Network {
     config: NetworkConfig,
     seed: u64,
-    ends: Ends,
-    conditions: Vec<(Condition, Which, Trouble)>,
+    ends: Endpoints,
+    conditions: Vec<(ConditionId, LinkSelector, LinkFault)>,
     begun: u64,
     links: Vec<LinkState>,
 }
@@ -133,7 +133,7 @@ pub(super) struct Network {
 /// All endpoints in the order of their indices: nodes, the register, clients, and if there are
 /// servers, the balancer and the servers.
 #[derive(Debug)]
-struct Ends {
+struct Endpoints {
     /// The region of each node.
     regions: Vec<u8>,
     clients: usize,
@@ -141,7 +141,7 @@ struct Ends {
     servers: Vec<u8>,
 }
 
-impl Ends {
+impl Endpoints {
     fn len(&self) -> usize {
         let tier = if self.servers.is_empty() { 0 } else { 1 + self.servers.len() };
         self.balancer() + tier
@@ -187,23 +187,23 @@ impl Network {
         servers: Vec<u8>,
         seed: u64,
     ) -> Self {
-        let ends = Ends { regions, clients, servers };
+        let ends = Endpoints { regions, clients, servers };
         let mut network =
             Self { config, seed, ends, conditions: Vec::new(), begun: 0, links: Vec::new() };
         network.rebuild_links();
         network
     }
 
-    pub(super) fn begin(&mut self, which: Which, trouble: Trouble) -> Condition {
+    pub(super) fn begin(&mut self, which: LinkSelector, trouble: LinkFault) -> ConditionId {
         self.begun += 1;
-        let condition = Condition(self.begun);
+        let condition = ConditionId(self.begun);
         self.conditions.push((condition, which, trouble));
         self.rebuild_links();
         condition
     }
 
     /// Ends a condition. Returns false if it had ended before.
-    pub(super) fn end(&mut self, condition: Condition) -> bool {
+    pub(super) fn end(&mut self, condition: ConditionId) -> bool {
         let before = self.conditions.len();
         self.conditions.retain(|(one, ..)| *one != condition);
         self.rebuild_links();
@@ -250,11 +250,11 @@ impl Network {
         let mut links: Vec<_> = (0..count * count).map(link).collect();
         for (_, which, trouble) in &self.conditions {
             match which {
-                Which::OneWay(from, to) => {
+                LinkSelector::OneWay(from, to) => {
                     let index = self.ends.index(*from) * count + self.ends.index(*to);
                     links[index].apply(*trouble);
                 }
-                Which::Around(group) => {
+                LinkSelector::Around(group) => {
                     let inside: Vec<_> = group.iter().map(|end| self.ends.index(*end)).collect();
                     let inner = self.ends.inner();
                     let pairs = inner.clone().flat_map(|a| inner.clone().map(move |b| (a, b)));
@@ -307,13 +307,13 @@ impl LinkState {
         self.last
     }
 
-    fn apply(&mut self, trouble: Trouble) {
+    fn apply(&mut self, trouble: LinkFault) {
         match trouble {
-            Trouble::Cut => self.is_cut = true,
-            Trouble::Slow(millis) => self.slow_ms = self.slow_ms.saturating_add(millis),
-            Trouble::Lossy(chance) => self.loss = self.loss.max(chance),
-            Trouble::Duplicating(chance) => self.duplication = self.duplication.max(chance),
-            Trouble::Reordering(chance) => self.reordering = self.reordering.max(chance),
+            LinkFault::Cut => self.is_cut = true,
+            LinkFault::Slow(millis) => self.slow_ms = self.slow_ms.saturating_add(millis),
+            LinkFault::Lossy(chance) => self.loss = self.loss.max(chance),
+            LinkFault::Duplicating(chance) => self.duplication = self.duplication.max(chance),
+            LinkFault::Reordering(chance) => self.reordering = self.reordering.max(chance),
         }
     }
 }

@@ -27,9 +27,9 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, Epoch, Position, Rng, Timestamp};
 
-use super::clock::Clock;
-use super::event_queue::Agenda;
-use super::inject::Remedy;
+use super::clock::SimClock;
+use super::event_queue::EventQueue;
+use super::inject::FaultEnd;
 use super::model::exchange::{Site, SiteConfig, SiteInput, SiteMessage, SiteOutput};
 use super::network::Network;
 use super::{
@@ -57,7 +57,7 @@ const KEPT: usize = 10_000;
 pub struct Regions {
     config: SimConfig,
     now: Timestamp,
-    agenda: Agenda<RegionHappening>,
+    agenda: EventQueue<RegionHappening>,
     machines: Vec<SiteMachine>,
     network: Network,
     rng: Rng,
@@ -74,7 +74,7 @@ enum RegionHappening {
     Wake(NodeId),
     Edit,
     Synced(NodeId, u64),
-    Remedy(Remedy),
+    Remedy(FaultEnd),
     Delivery { from: NodeId, to: NodeId, message: SiteMessage },
 }
 
@@ -82,7 +82,7 @@ struct SiteMachine {
     id: NodeId,
     region: Region,
     place: Place,
-    clock: Clock,
+    clock: SimClock,
     power: SitePower,
     /// The part of the log that is on disk.
     disk: Vec<Arc<Change>>,
@@ -145,7 +145,7 @@ impl Regions {
         let places = config.places.iter().map(|place| place.region.get()).collect();
         let mut regions = Self {
             now: config.start,
-            agenda: Agenda::default(),
+            agenda: EventQueue::default(),
             network: Network::new(
                 config.network,
                 places,
@@ -534,7 +534,7 @@ impl SiteMachine {
             id,
             region: Region::new(id.get() + 1),
             place,
-            clock: Clock::right(now),
+            clock: SimClock::right(now),
             power: SitePower::Down,
             disk: Vec::new(),
             waiting: VecDeque::new(),

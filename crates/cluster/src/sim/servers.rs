@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 use everview_core::{Rng, Timestamp};
 
 use super::fault::Target;
-use super::inject::Remedy;
+use super::inject::FaultEnd;
 use super::machine::{MachineState, Outage};
-use super::{Endpoint, Fault, Happening, Packet, Simulation, Sometimes, TraceEvent, Violation};
+use super::{Endpoint, Fault, Packet, SimEvent, Simulation, Sometimes, TraceEvent, Violation};
 use crate::{
     BrokenRule, ClientId, FollowerConfig, Place, Response, Server, ServerConfig, ServerId,
     ServerInput, ServerNote, ServerOutput,
@@ -154,7 +154,7 @@ impl Simulation {
                     let host = self.host_mut(id);
                     if host.wake.is_none_or(|wake| at < wake) {
                         host.wake = Some(at);
-                        self.plan(at, Happening::WakeServer(id));
+                        self.plan(at, SimEvent::WakeServer(id));
                     }
                 }
             }
@@ -197,7 +197,7 @@ impl Simulation {
         &mut self,
         id: ServerId,
         fault: Fault,
-    ) -> Result<Option<Remedy>, Violation> {
+    ) -> Result<Option<FaultEnd>, Violation> {
         let target = Target::Server(id);
         match fault {
             Fault::Restart(_) => self.start_server(id).map(|()| None),
@@ -207,7 +207,7 @@ impl Simulation {
                     HostPower::Up(server) => HostPower::Frozen { server, since, inbox: [].into() },
                     other => other,
                 };
-                Ok(Some(Remedy::Fault(Fault::Thaw(target))))
+                Ok(Some(FaultEnd::Fault(Fault::Thaw(target))))
             }
             Fault::Thaw(_) => self.thaw_server(id).map(|()| None),
             Fault::Destroy(_) => {
@@ -217,7 +217,7 @@ impl Simulation {
             }
             _ => {
                 self.stop_server(id);
-                Ok(Some(Remedy::Fault(Fault::Restart(target))))
+                Ok(Some(FaultEnd::Fault(Fault::Restart(target))))
             }
         }
     }

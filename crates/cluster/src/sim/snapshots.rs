@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use everview_core::{DefineError, Definitions, Digest, Engine, Position};
 
 use super::machine::{MachineState, Power};
-use super::{Happening, Simulation, Sometimes, TraceEvent, Violation, bank};
+use super::{SimEvent, Simulation, Sometimes, TraceEvent, Violation, bank};
 use crate::{ClientId, FollowerOutput, Input, NodeId, Snapshot};
 
 /// The time that a client needs to restore its views.
@@ -77,7 +77,7 @@ impl Simulation {
     /// Plans a snapshot of a node's log, if it is due.
     pub(super) fn plan_snapshot(&mut self, id: NodeId) {
         if self.due_snapshot(id).is_some() {
-            self.plan(self.now, Happening::Snapshot(id));
+            self.plan(self.now, SimEvent::Snapshot(id));
         }
     }
 
@@ -124,7 +124,7 @@ impl Simulation {
 
     pub(super) fn begin_restore(&mut self, id: ClientId, snapshot: Snapshot) {
         let at = self.now.plus_millis(RESTORE_MS);
-        self.plan(at, Happening::Restored(id, snapshot));
+        self.plan(at, SimEvent::Restored(id, snapshot));
     }
 
     /// Ends restoring a client's views, and checks that they are the fold of the committed log.

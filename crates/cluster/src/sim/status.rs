@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use everview_core::{Epoch, Position, Timestamp};
 
 use super::Simulation;
-use super::client::Client;
+use super::client::SimClient;
 use super::machine::{Machine, MachineState};
 use super::model::balance::{Strategy, TargetStatus};
 use super::service::Service;
@@ -167,7 +167,7 @@ impl Simulation {
         (machine.state() == MachineState::Up && role == Some(Role::Leader)).then_some(leader)
     }
 
-    fn follower_status(&self, client: &Client) -> FollowerStatus {
+    fn follower_status(&self, client: &SimClient) -> FollowerStatus {
         let follower = &client.follower;
         FollowerStatus {
             health: follower.health(self.now),

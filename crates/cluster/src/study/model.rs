@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use everview_core::Rng;
 
-use super::region::{RegionHealth, RegionModel, Rules};
-use super::unit::{Part, Unit};
+use super::region::{RegionHealth, RegionModel, RegionRules};
+use super::unit::{ComponentKind, FailingComponent};
 use super::{Configuration, Replication, Serving, StudyConfig, Year};
 use crate::availability::{Tally, micros, narrow};
 
@@ -15,10 +15,10 @@ const ALL: u64 = 1_000_000_000;
 const SECOND: u128 = 1_000_000;
 
 /// A year in progress. Times are microseconds since its beginning.
-pub(super) struct Model<'a> {
+pub(super) struct YearModel<'a> {
     study: &'a StudyConfig,
     one: &'a Configuration,
-    units: Vec<Unit>,
+    units: Vec<FailingComponent>,
     regions: Vec<RegionModel>,
     now: i64,
     end: i64,
@@ -28,10 +28,10 @@ pub(super) struct Model<'a> {
     /// The concurrent pairs of writes: microseconds squared times writes per second squared.
     concurrent: u128,
     /// The networks between regions that are down, and since when.
-    cut_since: Vec<(Part, i64)>,
+    cut_since: Vec<(ComponentKind, i64)>,
 }
 
-impl<'a> Model<'a> {
+impl<'a> YearModel<'a> {
     pub(super) fn new(study: &'a StudyConfig, one: &'a Configuration, seed: u64) -> Self {
         let parts = parts(one).into_iter();
         let mut rng = Rng::new(seed).fork();
@@ -39,7 +39,7 @@ impl<'a> Model<'a> {
         Self {
             study,
             one,
-            units: parts.map(|part| Unit::new(part, &study.rates, seed)).collect(),
+            units: parts.map(|part| FailingComponent::new(part, &study.rates, seed)).collect(),
             regions: (0..one.regions).map(|_| RegionModel::new(servers, rng.fork())).collect(),
             now: 0,
             end: signed(micros(study.objective.period)),
@@ -75,27 +75,28 @@ impl<'a> Model<'a> {
 
     /// Returns which machines of a region can be reached.
     fn health(&self, region: u8) -> RegionHealth {
-        let is_up = |part: Part| {
+        let is_up = |part: ComponentKind| {
             self.units.iter().find(|unit| unit.part == part).is_none_or(|unit| unit.is_up)
         };
-        let is_open = is_up(Part::Region { region });
+        let is_open = is_up(ComponentKind::Region { region });
         let zones = 0..self.one.zones;
         let reached = zones.map(|zone| {
-            let parts = [Part::Zone { region, zone }, Part::ZoneNetwork { region, zone }];
+            let parts =
+                [ComponentKind::Zone { region, zone }, ComponentKind::ZoneNetwork { region, zone }];
             (zone, is_open && parts.into_iter().all(is_up))
         });
         let (mut replicas, mut servers) = (Vec::new(), Vec::new());
         for (zone, is_reached) in reached {
-            replicas.push(is_reached && is_up(Part::Replica { region, zone }));
+            replicas.push(is_reached && is_up(ComponentKind::Replica { region, zone }));
             for number in (0..servers_of(self.one)).filter_map(|number| u8::try_from(number).ok()) {
-                servers.push(is_reached && is_up(Part::Server { region, zone, number }));
+                servers.push(is_reached && is_up(ComponentKind::Server { region, zone, number }));
             }
         }
-        RegionHealth { replicas, servers, is_sound: is_up(Part::Release { region }) }
+        RegionHealth { replicas, servers, is_sound: is_up(ComponentKind::Release { region }) }
     }
 
     fn look(&mut self, healths: &[RegionHealth]) {
-        let rules = Rules {
+        let rules = RegionRules {
             quorum: self.one.quorum(),
             has_servers: self.one.serving != Serving::Leader,
             recovery: &self.study.recovery,
@@ -129,12 +130,12 @@ impl<'a> Model<'a> {
         for unit in self.units.iter_mut().filter(|unit| unit.next <= now) {
             unit.turn(now);
             match unit.part {
-                Part::RegionNetwork { .. } if unit.is_up => {
+                ComponentKind::RegionNetwork { .. } if unit.is_up => {
                     self.cut_since.retain(|(part, _)| *part != unit.part);
                 }
-                Part::RegionNetwork { .. } => self.cut_since.push((unit.part, now)),
+                ComponentKind::RegionNetwork { .. } => self.cut_since.push((unit.part, now)),
                 // The latest acknowledged writes have not left the region yet.
-                Part::Region { .. } if !unit.is_up && self.regions.len() > 1 => {
+                ComponentKind::Region { .. } if !unit.is_up && self.regions.len() > 1 => {
                     let load = self.study.load;
                     let writes = u128::from(load.writes_per_second) / self.regions.len() as u128;
                     let late = writes * u128::from(micros(load.exchange_lag)) / SECOND;
@@ -201,7 +202,7 @@ impl<'a> Model<'a> {
         let square = |from: i64, to: i64| u128::from((to - from).unsigned_abs()).pow(2);
         let lag = u128::from(micros(self.study.load.exchange_lag));
         let cut_since = |one: u8, other: u8| {
-            let network = Part::RegionNetwork { one, other };
+            let network = ComponentKind::RegionNetwork { one, other };
             self.cut_since.iter().find(|(part, _)| *part == network).map(|(_, since)| *since)
         };
         let mut met: u128 = 0;
@@ -227,17 +228,19 @@ fn servers_of(one: &Configuration) -> usize {
     }
 }
 
-fn parts(one: &Configuration) -> Vec<Part> {
+fn parts(one: &Configuration) -> Vec<ComponentKind> {
     let mut parts = Vec::new();
     for region in 0..one.regions {
-        parts.extend([Part::Region { region }, Part::Release { region }]);
-        parts.extend((0..region).map(|other| Part::RegionNetwork { one: other, other: region }));
+        parts.extend([ComponentKind::Region { region }, ComponentKind::Release { region }]);
+        parts.extend(
+            (0..region).map(|other| ComponentKind::RegionNetwork { one: other, other: region }),
+        );
         for zone in 0..one.zones {
-            parts.push(Part::Zone { region, zone });
-            parts.push(Part::ZoneNetwork { region, zone });
-            parts.push(Part::Replica { region, zone });
+            parts.push(ComponentKind::Zone { region, zone });
+            parts.push(ComponentKind::ZoneNetwork { region, zone });
+            parts.push(ComponentKind::Replica { region, zone });
             let numbers = (0..servers_of(one)).filter_map(|number| u8::try_from(number).ok());
-            parts.extend(numbers.map(|number| Part::Server { region, zone, number }));
+            parts.extend(numbers.map(|number| ComponentKind::Server { region, zone, number }));
         }
     }
     parts

@@ -82,7 +82,7 @@ impl fmt::Display for Rate {
         if self.between_failures == Duration::MAX {
             return f.write_str("never");
         }
-        write!(f, "{}/{}", Time(self.between_failures), Time(self.to_repair))
+        write!(f, "{}/{}", DurationDisplay(self.between_failures), DurationDisplay(self.to_repair))
     }
 }
 
@@ -143,9 +143,9 @@ fn time(text: &str) -> Result<Duration, RateError> {
 }
 
 /// Shows a time in the longest unit, up to days, in which it is a whole number.
-pub(super) struct Time(pub(super) Duration);
+pub(super) struct DurationDisplay(pub(super) Duration);
 
-impl fmt::Display for Time {
+impl fmt::Display for DurationDisplay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = self.0.as_millis();
         let whole = UNITS[1..].iter().find(|(_, unit)| millis.is_multiple_of((*unit).into()));

@@ -12,13 +12,13 @@ use crate::sim::{Failover, Fault, Phase, SimConfig, Simulation, Target, Violatio
 use crate::{Place, ServerId, Ticket};
 
 /// The length of each phase of a failover, in microseconds.
-pub(super) type Phases = [i64; Phase::ALL.len()];
+pub(super) type PhaseDurations = [i64; Phase::ALL.len()];
 
 /// Measured recovery times, to draw from at random.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recovery {
-    failovers: Arc<[Phases]>,
-    behind_servers: Arc<[Phases]>,
+    failovers: Arc<[PhaseDurations]>,
+    behind_servers: Arc<[PhaseDurations]>,
     missed: Arc<[i64]>,
 }
 
@@ -56,13 +56,13 @@ impl Recovery {
 
     /// Returns the phases of each failover where clients send to the leader, in microseconds and in
     /// the order of [`Phase::ALL`].
-    pub fn phases(&self) -> &[Phases] {
+    pub fn phases(&self) -> &[PhaseDurations] {
         &self.failovers
     }
 
     /// Returns the same where clients send to servers. The last phase ends when the first command
     /// sent after the failure is decided.
-    pub fn phases_behind_servers(&self) -> &[Phases] {
+    pub fn phases_behind_servers(&self) -> &[PhaseDurations] {
         &self.behind_servers
     }
 
@@ -71,7 +71,7 @@ impl Recovery {
         &self.missed
     }
 
-    pub(super) fn draw(&self, has_servers: bool, rng: &mut Rng) -> Phases {
+    pub(super) fn draw(&self, has_servers: bool, rng: &mut Rng) -> PhaseDurations {
         draw(if has_servers { &self.behind_servers } else { &self.failovers }, rng)
     }
 
@@ -98,7 +98,7 @@ pub struct Measuring {
     tier: Rng,
     left: u32,
     failovers: Vec<Failover>,
-    behind_servers: Vec<Phases>,
+    behind_servers: Vec<PhaseDurations>,
     missed: Vec<i64>,
 }
 
@@ -155,7 +155,7 @@ fn draw<T: Copy + Default>(all: &[T], rng: &mut Rng) -> T {
 }
 
 /// Returns the phases of the failovers that have ended, if there are any.
-fn complete(failovers: &[Failover]) -> Option<Arc<[Phases]>> {
+fn complete(failovers: &[Failover]) -> Option<Arc<[PhaseDurations]>> {
     let phases = |failover: &Failover| {
         let mut micros = [0; Phase::ALL.len()];
         let mut ended = 0;
@@ -231,7 +231,7 @@ impl ServerTier {
     }
 
     /// Kills the leader. Returns the phases until a later command is decided.
-    fn lose_leader(&mut self) -> Result<Option<Phases>, Violation> {
+    fn lose_leader(&mut self) -> Result<Option<PhaseDurations>, Violation> {
         let Some(leader) = self.simulation.status().leader else { return Ok(None) };
         self.simulation.inject(Fault::Kill(leader.into()))?;
         self.asked.clear();
@@ -248,7 +248,7 @@ impl ServerTier {
 }
 
 /// Returns the phases of a failover whose last one ends at `end`, if there is a new leader.
-fn phases_until(failover: &Failover, end: Timestamp) -> Option<Phases> {
+fn phases_until(failover: &Failover, end: Timestamp) -> Option<PhaseDurations> {
     let mut failover = *failover;
     let led = failover.ends[Phase::CatchUp as usize]?;
     failover.ends[Phase::Reroute as usize] = Some(end.max(led));

@@ -30,7 +30,7 @@ enum LeaderState {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Happened {
+pub(super) struct RegionEvent {
     /// The phases of a failover that has ended.
     pub(super) recovered: Option<[i64; Phase::ALL.len()]>,
     /// Whether another replica leads than before.
@@ -39,7 +39,7 @@ pub(super) struct Happened {
 
 /// The fixed conditions of a region.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Rules<'a> {
+pub(super) struct RegionRules<'a> {
     /// The number of replicas that a leader needs.
     pub(super) quorum: usize,
     pub(super) has_servers: bool,
@@ -99,7 +99,12 @@ impl RegionModel {
     }
 
     /// Updates the region with what can be reached at `now`.
-    pub(super) fn look(&mut self, now: i64, health: &RegionHealth, rules: Rules<'_>) -> Happened {
+    pub(super) fn look(
+        &mut self,
+        now: i64,
+        health: &RegionHealth,
+        rules: RegionRules<'_>,
+    ) -> RegionEvent {
         for (missed, up) in self.missed_at.iter_mut().zip(&health.servers) {
             match (*missed, up) {
                 (_, true) => *missed = None,
@@ -117,7 +122,7 @@ impl RegionModel {
         happened
     }
 
-    fn lead(&mut self, now: i64, health: &RegionHealth, rules: Rules<'_>) -> Happened {
+    fn lead(&mut self, now: i64, health: &RegionHealth, rules: RegionRules<'_>) -> RegionEvent {
         let has_quorum = rules.quorum <= health.replicas.iter().filter(|up| **up).count();
         let is_up = |replica: usize| health.replicas[replica];
         match self.leadership {
@@ -126,7 +131,7 @@ impl RegionModel {
                 if until <= now {
                     let by_another = to != self.leader;
                     (self.leader, self.leadership) = (to, LeaderState::Led);
-                    return Happened { recovered: Some(phases), by_another };
+                    return RegionEvent { recovered: Some(phases), by_another };
                 }
             }
             // The loss has to be noticed first, by another replica or by a leader without a quorum.
@@ -136,11 +141,17 @@ impl RegionModel {
             LeaderState::Waiting if has_quorum => self.fail_over(now, health, rules, false),
             LeaderState::Waiting => {}
         }
-        Happened::default()
+        RegionEvent::default()
     }
 
     /// Begins a failover to the first reachable replica, if there are enough.
-    fn fail_over(&mut self, now: i64, health: &RegionHealth, rules: Rules<'_>, unnoticed: bool) {
+    fn fail_over(
+        &mut self,
+        now: i64,
+        health: &RegionHealth,
+        rules: RegionRules<'_>,
+        unnoticed: bool,
+    ) {
         let reached = || (0..health.replicas.len()).filter(|replica| health.replicas[*replica]);
         let another = reached().find(|replica| *replica != self.leader);
         self.leadership = match another.or_else(|| reached().next()) {

@@ -7,7 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::rates::Time;
+use super::rates::DurationDisplay;
 use super::{Configuration, Load, Rates, Spread, StudyConfig, Summary};
 use crate::availability::Objective;
 use crate::sim::Phase;
@@ -66,9 +66,9 @@ pub fn conditions(config: &StudyConfig) -> Vec<String> {
         "load {writes_per_second} writes a second, {reads_percent} % reads, asynchronous replicas {} \
          behind, regions {} apart, one pair of writes in {same_row_one_in} to the same row, another \
          region after {}: {source}",
-        Time(replication_lag),
-        Time(exchange_lag),
-        Time(reroute_after),
+        DurationDisplay(replication_lag),
+        DurationDisplay(exchange_lag),
+        DurationDisplay(reroute_after),
     );
     let recovery = &config.recovery;
     let measured = format!(

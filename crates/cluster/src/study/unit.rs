@@ -7,7 +7,7 @@ use super::{Rate, Rates};
 use crate::availability::micros;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
+pub(super) enum ComponentKind {
     Replica { region: u8, zone: u8 },
     Server { region: u8, zone: u8, number: u8 },
     Zone { region: u8, zone: u8 },
@@ -17,7 +17,7 @@ pub(super) enum Part {
     Release { region: u8 },
 }
 
-impl Part {
+impl ComponentKind {
     fn rate(self, rates: &Rates) -> Rate {
         match self {
             Self::Replica { .. } | Self::Server { .. } => rates.machine,
@@ -46,8 +46,8 @@ impl Part {
 
 /// A part with the time of its next failure or repair.
 #[derive(Debug, Clone)]
-pub(super) struct Unit {
-    pub(super) part: Part,
+pub(super) struct FailingComponent {
+    pub(super) part: ComponentKind,
     pub(super) is_up: bool,
     pub(super) next: i64,
     between_failures: i64,
@@ -55,8 +55,8 @@ pub(super) struct Unit {
     rng: Rng,
 }
 
-impl Unit {
-    pub(super) fn new(part: Part, rates: &Rates, seed: u64) -> Self {
+impl FailingComponent {
+    pub(super) fn new(part: ComponentKind, rates: &Rates, seed: u64) -> Self {
         let rate = part.rate(rates);
         let signed = |time| i64::try_from(micros(time)).unwrap_or(i64::MAX);
         let mut unit = Self {

@@ -13,10 +13,10 @@ use everview_core::{
     sql_enclosed, sql_literal, sql_name,
 };
 
-use super::calendar::{Grain, moment};
+use super::calendar::{TimeGrain, moment};
 use super::error::TileError;
-use super::plan::{Formula, TilePlan, table, view, writes};
-use super::reader::Pass;
+use super::plan::{MeasureFormula, TilePlan, table, view, writes};
+use super::reader::ReadPass;
 use super::{Divisor, Kind, Measure, Reach, Threshold, TileAnswer, TileSpec};
 use crate::definitions::to_toml;
 pub(super) use lookup::alerts_of;
@@ -91,7 +91,7 @@ fn reaction(name: &str, sql: &str, url: &str) -> String {
 }
 
 /// Returns the plan of the figures that an alert on a tile watches. A reader's filters are no part of it.
-fn watched_plan(pass: &Pass<'_>, tile: &TileSpec) -> Result<TilePlan, TileError> {
+fn watched_plan(pass: &ReadPass<'_>, tile: &TileSpec) -> Result<TilePlan, TileError> {
     let mut tile = tile.clone();
     if tile.reach == Reach::Total {
         // A running total ends at the total.
@@ -100,14 +100,14 @@ fn watched_plan(pass: &Pass<'_>, tile: &TileSpec) -> Result<TilePlan, TileError>
     let mut plan = TilePlan::of(pass.engine, &tile)?.date(pass.engine, &tile, &pass.calendar)?;
     plan.value_name = "alert_value".into();
     if plan.dating.is_none() && plan.is_sum() {
-        plan.formula = Formula::Other(format!("COALESCE({}, 0)", plan.value()));
+        plan.formula = MeasureFormula::Other(format!("COALESCE({}, 0)", plan.value()));
     }
     Ok(plan)
 }
 
 /// Returns the definitions that watch the figures of a tile.
 pub(super) fn of_tile(
-    pass: &mut Pass<'_>,
+    pass: &mut ReadPass<'_>,
     tile: &TileSpec,
     threshold: &Threshold,
 ) -> Result<TileAnswer, TileError> {
@@ -169,10 +169,15 @@ pub(super) fn of_tile(
 
 /// Returns a table view that adds up by period what a plan reads from `changes`, which views cannot read.
 /// There is one if events only add to the column, and do so without regard to the row.
-fn sums_by_period(pass: &Pass<'_>, plan: &TilePlan, grain: Grain) -> Option<TableDefinition> {
+fn sums_by_period(
+    pass: &ReadPass<'_>,
+    plan: &TilePlan,
+    grain: TimeGrain,
+) -> Option<TableDefinition> {
     let view = view(pass.engine, &plan.view).ok()?;
     let original = table(pass.engine, &plan.view)?;
-    let column = view.columns().iter().find(|it| plan.formula == Formula::Sum(sql_name(it)))?;
+    let column =
+        view.columns().iter().find(|it| plan.formula == MeasureFormula::Sum(sql_name(it)))?;
     let others =
         writes(original, column, |it| &it.set).chain(writes(original, column, |it| &it.max));
     let is_only_added = others.chain(writes(original, column, |it| &it.min)).next().is_none()

@@ -12,12 +12,12 @@ use super::{BoardRange, Period};
 
 /// The time that a point or a column of a chart covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Grain {
+pub(super) enum TimeGrain {
     Second,
     Period(Period),
 }
 
-impl Grain {
+impl TimeGrain {
     /// Returns the grain of a chart within a period.
     pub(super) const fn within(period: Period) -> Self {
         Self::Period(match period {
@@ -50,7 +50,7 @@ impl Grain {
 
 /// The times from `from` up to before `to`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Span {
+pub(super) struct TimeSpan {
     pub(super) from: i64,
     pub(super) to: i64,
 }
@@ -90,9 +90,9 @@ impl Calendar {
     }
 
     /// Returns the start of the period with a time.
-    pub(super) fn start(&self, grain: Grain, time: i64) -> i64 {
+    pub(super) fn start(&self, grain: TimeGrain, time: i64) -> i64 {
         match grain {
-            Grain::Period(period) if grain.has_whole_days() => {
+            TimeGrain::Period(period) if grain.has_whole_days() => {
                 self.first_moment(period.start(self.local(time)))
             }
             // An hour that the clocks repeat is two periods.
@@ -101,20 +101,20 @@ impl Calendar {
     }
 
     /// Returns the period with a time.
-    pub(super) fn around(&self, grain: Grain, time: i64) -> Span {
+    pub(super) fn around(&self, grain: TimeGrain, time: i64) -> TimeSpan {
         let from = self.start(grain, time);
-        Span { from, to: self.start(grain, from + grain.stride_ms()) }
+        TimeSpan { from, to: self.start(grain, from + grain.stride_ms()) }
     }
 
     /// Returns so many periods, of which the last has a time.
-    pub(super) fn ending(&self, grain: Grain, count: i64, time: i64) -> Span {
-        let Span { from, to } = self.around(grain, time);
+    pub(super) fn ending(&self, grain: TimeGrain, count: i64, time: i64) -> TimeSpan {
+        let TimeSpan { from, to } = self.around(grain, time);
         let first = from - (count - 1) * grain.length_ms() + grain.length_ms() / 2;
-        Span { from: self.start(grain, first), to }
+        TimeSpan { from: self.start(grain, first), to }
     }
 
     /// Returns the starts of the periods that overlap a span.
-    pub(super) fn starts(&self, grain: Grain, span: Span) -> impl Iterator<Item = i64> {
+    pub(super) fn starts(&self, grain: TimeGrain, span: TimeSpan) -> impl Iterator<Item = i64> {
         let next = move |start: &i64| Some(self.around(grain, *start).to).filter(|it| start < it);
         successors(Some(self.start(grain, span.from)), next)
             .take_while(move |start| *start < span.to)
@@ -122,7 +122,7 @@ impl Calendar {
 
     /// Returns the same time of the previous period.
     pub(super) fn earlier(&self, period: Period, time: i64) -> i64 {
-        if Grain::Period(period).has_whole_days() {
+        if TimeGrain::Period(period).has_whole_days() {
             self.first_moment(period.earlier(self.local(time)))
         } else {
             time - period.length_ms()
@@ -130,7 +130,7 @@ impl Calendar {
     }
 
     /// Returns SQL for the start of the period with a time.
-    pub(super) fn start_sql(&self, grain: Grain, time: &str) -> String {
+    pub(super) fn start_sql(&self, grain: TimeGrain, time: &str) -> String {
         let unit = grain.name();
         match self {
             Self::Zone(_, name) => format!("date_trunc('{unit}', {time}, {name})"),

@@ -1,10 +1,10 @@
 //! Carries a reader's filters and range to the rows of a tile.
 //!
-//! A [`Restriction`] applies to the first view that has its column, from the tile downwards. If a derived view lacks
+//! A [`RowRestriction`] applies to the first view that has its column, from the tile downwards. If a derived view lacks
 //! the column, its `SELECT` is run anew with a further condition on the view that it reads. So "top customers" of one
 //! region are ranked among that region's orders, although the ranking has no region.
 //!
-//! Invariant: a restriction either becomes a condition or stays in [`Narrowing::pending`], which the tile reports.
+//! Invariant: a restriction either becomes a condition or stays in [`FilterPushdown::pending`], which the tile reports.
 
 mod select;
 
@@ -18,7 +18,7 @@ use everview_core::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::calendar::{Calendar, Span, moment};
+use super::calendar::{Calendar, TimeSpan, moment};
 use super::outline::is_added;
 use super::plan::{definition, enclosed, is_exact_time, rollup};
 use super::times::time_columns;
@@ -52,38 +52,38 @@ impl BoardFilter {
 
 /// A demand on the rows of a tile.
 #[derive(Debug, Clone)]
-pub(super) enum Restriction<'a> {
+pub(super) enum RowRestriction<'a> {
     /// A column has one of these values.
     Values { column: &'a str, values: Vec<&'a str> },
     /// The time of the row is within a span.
-    Range(&'a Calendar, Span),
+    Range(&'a Calendar, TimeSpan),
 }
 
 /// The search for the views to which restrictions apply.
-pub(super) struct Narrowing<'a> {
+pub(super) struct FilterPushdown<'a> {
     engine: &'a Engine,
     /// The restrictions that no view has taken so far.
-    pub(super) pending: Vec<Restriction<'a>>,
+    pub(super) pending: Vec<RowRestriction<'a>>,
     /// The column that has taken the range.
     pub(super) time_column: Option<String>,
 }
 
-impl<'a> Narrowing<'a> {
+impl<'a> FilterPushdown<'a> {
     pub(super) fn new(engine: &'a Engine, filters: &'a [BoardFilter]) -> Self {
         let mut by_column = BTreeMap::<&str, Vec<&str>>::new();
         for filter in filters {
             by_column.entry(&filter.column).or_default().push(&filter.value);
         }
         let pending =
-            by_column.into_iter().map(|(column, values)| Restriction::Values { column, values });
+            by_column.into_iter().map(|(column, values)| RowRestriction::Values { column, values });
         Self { engine, pending: pending.collect(), time_column: None }
     }
 
     /// Returns the columns of the filters that no view has taken.
     pub(super) fn ignored_filters(&self) -> Vec<String> {
-        let column = |restriction: &Restriction<'_>| match restriction {
-            Restriction::Values { column, .. } => Some(String::from(*column)),
-            Restriction::Range(..) => None,
+        let column = |restriction: &RowRestriction<'_>| match restriction {
+            RowRestriction::Values { column, .. } => Some(String::from(*column)),
+            RowRestriction::Range(..) => None,
         };
         self.pending.iter().filter_map(column).collect()
     }
@@ -91,7 +91,7 @@ impl<'a> Narrowing<'a> {
     /// Takes the filters on the groups of a rollup. Returns them as conditions on the rows that it reads.
     pub(super) fn take_for_groups(&mut self, rollup: &Rollup) -> Vec<String> {
         take(&mut self.pending, |restriction| {
-            let Restriction::Values { column, values } = restriction else { return None };
+            let RowRestriction::Values { column, values } = restriction else { return None };
             let group = rollup.column(column).filter(|it| it.kind == RollupKind::Group)?;
             Some(one_of(&enclosed(&group.sql), values))
         })
@@ -103,12 +103,12 @@ impl<'a> Narrowing<'a> {
         let prefix = alias.map(|alias| sql_name(alias) + ".").unwrap_or_default();
         let qualified = |column: &str| format!("{prefix}{}", sql_name(column));
         take(&mut self.pending, |restriction| match restriction {
-            Restriction::Values { column, values } => {
+            RowRestriction::Values { column, values } => {
                 is_attribute(self.engine, view, column).then(|| one_of(&qualified(column), values))
             }
             // The times of a derived view may be rounded, or be the extremes of groups.
-            Restriction::Range(..) if view.is_derived() => None,
-            Restriction::Range(calendar, span) => {
+            RowRestriction::Range(..) if view.is_derived() => None,
+            RowRestriction::Range(calendar, span) => {
                 let mut columns = time_columns(view, None).into_iter();
                 let column = columns.find(|it| is_exact_time(self.engine, view, &it.name))?;
                 let time = calendar.moment_sql(&qualified(&column.name), column.form);
@@ -146,8 +146,8 @@ impl<'a> Narrowing<'a> {
 
 /// Removes the restrictions that have a condition, and returns those conditions.
 fn take(
-    pending: &mut Vec<Restriction<'_>>,
-    mut condition: impl FnMut(&Restriction<'_>) -> Option<String>,
+    pending: &mut Vec<RowRestriction<'_>>,
+    mut condition: impl FnMut(&RowRestriction<'_>) -> Option<String>,
 ) -> Vec<String> {
     let mut conditions = Vec::new();
     pending.retain(|restriction| condition(restriction).map(|it| conditions.push(it)).is_none());

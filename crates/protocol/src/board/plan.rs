@@ -15,11 +15,11 @@ use everview_core::{
     sql_literal, sql_name,
 };
 
-use super::calendar::{Span, moment};
+use super::calendar::{TimeSpan, moment};
 use super::error::TileError;
-use super::filter::Narrowing;
+use super::filter::FilterPushdown;
 use super::{BoardFilter, Divisor, TileSpec, TileTime};
-use dating::Dating;
+use dating::TimeBasis;
 pub(super) use dating::is_exact_time;
 
 /// Words in the names of columns whose values cannot be added up.
@@ -36,23 +36,23 @@ pub(super) struct TilePlan {
     /// The columns of the board's filters that do not reach it.
     pub(super) ignored_filters: Vec<String>,
     pub(super) conditions: Vec<String>,
-    pub(super) formula: Formula,
+    pub(super) formula: MeasureFormula,
     /// The name of the column with the result.
     pub(super) value_name: String,
-    pub(super) group: Option<Term>,
-    pub(super) dating: Option<Dating>,
+    pub(super) group: Option<NamedExpression>,
+    pub(super) dating: Option<TimeBasis>,
 }
 
 /// An expression with its name.
 #[derive(Debug, Clone)]
-pub(super) struct Term {
+pub(super) struct NamedExpression {
     pub(super) sql: String,
     pub(super) name: String,
 }
 
 /// The way in which rows become a number.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Formula {
+pub(super) enum MeasureFormula {
     /// The sum of an expression. That of `1` counts rows.
     Sum(String),
     /// The sum of one expression, divided by that of another.
@@ -113,7 +113,7 @@ pub(super) fn enclosed(sql: &str) -> String {
     if is_word { sql.into() } else { format!("({sql}{after_comment})") }
 }
 
-impl Term {
+impl NamedExpression {
     fn item(&self) -> String {
         let name = sql_name(&self.name);
         if self.sql == name { name } else { format!("{} AS {name}", self.sql) }
@@ -132,11 +132,12 @@ impl TilePlan {
         tile: &TileSpec,
         filters: &[BoardFilter],
     ) -> Result<Self, TileError> {
-        let mut narrowing = Narrowing::new(engine, filters);
+        let mut narrowing = FilterPushdown::new(engine, filters);
         let measure = &tile.measure;
         let view = view(engine, &measure.view)?;
-        let group =
-            tile.split_by().map(|by| column(view, by).map(|sql| Term { sql, name: by.into() }));
+        let group = tile
+            .split_by()
+            .map(|by| column(view, by).map(|sql| NamedExpression { sql, name: by.into() }));
         let value_name = measure.column.as_deref().unwrap_or("count");
         let is_taken = Some(value_name) == tile.split_by();
         let mut plan = Self {
@@ -145,7 +146,7 @@ impl TilePlan {
             recomputed: None,
             ignored_filters: Vec::new(),
             conditions: Vec::new(),
-            formula: Formula::Sum("1".into()),
+            formula: MeasureFormula::Sum("1".into()),
             value_name: format!("{}{value_name}", if is_taken { "all_" } else { "" }),
             group: group.transpose()?,
             dating: None,
@@ -154,7 +155,7 @@ impl TilePlan {
         if let Some(rollup) = rollup(engine, &measure.view)
             && let Some(formula) = formula_below(&rollup, tile)
             && (tile.needs_time()
-                || matches!(formula, Formula::Other(_))
+                || matches!(formula, MeasureFormula::Other(_))
                 || !filters.is_empty() && rollup.condition(&filter).is_ok())
         {
             filter = rollup
@@ -171,13 +172,13 @@ impl TilePlan {
         } else if let Some(name) = &measure.column {
             let sql = column(view, name)?;
             plan.formula = match &measure.per {
-                _ if tile.is_median => Formula::Other(format!("median({sql})")),
-                Divisor::Rows => Formula::Other(format!("AVG({sql})")),
-                Divisor::Column(other) => Formula::Ratio(sql, column(view, other)?),
+                _ if tile.is_median => MeasureFormula::Other(format!("median({sql})")),
+                Divisor::Rows => MeasureFormula::Other(format!("AVG({sql})")),
+                Divisor::Column(other) => MeasureFormula::Ratio(sql, column(view, other)?),
                 Divisor::One => total(engine, tile, name)?,
             };
         } else if let Divisor::Column(other) = &measure.per {
-            plan.formula = Formula::Ratio("1".into(), column(view, other)?);
+            plan.formula = MeasureFormula::Ratio("1".into(), column(view, other)?);
         }
         if !filter.is_empty() {
             plan.conditions.push(sql_enclosed(&filter).ok_or(TileError::Parenthesis)?);
@@ -189,7 +190,7 @@ impl TilePlan {
     }
 
     pub(super) const fn is_sum(&self) -> bool {
-        matches!(self.formula, Formula::Sum(_))
+        matches!(self.formula, MeasureFormula::Sum(_))
     }
 
     pub(super) fn reads_changes(&self) -> bool {
@@ -205,9 +206,11 @@ impl TilePlan {
             (_, true) => format!("SUM(change_sign * {})", enclosed(sql)),
         };
         match &self.formula {
-            Formula::Sum(sql) => sum(sql),
-            Formula::Ratio(sql, by) => format!("{} * 1.0 / NULLIF({}, 0)", sum(sql), sum(by)),
-            Formula::Other(sql) => sql.clone(),
+            MeasureFormula::Sum(sql) => sum(sql),
+            MeasureFormula::Ratio(sql, by) => {
+                format!("{} * 1.0 / NULLIF({}, 0)", sum(sql), sum(by))
+            }
+            MeasureFormula::Other(sql) => sql.clone(),
         }
     }
 
@@ -227,7 +230,7 @@ impl TilePlan {
         self.bounded("<", &sql_literal(&moment(time)))
     }
 
-    pub(super) fn within(&self, span: Span) -> Self {
+    pub(super) fn within(&self, span: TimeSpan) -> Self {
         self.bounded(">=", &sql_literal(&moment(span.from))).before(span.to)
     }
 
@@ -248,8 +251,9 @@ impl TilePlan {
     }
 
     /// Returns the `SELECT` whose columns are `first`, the group and the number.
-    pub(super) fn select(&self, first: Option<&Term>) -> String {
-        let mut items: Vec<String> = first.into_iter().chain(&self.group).map(Term::item).collect();
+    pub(super) fn select(&self, first: Option<&NamedExpression>) -> String {
+        let mut items: Vec<String> =
+            first.into_iter().chain(&self.group).map(NamedExpression::item).collect();
         let keys = ["1", "2"][..items.len()].join(", ");
         items.push(format!("{} AS {}", self.value(), sql_name(&self.value_name)));
         let mut from = self.recomputed.as_deref().map_or_else(|| sql_name(&self.view), enclosed);
@@ -269,7 +273,7 @@ impl TilePlan {
 }
 
 /// Returns the formula over the rows that a rollup reads, if the tile can use them.
-fn formula_below(rollup: &Rollup, tile: &TileSpec) -> Option<Formula> {
+fn formula_below(rollup: &Rollup, tile: &TileSpec) -> Option<MeasureFormula> {
     let is_group = |name: &str| rollup.column(name).is_some_and(|it| it.kind == RollupKind::Group);
     let aggregate = |name: &str| rollup.column(name).filter(|_| !is_group(name));
     let measured = aggregate(tile.measure.column.as_deref()?)?;
@@ -278,11 +282,13 @@ fn formula_below(rollup: &Rollup, tile: &TileSpec) -> Option<Formula> {
     }
     let formula = match (&tile.measure.per, &measured.kind) {
         (Divisor::Rows, _) => return None,
-        (Divisor::One, RollupKind::Sum(sql)) => Formula::Sum(sql.clone()),
-        (Divisor::One, _) => Formula::Other(measured.sql.clone()),
+        (Divisor::One, RollupKind::Sum(sql)) => MeasureFormula::Sum(sql.clone()),
+        (Divisor::One, _) => MeasureFormula::Other(measured.sql.clone()),
         (Divisor::Column(other), kind) => match (kind, &aggregate(other)?.kind) {
-            (RollupKind::Sum(sql), RollupKind::Sum(by)) => Formula::Ratio(sql.clone(), by.clone()),
-            _ => Formula::Other(format!(
+            (RollupKind::Sum(sql), RollupKind::Sum(by)) => {
+                MeasureFormula::Ratio(sql.clone(), by.clone())
+            }
+            _ => MeasureFormula::Other(format!(
                 "{} * 1.0 / NULLIF({}, 0)",
                 enclosed(&measured.sql),
                 aggregate(other)?.sql
@@ -293,22 +299,22 @@ fn formula_below(rollup: &Rollup, tile: &TileSpec) -> Option<Formula> {
 }
 
 /// Returns the formula that combines a column over rows as the view combines it over events.
-fn total(engine: &Engine, tile: &TileSpec, name: &str) -> Result<Formula, TileError> {
+fn total(engine: &Engine, tile: &TileSpec, name: &str) -> Result<MeasureFormula, TileError> {
     let sql = sql_name(name);
     if let Some(table) = table(engine, &tile.measure.view) {
         if writes(table, name, |it| &it.add).next().is_some() {
-            return Ok(Formula::Sum(sql));
+            return Ok(MeasureFormula::Sum(sql));
         } else if writes(table, name, |it| &it.max).next().is_some() {
-            return Ok(Formula::Other(format!("MAX({sql})")));
+            return Ok(MeasureFormula::Other(format!("MAX({sql})")));
         } else if writes(table, name, |it| &it.min).next().is_some() {
-            return Ok(Formula::Other(format!("MIN({sql})")));
+            return Ok(MeasureFormula::Other(format!("MIN({sql})")));
         }
         // The dashboard's builder keeps an average beside its sum and its count.
         if let Some(sum) = name.strip_prefix("average_")
             && [sum, "events"].iter().all(|it| writes(table, it, |it| &it.add).next().is_some())
             && writes(table, name, |it| &it.set).all(|sql| sql.contains("events"))
         {
-            return Ok(Formula::Ratio(sql_name(sum), "events".into()));
+            return Ok(MeasureFormula::Ratio(sql_name(sum), "events".into()));
         }
     }
     let lower = name.to_lowercase();
@@ -320,9 +326,9 @@ fn total(engine: &Engine, tile: &TileSpec, name: &str) -> Result<Formula, TileEr
         _ => false,
     };
     if !is_ratio && !engine.basis(&[&tile.measure.view]).names().any(has_no_sum) {
-        Ok(Formula::Sum(sql))
+        Ok(MeasureFormula::Sum(sql))
     } else if has_one_row_each(view(engine, &tile.measure.view)?, tile) {
-        Ok(Formula::Other(format!("MAX({sql})")))
+        Ok(MeasureFormula::Other(format!("MAX({sql})")))
     } else {
         Err(TileError::NoSum(name.into()))
     }

@@ -126,12 +126,12 @@ fn dating(engine: &Engine, measure: &Measure) -> Option<(TileTime, String)> {
 }
 
 /// The times of a measure that are worth a chart.
-struct History {
+struct ChartableSpan {
     period: Period,
     last_ms: i64,
 }
 
-fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<History> {
+fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<ChartableSpan> {
     let now = clock_ms.or_else(|| time_at(engine.log(), engine.head()))?;
     let mut times = match dating(engine, measure)? {
         (TileTime::Events, _) => log_sample(engine.log()),
@@ -150,7 +150,7 @@ fn history(engine: &Engine, measure: &Measure, clock_ms: Option<i64>) -> Option<
     let period = Period::of_span(now - span.from);
     let period = resolution.filter(|it| period.length_ms() < it.length_ms()).unwrap_or(period);
     (2 * period.length_ms().max(shortest.length_ms()) <= span.to - span.from)
-        .then_some(History { period, last_ms })
+        .then_some(ChartableSpan { period, last_ms })
 }
 
 /// Returns a board for some views. It shows the present period if money is coming in, and otherwise totals.
@@ -172,7 +172,7 @@ pub(super) fn propose(
     let history = history(engine, main, clock_ms);
     board.period = history.as_ref().map(|it| it.period).or(clock_ms.map(|_| Period::Day));
     let is_recent =
-        |it: &History| clock_ms.is_none_or(|now| now - it.last_ms < it.period.length_ms());
+        |it: &ChartableSpan| clock_ms.is_none_or(|now| now - it.last_ms < it.period.length_ms());
     let is_current = is_live && is_money(main) && history.as_ref().is_some_and(is_recent);
     let mut numbers = Vec::from([main.clone()]);
     let count = view.amounts().find(|name| !Unit::of_column(name).is_money());

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, Timestamp};
 
-use super::calendar::{Calendar, Grain, Span};
+use super::calendar::{Calendar, TimeGrain, TimeSpan};
 use super::error::TileError;
 use super::plan::{TilePlan, row_groups};
 use super::times::{log_sample, time_at, usual_span};
@@ -56,21 +56,21 @@ impl Default for TileReader {
 
 /// The times of an answer, in milliseconds since 1970.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Times {
+pub(super) struct BoardTimes {
     pub(super) now: i64,
     /// The time that is now at the head of the log.
     last: i64,
-    range: Span,
+    range: TimeSpan,
 }
 
 /// One answer, while it is made.
-pub(super) struct Pass<'a> {
+pub(super) struct ReadPass<'a> {
     pub(super) engine: &'a mut Engine,
     selects: &'a mut OpenSelects,
     is_due: &'a mut dyn FnMut() -> bool,
     pub(super) calendar: Calendar,
     pub(super) period: Period,
-    times: Option<Times>,
+    times: Option<BoardTimes>,
     chosen_span: Option<BoardSpan>,
     filters: Vec<BoardFilter>,
     is_complete: bool,
@@ -103,7 +103,7 @@ impl TileReader {
                 Ok(TileAnswer::Outline(Outline::of(engine, *is_live, clock_ms.map(in_calendar))))
             }
             TileQuestion::Read { tiles, range } => {
-                Pass::new(engine, &mut self.tiles, range, is_due).and_then(|it| it.read(tiles))
+                ReadPass::new(engine, &mut self.tiles, range, is_due).and_then(|it| it.read(tiles))
             }
             TileQuestion::Why { tile, range, figure } => self
                 .aside(engine, range, is_due)
@@ -112,7 +112,7 @@ impl TileReader {
                 .aside(engine, &BoardRange { span: None, ..range.clone() }, is_due)
                 .and_then(|mut it| alert::of_tile(&mut it, tile, threshold)),
             TileQuestion::Csv { tile, range } => {
-                let csv = Pass::new(engine, &mut self.csv, range, is_due)
+                let csv = ReadPass::new(engine, &mut self.csv, range, is_due)
                     .and_then(|mut it| it.csv(&it.in_range(tile)));
                 if csv != Err(TileError::Later) {
                     self.csv.close_unused();
@@ -132,8 +132,8 @@ impl TileReader {
         engine: &'a mut Engine,
         range: &BoardRange,
         is_due: &'a mut dyn FnMut() -> bool,
-    ) -> Result<Pass<'a>, TileError> {
-        Pass::new(engine, &mut self.why, range, is_due)
+    ) -> Result<ReadPass<'a>, TileError> {
+        ReadPass::new(engine, &mut self.why, range, is_due)
     }
 }
 
@@ -148,13 +148,13 @@ fn in_calendar(time: i64) -> i64 {
     Timestamp::from_millis(time).millis()
 }
 
-impl Drop for Pass<'_> {
+impl Drop for ReadPass<'_> {
     fn drop(&mut self) {
         self.selects.close_unused();
     }
 }
 
-impl<'a> Pass<'a> {
+impl<'a> ReadPass<'a> {
     fn new(
         engine: &'a mut Engine,
         selects: &'a mut OpenSelects,
@@ -171,10 +171,10 @@ impl<'a> Pass<'a> {
         let time = |position| range.clock_ms.map(in_calendar).or_else(|| time_at(log, position));
         let mut times = time(engine.position()).zip(time(log.head())).map(|(now, last)| {
             let within = range.within_ms.map_or(now, in_calendar);
-            Times {
+            BoardTimes {
                 now,
                 last: last.max(now),
-                range: calendar.around(Grain::Period(period), within),
+                range: calendar.around(TimeGrain::Period(period), within),
             }
         });
         if let Some((times, span)) = times.as_mut().zip(range.span.as_ref()) {
@@ -196,7 +196,7 @@ impl<'a> Pass<'a> {
         })
     }
 
-    pub(super) fn times(&self) -> Result<Times, TileError> {
+    pub(super) fn times(&self) -> Result<BoardTimes, TileError> {
         self.times.ok_or(TileError::Undated)
     }
 

@@ -7,8 +7,8 @@ use core::ops::Range;
 use everview_core::Engine;
 
 use super::error::TileError;
-use super::plan::Formula;
-use super::reader::{Pass, STEP_ROWS};
+use super::plan::MeasureFormula;
+use super::reader::{ReadPass, STEP_ROWS};
 use super::{
     BoardAnswer, BoardRange, Contributor, Divisor, Explanation, Kind, Measure, Question, Reach,
     Reading, TileAnswer, TileFigure, TileQuestion, TileReader, TileSpec, TileTime,
@@ -137,7 +137,7 @@ impl TileReader {
 
 /// Explains the change of a measure from the position `between.start` to `between.end`.
 fn changes(
-    pass: &mut Pass<'_>,
+    pass: &mut ReadPass<'_>,
     measure: Measure,
     group: Option<&str>,
     between: Range<u64>,
@@ -159,7 +159,7 @@ fn changes(
     explanation.sum = pass.value(&plan)?;
     plan.formula = match per {
         Divisor::One => return Ok(explanation),
-        Divisor::Rows => Formula::Sum("1".into()),
+        Divisor::Rows => MeasureFormula::Sum("1".into()),
         Divisor::Column(other) => {
             tile.measure.column = Some(other);
             pass.plan(&tile)?.formula

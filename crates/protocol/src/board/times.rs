@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use everview_core::{ColumnType, Log, Position, Row, Timestamp, Value, View};
 
-use super::calendar::Span;
+use super::calendar::TimeSpan;
 
 /// The number of rows or events in a sample.
 const SAMPLE: u8 = 100;
@@ -69,10 +69,10 @@ pub(super) fn log_sample(log: &Log) -> Vec<i64> {
 }
 
 /// Returns the span of some times, without the outermost ones, which may come from a wrong clock.
-pub(super) fn usual_span(mut times: Vec<i64>) -> Option<Span> {
+pub(super) fn usual_span(mut times: Vec<i64>) -> Option<TimeSpan> {
     times.sort_unstable();
     let outermost = (times.len() + 20) / 30;
-    Some(Span { from: *times.get(outermost)?, to: times[times.len() - 1 - outermost] })
+    Some(TimeSpan { from: *times.get(outermost)?, to: times[times.len() - 1 - outermost] })
 }
 
 /// Returns the latest time of the events up to a position. A time far beyond all others does not count.

@@ -133,9 +133,9 @@ fn since(engine: &Engine) -> u64 {
 }
 
 /// Changes to a row, the latest first, and the position from which to go on.
-type Changes = (Vec<(Position, Delta)>, Option<u64>);
+type RowChanges = (Vec<(Position, Delta)>, Option<u64>);
 
-fn table_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<Changes> {
+fn table_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<RowChanges> {
     let history = engine.history(&query.view, &key_from_text(&query.key), usize::MAX).ok()?;
     let is_wanted = |position: Position| query.before.is_none_or(|end| position.get() < end);
     let mut all: Vec<_> = history
@@ -152,7 +152,7 @@ fn table_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<Changes> {
 }
 
 /// Goes back from change to change within one stretch.
-fn derived_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<Changes> {
+fn derived_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<RowChanges> {
     let (view, key) = (&*query.view, key_from_text(&query.key));
     let delta = |engine: &mut Engine, position: Position| {
         let diff = engine.diff(view, position.previous(), position).ok()?;

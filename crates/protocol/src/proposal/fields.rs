@@ -33,26 +33,26 @@ const STEPS: usize = 20;
 
 /// The values of a field in the sample.
 #[derive(Default)]
-pub(super) struct Seen {
+pub(super) struct SeenValues {
     pub(super) path: String,
     pub(super) values: Vec<Value>,
 }
 
 /// The sampled events of a type.
 #[derive(Default)]
-struct Sampled {
+struct SampledEvents {
     event_type: String,
     count: u64,
     events: usize,
-    fields: Vec<Seen>,
+    fields: Vec<SeenValues>,
     example: String,
 }
 
 /// Returns the fields of each type of event, the most frequent type first.
 pub fn fields(log: &Log) -> Vec<TypeFields> {
-    let mut types: Vec<Sampled> = log
+    let mut types: Vec<SampledEvents> = log
         .types()
-        .map(|(name, count)| Sampled {
+        .map(|(name, count)| SampledEvents {
             event_type: name.to_owned(),
             count,
             events: 0,
@@ -75,7 +75,7 @@ pub fn fields(log: &Log) -> Vec<TypeFields> {
             known.add(&event.data);
         }
     }
-    types.into_iter().map(Sampled::facts).collect()
+    types.into_iter().map(SampledEvents::facts).collect()
 }
 
 /// Returns the fields of one type. Those of [`EVERY`] are the type itself and the fields of all
@@ -110,13 +110,13 @@ pub fn fields_of(types: &[TypeFields], event_type: &str) -> Option<TypeFields> {
 
 /// Returns the number of sampled events of a type or of [`EVERY`], and the values of their types and
 /// fields. The events come from the whole log, since a table is often sorted by a group.
-pub(super) fn sampled_values(log: &Log, event_type: &str) -> (usize, Vec<Seen>) {
+pub(super) fn sampled_values(log: &Log, event_type: &str) -> (usize, Vec<SeenValues>) {
     const WANTED: u64 = 2_000;
     let is_wanted = |name: &str| event_type == EVERY || name == event_type;
     let events = log.head().get() - log.base().get();
     let draws = events.min(WANTED);
-    let mut sampled = Sampled::default();
-    let mut types = Seen { path: "type".into(), values: Vec::new() };
+    let mut sampled = SampledEvents::default();
+    let mut types = SeenValues { path: "type".into(), values: Vec::new() };
     // Equal steps could meet the same one of several alternating groups each time.
     let mut rng = Rng::new(1);
     for draw in 0..draws {
@@ -131,7 +131,7 @@ pub(super) fn sampled_values(log: &Log, event_type: &str) -> (usize, Vec<Seen>) 
     (sampled.events, sampled.fields)
 }
 
-impl Sampled {
+impl SampledEvents {
     fn add(&mut self, data: &str) {
         let Ok(json) = Json::parse(data) else { return };
         self.events += 1;
@@ -153,7 +153,7 @@ impl Sampled {
                 if let Some(field) = known.and_then(|place| self.fields.get_mut(place)) {
                     field.values.push(value);
                 } else if self.fields.len() < FIELDS {
-                    self.fields.push(Seen { path, values: vec![value] });
+                    self.fields.push(SeenValues { path, values: vec![value] });
                 }
             }
         }
@@ -170,7 +170,7 @@ impl Sampled {
     }
 }
 
-impl Seen {
+impl SeenValues {
     fn facts(self, sampled: u64) -> FieldFacts {
         let is_number =
             self.values.iter().all(|value| matches!(value, Value::Int(_) | Value::Decimal(_)));

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use everview_core::{Decimal, Log, Timestamp, Value};
 
 use super::draft::plain;
-use super::fields::{Seen, sampled_values};
+use super::fields::{SeenValues, sampled_values};
 use super::meaning::{NumberMeaning, is_quantity, rank};
 
 const MAX_MEASURES: usize = 6;
@@ -135,7 +135,7 @@ fn currency_sign(value: &Value) -> Option<char> {
 }
 
 /// Returns the numbers of a field, if at least four values in five are numbers, also in texts.
-fn numbers(field: &Seen) -> Option<Vec<Decimal>> {
+fn numbers(field: &SeenValues) -> Option<Vec<Decimal>> {
     let number = |value: &Value| match (value, currency_sign(value)) {
         (Value::Text(text), Some(sign)) => text.replace([sign, ',', ' '], "").parse().ok(),
         (Value::Text(text), None) if matches!(text.as_bytes(), [b'0', b'0'..=b'9', ..]) => None,
@@ -152,7 +152,7 @@ fn numbers(field: &Seen) -> Option<Vec<Decimal>> {
 }
 
 /// Returns the expression for a field's number. It is NULL for a text such as `n/a`, which is larger than any number.
-fn number_sql(field: &Seen) -> String {
+fn number_sql(field: &SeenValues) -> String {
     let mut value = field.path.clone();
     if let Some(sign) = field.values.iter().find_map(currency_sign) {
         value = format!("trim(replace(replace({value}, '{sign}', ''), ',', ''))");
@@ -189,7 +189,7 @@ fn is_measure(name: &str, numbers: &[Decimal]) -> bool {
 
 /// Returns true for running totals: they nearly only rise, in all rows or within the groups
 /// of a field.
-fn is_cumulative(numbers: &[Decimal], fields: &[Seen]) -> bool {
+fn is_cumulative(numbers: &[Decimal], fields: &[SeenValues]) -> bool {
     let is_monotonic = |groups: &[Value]| {
         let mut previous = BTreeMap::new();
         let mut rises = 0;
@@ -201,7 +201,7 @@ fn is_cumulative(numbers: &[Decimal], fields: &[Seen]) -> bool {
         }
         (numbers.len() / 4).max(30) <= rises && falls * 50 <= rises
     };
-    let is_aligned = |field: &&Seen| {
+    let is_aligned = |field: &&SeenValues| {
         field.values.len() == numbers.len() && matches!(field.values[..], [Value::Text(_), ..])
     };
     is_monotonic(&[]) || fields.iter().filter(is_aligned).any(|field| is_monotonic(&field.values))
@@ -217,7 +217,7 @@ fn is_time(value: &Value) -> bool {
             && (numbers == 3 || text.contains(':'))
 }
 
-fn group(name: String, field: &Seen, events: usize) -> Option<GroupColumn> {
+fn group(name: String, field: &SeenValues, events: usize) -> Option<GroupColumn> {
     let mut counts = BTreeMap::<&Value, usize>::new();
     for value in &field.values {
         *counts.entry(value).or_default() += 1;

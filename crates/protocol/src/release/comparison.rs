@@ -194,9 +194,9 @@ fn compare(
 }
 
 /// A view and one of its rows.
-type Side<'a> = Option<(View<'a>, &'a Row)>;
+type ComparedRow<'a> = Option<(View<'a>, &'a Row)>;
 
-fn list(change: &mut ViewChange, key: &[Value], before: Side<'_>, after: Side<'_>) {
+fn list(change: &mut ViewChange, key: &[Value], before: ComparedRow<'_>, after: ComparedRow<'_>) {
     if change.rows.len() < LISTED {
         let (is_added, is_removed) = (before.is_none(), after.is_none());
         let cells = cells(before, after);
@@ -205,7 +205,7 @@ fn list(change: &mut ViewChange, key: &[Value], before: Side<'_>, after: Side<'_
 }
 
 /// Returns the first cells in which two rows differ, without those that show the key.
-pub(super) fn cells(before: Side<'_>, after: Side<'_>) -> Vec<ChangedCell> {
+pub(super) fn cells(before: ComparedRow<'_>, after: ComparedRow<'_>) -> Vec<ChangedCell> {
     let [old, new] = [before, after].map(|side| side.map_or(&[][..], |(view, _)| view.columns()));
     let keys = after.or(before).map_or(0, |(view, _)| view.key_columns());
     let text = |value: &Value| {
@@ -225,16 +225,16 @@ pub(super) fn cells(before: Side<'_>, after: Side<'_>) -> Vec<ChangedCell> {
 }
 
 /// A column's name, and its index before and after.
-type Paired<'a> = (&'a str, Option<usize>, Option<usize>);
+type PairedColumn<'a> = (&'a str, Option<usize>, Option<usize>);
 
-fn paired<'a>(old: &'a [String], new: &'a [String]) -> Vec<Paired<'a>> {
+fn paired<'a>(old: &'a [String], new: &'a [String]) -> Vec<PairedColumn<'a>> {
     let index = |names: &[String], name: &String| names.iter().position(|known| known == name);
     let names = new.iter().chain(old.iter().filter(|name| !new.contains(name)));
     names.map(|name| (&**name, index(old, name), index(new, name))).collect()
 }
 
 fn differing<'a>(
-    columns: &'a [Paired<'a>],
+    columns: &'a [PairedColumn<'a>],
     before: Option<&'a Row>,
     after: Option<&'a Row>,
 ) -> impl Iterator<Item = (&'a str, &'a Value, &'a Value)> {

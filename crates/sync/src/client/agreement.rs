@@ -13,10 +13,10 @@ use everview_core::json::Json;
 use everview_core::{Definitions, Digest, Engine, Position, ReadError};
 
 use super::digests::DigestHistory;
-use super::pending_request::Purpose;
+use super::pending_request::RequestPurpose;
 use super::{Client, ClientOutput, Phase, STALE_MS, Status, outdated};
 use crate::definitions;
-use crate::wire::{Link, Proof};
+use crate::wire::{Link, SliceProof};
 
 /// The time for which the rows of a projector differ before it is outdated, in milliseconds. A node
 /// sends the same digests for half a second, also if its upcasters change meanwhile.
@@ -28,7 +28,7 @@ const RELOAD_MS: i64 = 600_000;
 /// A client's knowledge of the views of its server.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
-pub(super) struct Agreement {
+pub(super) struct ViewAgreement {
     /// The server's definitions, and what they say if they can be read.
     pub(super) text: String,
     pub(super) theirs: Option<Rc<Definitions>>,
@@ -65,7 +65,7 @@ pub(super) struct Agreement {
     is_apart: bool,
 }
 
-impl Agreement {
+impl ViewAgreement {
     pub(super) fn begin(&mut self, text: &str) {
         self.text = text.into();
         self.theirs = definitions::parse(text).ok().map(Rc::new);
@@ -202,7 +202,7 @@ impl Client {
     /// Returns true from the news that the server has other definitions until the engine is given them.
     /// An engine with views of its own waits for none, unless they are an application's and it has been away.
     pub const fn awaits_definitions(&self) -> bool {
-        let Agreement { is_outdated, is_new, is_unconfirmed, .. } = self.agreement;
+        let ViewAgreement { is_outdated, is_new, is_unconfirmed, .. } = self.agreement;
         if self.target.app.is_some() {
             return is_outdated && is_unconfirmed;
         }
@@ -243,7 +243,7 @@ impl Client {
             Some("the snapshot no longer fits, so the rows are loaded anew")
         } else if self.phase == Phase::Reloading {
             Some("the rows differed from the server's, so its log is loaded anew")
-        } else if self.link().and_then(Link::proof) == Some(Proof::Different) {
+        } else if self.link().and_then(Link::proof) == Some(SliceProof::Different) {
             Some("the events differ from the server's slice, and will be loaded anew")
         } else if self.agreement.is_behind {
             Some("the server has new definitions, from which the views here differ")
@@ -256,7 +256,8 @@ impl Client {
 
     /// Reads the definitions again if there is a reason to.
     pub(super) fn ask_for_definitions(&mut self) {
-        let is_asking = self.is_asking(&|it| matches!(it, Purpose::Definitions | Purpose::Views));
+        let is_asking =
+            self.is_asking(&|it| matches!(it, RequestPurpose::Definitions | RequestPurpose::Views));
         let is_live = self.status() == Status::Live;
         self.agreement.is_unconfirmed |= !is_live;
         if is_asking || !is_live {
@@ -280,22 +281,22 @@ impl Client {
             agreement.due =
                 Some(self.now + STALE_MS + self.line.pause_ms(agreement.asked + 1, 60_000));
             agreement.asked += 1;
-            self.get(Purpose::Definitions, self.feed.node, "/definitions");
+            self.get(RequestPurpose::Definitions, self.feed.node, "/definitions");
         }
     }
 
     /// Handles an answer to `GET /definitions` or `GET /views`.
-    pub(super) fn hear_views(&mut self, purpose: Purpose, text: &str, json: Json<'_>) {
+    pub(super) fn hear_views(&mut self, purpose: RequestPurpose, text: &str, json: Json<'_>) {
         let lists_digests = self.link().is_some_and(|link| link.decoder.digests.is_some());
         let agreement = &mut self.agreement;
-        if purpose == Purpose::Definitions {
+        if purpose == RequestPurpose::Definitions {
             agreement.is_outdated = false;
             if text != agreement.text {
                 agreement.begin(text);
                 (agreement.has_changed, agreement.is_new) = (true, true);
                 agreement.forget_digests();
             } else if agreement.is_difference_lasting() {
-                self.get(Purpose::Views, self.feed.node, "/views");
+                self.get(RequestPurpose::Views, self.feed.node, "/views");
             }
             return;
         }

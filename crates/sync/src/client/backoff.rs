@@ -10,7 +10,7 @@ const HEARTBEAT_MS: i64 = 500;
 
 /// The delays and silences that the network has shown.
 #[derive(Debug)]
-pub(super) struct Line {
+pub(super) struct Timeouts {
     /// The longest recent time until an answer began, in milliseconds.
     answer_ms: i64,
     /// The longest recent time between two pieces of an answer.
@@ -20,7 +20,7 @@ pub(super) struct Line {
     pub(super) rng: Rng,
 }
 
-impl Line {
+impl Timeouts {
     pub(super) const fn new(seed: u64) -> Self {
         Self { answer_ms: 0, gap_ms: 0, misses: 0, rng: Rng::new(seed) }
     }

@@ -13,7 +13,7 @@ use everview_core::{Command, Outcome, Position};
 
 use super::final_response::{breakage_in, is_problem, is_refusal, outcome_in};
 use super::handshake::position_in;
-use super::pending_request::{ANSWER_MS, Purpose, Setback, text_at};
+use super::pending_request::{ANSWER_MS, RequestFailure, RequestPurpose, text_at};
 use super::url::encoded;
 use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
 
@@ -31,9 +31,9 @@ const TOO_LARGE_MS: i64 = 30_000;
 
 /// The commands that are not decided, or whose events have not arrived.
 #[derive(Debug, Default)]
-pub(super) struct Queue {
+pub(super) struct CommandQueue {
     /// Those with an answer come first.
-    all: VecDeque<Queued>,
+    all: VecDeque<QueuedCommand>,
     /// The index of the node that is asked next.
     node: usize,
     /// The time of the next attempt.
@@ -54,7 +54,7 @@ pub(super) struct Queue {
 }
 
 #[derive(Debug)]
-struct Queued {
+struct QueuedCommand {
     ticket: u64,
     command: Option<Command>,
     /// The user whom the nodes had last named when it was sent.
@@ -67,9 +67,9 @@ struct Queued {
     accepted: Option<(Outcome, Position, i64)>,
 }
 
-impl Queue {
+impl CommandQueue {
     /// Returns the command that is being sent.
-    fn current(&self) -> Option<&Queued> {
+    fn current(&self) -> Option<&QueuedCommand> {
         self.all.iter().find(|queued| queued.accepted.is_none())
     }
 
@@ -85,8 +85,8 @@ impl Queue {
     }
 }
 
-pub(super) const fn is_command(purpose: Purpose) -> bool {
-    matches!(purpose, Purpose::Command(_) | Purpose::Batch)
+pub(super) const fn is_command(purpose: RequestPurpose) -> bool {
+    matches!(purpose, RequestPurpose::Command(_) | RequestPurpose::Batch)
 }
 
 impl Client {
@@ -103,7 +103,14 @@ impl Client {
         }
         let (is_held, since) = (self.keeping.is_on && command.is_some(), self.now);
         let user = self.identity.name.clone();
-        self.queue.all.push_back(Queued { ticket, command, user, is_held, since, accepted: None });
+        self.queue.all.push_back(QueuedCommand {
+            ticket,
+            command,
+            user,
+            is_held,
+            since,
+            accepted: None,
+        });
         if self.phase == Phase::Closed {
             self.end_queue();
         }
@@ -118,7 +125,7 @@ impl Client {
     pub(super) fn cancel(&mut self, ticket: u64) {
         // A batch may have it, and may not have left yet.
         if self.queue.current().is_some_and(|current| current.ticket == ticket)
-            || self.is_asking(&|purpose| purpose == Purpose::Batch)
+            || self.is_asking(&|purpose| purpose == RequestPurpose::Batch)
         {
             self.begin_next();
         }
@@ -127,8 +134,10 @@ impl Client {
 
     /// Ends the command that is being sent if a node has just named another user than its own.
     pub(super) fn check_sender(&mut self) {
-        let is_foreign = |it: &&Queued| it.user.is_some() && it.user != self.identity.name;
-        let Some(&Queued { ticket, .. }) = self.queue.current().filter(is_foreign) else { return };
+        let is_foreign = |it: &&QueuedCommand| it.user.is_some() && it.user != self.identity.name;
+        let Some(&QueuedCommand { ticket, .. }) = self.queue.current().filter(is_foreign) else {
+            return;
+        };
         self.cancel(ticket);
         let message = "expected the token of the user who sent the command, found another";
         let outcome = Err(ClientError::new("user-changed", message.into()));
@@ -137,7 +146,7 @@ impl Client {
 
     /// Tells the outcomes that are known. For the other commands there will be none.
     pub(super) fn end_queue(&mut self) {
-        while let Some(Queued { ticket, accepted, .. }) = self.queue.all.pop_front() {
+        while let Some(QueuedCommand { ticket, accepted, .. }) = self.queue.all.pop_front() {
             let reason = "the connection was closed before the server had answered";
             let outcome = accepted.map(|(outcome, ..)| outcome);
             let outcome = outcome.ok_or_else(|| ClientError::new("closed", reason.into()));
@@ -191,7 +200,9 @@ impl Client {
     /// Tells the outcomes whose events have arrived, and makes the attempt that is due.
     pub(super) fn send(&mut self) {
         self.finish_accepted();
-        let Some(&Queued { ticket, is_held: false, .. }) = self.queue.current() else { return };
+        let Some(&QueuedCommand { ticket, is_held: false, .. }) = self.queue.current() else {
+            return;
+        };
         if !self.is_due(self.queue.due) {
             return;
         }
@@ -218,20 +229,25 @@ impl Client {
         let Some(command) = self.queue.current().and_then(|queued| queued.command.as_ref()) else {
             let path =
                 if self.is_source_current().is_some() { "/views?source=true" } else { "/views" };
-            return self.get(Purpose::Command(ticket), node, path);
+            return self.get(RequestPurpose::Command(ticket), node, path);
         };
         let (kind, stream) = (encoded(&command.command_type), encoded(&command.stream));
         let address = format!("{}/commands/{kind}?stream={stream}", self.nodes[node]);
         let mut headers = vec![("content-type", "application/json".into())];
         headers.extend(command.idempotency_key.clone().map(|key| ("idempotency-key", key)));
         headers.extend(command.expected_version.map(|it| ("if-match", format!("\"{it}\""))));
-        self.fetch((Purpose::Command(ticket), node), address, headers, Some(command.data.clone()));
+        self.fetch(
+            (RequestPurpose::Command(ticket), node),
+            address,
+            headers,
+            Some(command.data.clone()),
+        );
     }
 
     fn finish_accepted(&mut self) {
         let Some(link) = self.link() else { return };
         let (reached, head) = (link.reached(), link.pulse().map(|pulse| pulse.head));
-        while let Some(Queued { ticket, accepted: Some((outcome, last, at)), .. }) =
+        while let Some(QueuedCommand { ticket, accepted: Some((outcome, last, at)), .. }) =
             self.queue.all.front()
         {
             if *last <= reached || self.feed.is_held {
@@ -256,7 +272,7 @@ impl Client {
         &mut self,
         (ticket, node): (u64, usize),
         json: Json<'_>,
-        mut setback: Setback,
+        mut setback: RequestFailure,
     ) {
         let Some(at) = self.queue.all.iter().position(|it| it.ticket == ticket) else { return };
         let has_command = self.queue.all[at].command.is_some();
@@ -294,7 +310,7 @@ impl Client {
         }
     }
 
-    fn try_again(&mut self, node: usize, setback: Setback) {
+    fn try_again(&mut self, node: usize, setback: RequestFailure) {
         let queue = &mut self.queue;
         if let Some(pause) = setback.retry_ms {
             queue.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);

@@ -8,7 +8,7 @@ use everview_core::command::RejectionReason;
 use everview_core::json::Json;
 use everview_core::{Outcome, Position};
 
-use super::pending_request::{Setback, text_at};
+use super::pending_request::{RequestFailure, text_at};
 
 /// The beginning of the `type` in every error of a node, since the first release.
 const PROBLEM_TYPE: &str = "urn:everview:problem:";
@@ -22,7 +22,7 @@ pub(super) fn is_problem(answer: Json<'_>) -> bool {
 }
 
 /// Returns true if a node has refused a command, and would do so again.
-pub(super) fn is_refusal(answer: Json<'_>, setback: &Setback) -> bool {
+pub(super) fn is_refusal(answer: Json<'_>, setback: &RequestFailure) -> bool {
     let code = setback.error.code.as_str();
     // A decider that fails would do so again, and keep all later commands waiting.
     let is_final = setback.is_final() || code == "command-undecided";

@@ -5,9 +5,9 @@ use alloc::{format, vec};
 
 use everview_core::Timestamp;
 
-use super::pending_request::{ANSWER_MS, Exchange, Purpose, Setback};
+use super::pending_request::{ANSWER_MS, PendingRequest, RequestFailure, RequestPurpose};
 use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
-use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Proof, Request};
+use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Request, SliceProof};
 
 /// The time over which the followers of a lost node spread their next requests, in milliseconds: so
 /// much for each of them, at most so much, and so much if the node has not said how many they are.
@@ -18,7 +18,7 @@ const OUTAGE_PAUSE_MS: i64 = 1_250;
 
 /// The state of the request for events.
 #[derive(Debug, Default)]
-pub(super) struct Feed {
+pub(super) struct EventSubscription {
     /// The index of the node that is followed, or was followed last.
     pub(super) node: usize,
     /// The next request, and its time.
@@ -31,8 +31,8 @@ pub(super) struct Feed {
     pub(super) is_held: bool,
 }
 
-const fn is_events(purpose: Purpose) -> bool {
-    matches!(purpose, Purpose::Events(_))
+const fn is_events(purpose: RequestPurpose) -> bool {
+    matches!(purpose, RequestPurpose::Events(_))
 }
 
 impl Client {
@@ -47,7 +47,7 @@ impl Client {
     /// Returns true if a node sends events that fit those here.
     pub(super) fn is_followed(&self) -> bool {
         self.link().is_some_and(|link| {
-            link.address().is_some() && link.proof().is_none_or(|proof| proof == Proof::Equal)
+            link.address().is_some() && link.proof().is_none_or(|proof| proof == SliceProof::Equal)
         })
     }
 
@@ -101,11 +101,11 @@ impl Client {
             let mut headers = vec![("accept", ACCEPT_PIECES.into())];
             let body = self.mirror.as_mut().and_then(|mirror| mirror.link_mut().body.take());
             headers.extend(body.as_ref().map(|_| ("content-type", "application/json".into())));
-            self.fetch((Purpose::Events(number), node), address, headers, body);
+            self.fetch((RequestPurpose::Events(number), node), address, headers, body);
         }
         self.opening.goal = self.opening.goal.or(head);
         // The log may have lost events since the goal was told. But a first heartbeat may be old.
-        let since = |one: &Exchange| one.begun.max(self.opening.progress);
+        let since = |one: &PendingRequest| one.begun.max(self.opening.progress);
         let is_recent =
             self.exchanges.iter().any(|it| it.is_stream && since(it) + STALE_MS < self.heard);
         let goal = self.opening.goal.min(head.filter(|_| is_recent).or(self.opening.goal));
@@ -132,7 +132,7 @@ impl Client {
         }
     }
 
-    pub(super) fn lose_events(&mut self, request: u64, node: usize, mut setback: Setback) {
+    pub(super) fn lose_events(&mut self, request: u64, node: usize, mut setback: RequestFailure) {
         if let Some(told) = self.mirror.as_mut().and_then(|it| it.link_mut().decoder.problem.take())
         {
             setback.error.message = told;
@@ -152,7 +152,7 @@ impl Client {
     pub(super) fn wake_feed(&mut self) {
         let since = self.now - self.line.patience_ms(ANSWER_MS, 1, false);
         let silent = self.exchanges.iter().find(|one| is_events(one.purpose) && one.alive < since);
-        if let Some(Purpose::Events(request)) = silent.map(|silent| silent.purpose) {
+        if let Some(RequestPurpose::Events(request)) = silent.map(|silent| silent.purpose) {
             self.abort(&is_events);
             self.step_link(LinkInput::Closed { request });
         }
@@ -217,6 +217,9 @@ impl Client {
         let Some(at) = self.exchanges.iter().position(|one| is_events(one.purpose)) else { return };
         let node = self.take_away(at).node;
         let reason = self.link().and_then(Link::problem).unwrap_or("its log has another history");
-        self.bear(Setback::lost(format!("{} cannot be followed: {reason}", self.name_of(node))));
+        self.bear(RequestFailure::lost(format!(
+            "{} cannot be followed: {reason}",
+            self.name_of(node)
+        )));
     }
 }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use everview_core::Position;
 use everview_core::json::Json;
 
-use super::pending_request::{ANSWER_MS, Purpose, Setback, text_at};
+use super::pending_request::{ANSWER_MS, RequestFailure, RequestPurpose, text_at};
 use super::{AnswerHead, Client, ClientError, ClientOutput, Phase, Signal, url};
 use crate::wire::{Decoder, Frame};
 
@@ -27,7 +27,7 @@ const MOST_NODES: usize = 255;
 
 /// The state of a client until it is ready, and while it listens to another server.
 #[derive(Debug, Default)]
-pub(super) struct Opening {
+pub(super) struct Handshake {
     pub(super) is_patient: bool,
     /// True once a node has answered. Before that, the address is probably wrong.
     is_found: bool,
@@ -38,7 +38,7 @@ pub(super) struct Opening {
     pub(super) progress: i64,
     setbacks: usize,
     /// The most telling setback of the nodes that were asked together.
-    setback: Option<Setback>,
+    setback: Option<RequestFailure>,
     /// The position that the engine must reach; none until a node has told it.
     pub(super) goal: Option<Position>,
     definitions: String,
@@ -52,7 +52,7 @@ pub(super) struct Opening {
     retry_ms: i64,
 }
 
-impl Opening {
+impl Handshake {
     pub(super) fn new(now: i64) -> Self {
         let introduction = Some(Decoder::default());
         Self { due: now, allowed: now, progress: now, introduction, ..Self::default() }
@@ -101,13 +101,14 @@ impl Client {
             return;
         }
         if self.phase == Phase::Finding {
-            return (0..self.nodes.len()).for_each(|at| self.get(Purpose::Cluster, at, "/cluster"));
+            return (0..self.nodes.len())
+                .for_each(|at| self.get(RequestPurpose::Cluster, at, "/cluster"));
         }
         let mut headers = vec![("accept", "text/event-stream".into())];
         if !self.opening.last_id.is_empty() {
             headers.push(("last-event-id", self.opening.last_id.clone()));
         }
-        self.fetch((Purpose::Source, 0), self.name_of(0).into(), headers, None);
+        self.fetch((RequestPurpose::Source, 0), self.name_of(0).into(), headers, None);
     }
 
     pub(super) fn wake_opening(&mut self) {
@@ -176,25 +177,25 @@ impl Client {
     }
 
     /// Returns true if a client can go on although a node refuses this, as it does to limited keys.
-    pub(super) fn can_do_without(&self, purpose: Purpose) -> bool {
+    pub(super) fn can_do_without(&self, purpose: RequestPurpose) -> bool {
         match purpose {
-            Purpose::Cluster => self.filter.is_some(),
-            Purpose::Definitions => self.target.has_views,
-            _ => purpose == Purpose::Commands,
+            RequestPurpose::Cluster => self.filter.is_some(),
+            RequestPurpose::Definitions => self.target.has_views,
+            _ => purpose == RequestPurpose::Commands,
         }
     }
 
     /// Handles an answer of a node before its events are asked for.
     pub(super) fn hear_opening(
         &mut self,
-        (purpose, node): (Purpose, usize),
+        (purpose, node): (RequestPurpose, usize),
         text: &str,
         json: Json<'_>,
     ) {
         match purpose {
-            Purpose::Cluster => return self.hear_cluster(node, json),
-            Purpose::Definitions => self.opening.definitions = text.into(),
-            Purpose::Commands => self.opening.commands = text.into(),
+            RequestPurpose::Cluster => return self.hear_cluster(node, json),
+            RequestPurpose::Definitions => self.opening.definitions = text.into(),
+            RequestPurpose::Commands => self.opening.commands = text.into(),
             // An event that was confirmed before the start is in the node's views.
             _ => self.opening.goal = Some(position_in(json).unwrap_or_default()),
         }
@@ -215,17 +216,17 @@ impl Client {
         add_members(&mut self.nodes, report);
         (self.opening.is_found, self.opening.setback, self.problem) = (true, None, None);
         self.signal(Signal::Answer);
-        self.get(Purpose::Definitions, 0, "/definitions");
+        self.get(RequestPurpose::Definitions, 0, "/definitions");
         if self.filter.is_none() {
-            self.get(Purpose::Views, 0, "/views");
+            self.get(RequestPurpose::Views, 0, "/views");
         }
         if self.target.lists_commands {
-            self.get(Purpose::Commands, 0, "/commands");
+            self.get(RequestPurpose::Commands, 0, "/commands");
         }
     }
 
     /// Handles a setback before events are asked for, or one with another server.
-    pub(super) fn lose_opening(&mut self, setback: Setback) {
+    pub(super) fn lose_opening(&mut self, setback: RequestFailure) {
         let earlier = self.opening.setback.take();
         let setback = earlier.filter(|earlier| earlier.status.is_some()).unwrap_or(setback);
         if self.phase == Phase::Finding && !self.exchanges.is_empty() {
@@ -246,7 +247,7 @@ impl Client {
     }
 
     /// Notes a setback. Returns false if the client gives up because of it.
-    pub(super) fn bear(&mut self, setback: Setback) -> bool {
+    pub(super) fn bear(&mut self, setback: RequestFailure) -> bool {
         self.show_kept();
         self.renewal.is_under_way = false;
         let opening = &mut self.opening;

@@ -27,7 +27,7 @@ const MOST_MIB: (usize, usize) = (512, 32);
 
 /// The reason for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum RequestPurpose {
     /// Whatever is at the address that the program gave.
     Source,
     Cluster,
@@ -46,9 +46,9 @@ pub(super) enum Purpose {
 
 /// A request, with as much of its answer as has come.
 #[derive(Debug)]
-pub(super) struct Exchange {
+pub(super) struct PendingRequest {
     number: u64,
-    pub(super) purpose: Purpose,
+    pub(super) purpose: RequestPurpose,
     /// The index of the node.
     pub(super) node: usize,
     is_sent: bool,
@@ -64,7 +64,7 @@ pub(super) struct Exchange {
 
 /// A request that has not got what it asked for.
 #[derive(Debug)]
-pub(super) struct Setback {
+pub(super) struct RequestFailure {
     pub(super) error: ClientError,
     /// The status, if the whole answer came.
     pub(super) status: Option<u16>,
@@ -72,7 +72,7 @@ pub(super) struct Setback {
     pub(super) retry_ms: Option<i64>,
 }
 
-impl Setback {
+impl RequestFailure {
     pub(super) fn lost(message: String) -> Self {
         let error = ClientError::new("server-unreachable", message);
         Self { error, status: None, retry_ms: None }
@@ -93,13 +93,13 @@ impl Client {
     /// Asks the driver for a request to a node.
     pub(super) fn fetch(
         &mut self,
-        (purpose, node): (Purpose, usize),
+        (purpose, node): (RequestPurpose, usize),
         address: String,
         headers: Vec<(&'static str, String)>,
         body: Option<String>,
     ) {
         self.requests += 1;
-        self.exchanges.push(Exchange {
+        self.exchanges.push(PendingRequest {
             number: self.requests,
             purpose,
             node,
@@ -117,24 +117,24 @@ impl Client {
     }
 
     /// Asks for a path of a node.
-    pub(super) fn get(&mut self, purpose: Purpose, node: usize, path: &str) {
+    pub(super) fn get(&mut self, purpose: RequestPurpose, node: usize, path: &str) {
         let address = [&self.nodes[node], path].concat();
         self.fetch((purpose, node), address, Vec::new(), None);
     }
 
-    pub(super) fn abort(&mut self, is_meant: &dyn Fn(Purpose) -> bool) {
+    pub(super) fn abort(&mut self, is_meant: &dyn Fn(RequestPurpose) -> bool) {
         while let Some(at) = self.exchanges.iter().position(|one| is_meant(one.purpose)) {
             self.take_away(at);
         }
     }
 
-    pub(super) fn take_away(&mut self, at: usize) -> Exchange {
+    pub(super) fn take_away(&mut self, at: usize) -> PendingRequest {
         let exchange = self.exchanges.remove(at);
         self.outputs.push_back(ClientOutput::Abort(exchange.number));
         exchange
     }
 
-    pub(super) fn is_asking(&self, is_meant: &dyn Fn(Purpose) -> bool) -> bool {
+    pub(super) fn is_asking(&self, is_meant: &dyn Fn(RequestPurpose) -> bool) -> bool {
         self.exchanges.iter().any(|exchange| is_meant(exchange.purpose))
     }
 
@@ -191,18 +191,21 @@ impl Client {
         let exchange = &mut self.exchanges[at];
         let purpose = exchange.purpose;
         // Other answers may wait for the log or the views.
-        if matches!(purpose, Purpose::Cluster | Purpose::Events(_)) && head.status == 200 {
+        if matches!(purpose, RequestPurpose::Cluster | RequestPurpose::Events(_))
+            && head.status == 200
+        {
             self.line.note_answer(self.now - exchange.alive);
         }
         let seconds = head.get("retry-after").and_then(|seconds| seconds.parse::<u32>().ok());
         (exchange.status, exchange.alive) = (Some(head.status), self.now);
         exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(LONGEST_RETRY_S)) * 1_000);
-        exchange.is_stream = is_stream && matches!(purpose, Purpose::Source | Purpose::Events(_));
-        if matches!(purpose, Purpose::Events(_)) {
+        exchange.is_stream =
+            is_stream && matches!(purpose, RequestPurpose::Source | RequestPurpose::Events(_));
+        if matches!(purpose, RequestPurpose::Events(_)) {
             self.renewal.note_token(head, exchange.begun);
-        } else if purpose == Purpose::Source {
+        } else if purpose == RequestPurpose::Source {
             self.hear_source(head, is_stream);
-        } else if purpose == Purpose::Snapshot {
+        } else if purpose == RequestPurpose::Snapshot {
             self.snapshot.hear_head(head);
         }
     }
@@ -212,10 +215,11 @@ impl Client {
         let has_lasted = self.now - self.exchanges[at].begun > 2 * self.patience_ms(at);
         let exchange = &mut self.exchanges[at];
         let gap = self.now - core::mem::replace(&mut exchange.alive, self.now);
-        let most = if exchange.purpose == Purpose::Snapshot { MOST_MIB.0 } else { MOST_MIB.1 };
+        let most =
+            if exchange.purpose == RequestPurpose::Snapshot { MOST_MIB.0 } else { MOST_MIB.1 };
         match exchange.purpose {
-            Purpose::Source if exchange.is_stream => self.hear_messages(bytes),
-            Purpose::Events(request) if exchange.is_stream => {
+            RequestPurpose::Source if exchange.is_stream => self.hear_messages(bytes),
+            RequestPurpose::Events(request) if exchange.is_stream => {
                 self.line.note_gap(gap);
                 if has_lasted {
                     self.line.forget_misses();
@@ -233,7 +237,9 @@ impl Client {
     pub(super) fn hear_end(&mut self, request: u64, error: Option<&str>) {
         if let Some(at) = self.place_of(request) {
             let exchange = self.exchanges.remove(at);
-            if (exchange.purpose, exchange.status, error) == (Purpose::Snapshot, Some(200), None) {
+            if (exchange.purpose, exchange.status, error)
+                == (RequestPurpose::Snapshot, Some(200), None)
+            {
                 return self.hear_snapshot(Ok(exchange.body));
             }
             self.conclude(&exchange, error);
@@ -242,16 +248,16 @@ impl Client {
 
     /// Returns the time for which a request may show no sign of life.
     fn patience_ms(&self, at: usize) -> i64 {
-        let Exchange { purpose, is_sent, status, is_stream, .. } = self.exchanges[at];
+        let PendingRequest { purpose, is_sent, status, is_stream, .. } = self.exchanges[at];
         let has_others = self.nodes.len() > 1 && self.phase != Phase::Loading;
         let least = match purpose {
             _ if !is_sent => return LONG_MS,
-            Purpose::Source if is_stream => return i64::from(i32::MAX),
-            Purpose::Source => return LONG_MS,
-            Purpose::Command(_) | Purpose::Batch => return self.attempt_ms(),
-            Purpose::Events(_) if has_others && status.is_some() => SUSPICION_MS,
-            Purpose::Events(_) if has_others => ANSWER_MS,
-            Purpose::Events(_) => LONE_SUSPICION_MS,
+            RequestPurpose::Source if is_stream => return i64::from(i32::MAX),
+            RequestPurpose::Source => return LONG_MS,
+            RequestPurpose::Command(_) | RequestPurpose::Batch => return self.attempt_ms(),
+            RequestPurpose::Events(_) if has_others && status.is_some() => SUSPICION_MS,
+            RequestPurpose::Events(_) if has_others => ANSWER_MS,
+            RequestPurpose::Events(_) => LONE_SUSPICION_MS,
             _ => FIRST_MS,
         };
         self.line.patience_ms(least, self.nodes.len(), status.is_some())
@@ -260,13 +266,13 @@ impl Client {
     /// Gives up the requests that have been silent for too long.
     pub(super) fn expire(&mut self) {
         let mut at = 0;
-        while let Some(&Exchange { alive, purpose, is_sent, .. }) = self.exchanges.get(at) {
+        while let Some(&PendingRequest { alive, purpose, is_sent, .. }) = self.exchanges.get(at) {
             if !self.is_due(alive + self.patience_ms(at)) {
                 at += 1;
                 continue;
             }
             match purpose {
-                Purpose::Command(_) | Purpose::Batch => self.queue.misses += 1,
+                RequestPurpose::Command(_) | RequestPurpose::Batch => self.queue.misses += 1,
                 _ if is_sent => self.line.note_miss(),
                 _ => {}
             }
@@ -281,9 +287,13 @@ impl Client {
     /// Returns the cause, if a request has been silent for a noticeable time.
     pub(super) fn silence(&self) -> Option<String> {
         let silent = self.exchanges.iter().find(|exchange| match exchange.purpose {
-            Purpose::Source if exchange.is_stream => false,
-            Purpose::Command(_) | Purpose::Batch | Purpose::SliceCheck if exchange.is_sent => false,
-            Purpose::Events(_) if exchange.is_stream => self.now - self.heard > STALE_MS,
+            RequestPurpose::Source if exchange.is_stream => false,
+            RequestPurpose::Command(_) | RequestPurpose::Batch | RequestPurpose::SliceCheck
+                if exchange.is_sent =>
+            {
+                false
+            }
+            RequestPurpose::Events(_) if exchange.is_stream => self.now - self.heard > STALE_MS,
             _ => self.now - exchange.alive > STALE_MS,
         })?;
         let node = self.name_of(silent.node);
@@ -291,37 +301,40 @@ impl Client {
     }
 
     /// Passes the result of a request that has ended to the part that made it.
-    fn conclude(&mut self, exchange: &Exchange, error: Option<&str>) {
-        let Exchange { purpose, node, status, retry_ms, is_stream, .. } = *exchange;
+    fn conclude(&mut self, exchange: &PendingRequest, error: Option<&str>) {
+        let PendingRequest { purpose, node, status, retry_ms, is_stream, .. } = *exchange;
         let (name, text) = (self.name_of(node), String::from_utf8_lossy(&exchange.body));
         let json = Json::parse(&text).unwrap_or(Json::NULL);
         let setback = match (error, status) {
-            (Some(error), _) => Setback::lost(format!("{name} does not answer: {error}")),
+            (Some(error), _) => RequestFailure::lost(format!("{name} does not answer: {error}")),
             (None, Some(status)) if !is_stream => {
                 // Only the answers of a node have codes that programs know.
-                let code = text_at(json, "code").filter(|_| purpose != Purpose::Source);
+                let code = text_at(json, "code").filter(|_| purpose != RequestPurpose::Source);
                 let hint = if status == 200 { ", but not with what was asked for" } else { "" };
                 let said = || format!("{name} answers {status}{hint}");
                 let message = text_at(json, "detail").unwrap_or_else(said);
                 let error = ClientError::new(code.as_deref().unwrap_or("server-refused"), message);
-                Setback { error, status: Some(status), retry_ms }
+                RequestFailure { error, status: Some(status), retry_ms }
             }
-            (None, _) => {
-                Setback { retry_ms, ..Setback::lost(format!("{name} has ended the connection")) }
-            }
+            (None, _) => RequestFailure {
+                retry_ms,
+                ..RequestFailure::lost(format!("{name} has ended the connection"))
+            },
         };
         let is_read = setback.status == Some(200);
         match purpose {
-            Purpose::Events(_) if is_stream && error.is_none() && self.has_expired() => {
+            RequestPurpose::Events(_) if is_stream && error.is_none() && self.has_expired() => {
                 self.renew(0);
             }
-            Purpose::Events(request) => self.lose_events(request, node, setback),
-            Purpose::Command(ticket) => self.hear_decision((ticket, node), json, setback),
-            Purpose::Batch => self.hear_batch(node, json, setback),
-            Purpose::Source => self.lose_opening(setback),
-            Purpose::Snapshot => self.hear_snapshot(Err(setback.error.message)),
-            Purpose::SliceCheck => self.slice_check.receive(json),
-            Purpose::Cluster if self.mirror.is_some() && is_read => self.hear_nodes(node, json),
+            RequestPurpose::Events(request) => self.lose_events(request, node, setback),
+            RequestPurpose::Command(ticket) => self.hear_decision((ticket, node), json, setback),
+            RequestPurpose::Batch => self.hear_batch(node, json, setback),
+            RequestPurpose::Source => self.lose_opening(setback),
+            RequestPurpose::Snapshot => self.hear_snapshot(Err(setback.error.message)),
+            RequestPurpose::SliceCheck => self.slice_check.receive(json),
+            RequestPurpose::Cluster if self.mirror.is_some() && is_read => {
+                self.hear_nodes(node, json)
+            }
             _ if self.mirror.is_some() && is_read => self.hear_views(purpose, &text, json),
             // They are asked for again as long as there is a reason to.
             _ if self.mirror.is_some() => {}

@@ -13,7 +13,7 @@ use everview_core::{Engine, Position};
 
 use super::command_queue::is_command;
 use super::handshake::{add, add_members};
-use super::pending_request::{Purpose, text_at};
+use super::pending_request::{RequestPurpose, text_at};
 use super::url::decoded;
 use super::{AnswerHead, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status};
 use crate::wire::{USER_HEADER, write_line};
@@ -163,7 +163,7 @@ impl Client {
         }
         if self.keeping.must_ask && self.status() == Status::Live {
             self.keeping.must_ask = false;
-            self.get(Purpose::Cluster, self.feed.node, "/cluster");
+            self.get(RequestPurpose::Cluster, self.feed.node, "/cluster");
         }
     }
 
@@ -209,7 +209,7 @@ impl Client {
     }
 
     /// Returns the address at which a node names the user of a token, if commands need that.
-    pub(super) fn check_address(&self, purpose: Purpose, node: usize) -> Option<String> {
+    pub(super) fn check_address(&self, purpose: RequestPurpose, node: usize) -> Option<String> {
         (self.identity.name.is_some() && is_command(purpose))
             .then(|| [&self.nodes[node], "/cluster"].concat())
     }

@@ -75,7 +75,7 @@ impl Ahead<'_> {
 /// The commands whose predicted events are shown until their own have arrived.
 #[derive(Debug, Default)]
 pub struct Predictions {
-    shown: Vec<Shown>,
+    shown: Vec<ShownPrediction>,
     /// The last confirmed event that was compared with them.
     seen: Position,
     /// The tag in the ids of the user's events, if their keys are their own.
@@ -83,7 +83,7 @@ pub struct Predictions {
 }
 
 #[derive(Debug)]
-struct Shown {
+struct ShownPrediction {
     key: String,
     /// The command in the outbox.
     command: Command,
@@ -92,7 +92,7 @@ struct Shown {
     /// The last confirmed position before it was shown.
     after: Position,
     /// The predicted events that no event has replaced.
-    events: Vec<Predicted>,
+    events: Vec<PredictedEvent>,
     /// The stream of the command, and all that events were ever predicted for.
     streams: Vec<String>,
     /// True if the outbox does not know yet that one was replaced.
@@ -102,7 +102,7 @@ struct Shown {
 }
 
 #[derive(Debug)]
-struct Predicted {
+struct PredictedEvent {
     stream: String,
     draft: Draft,
 }
@@ -144,7 +144,7 @@ impl Predictions {
             (command.command_type, command.data) = (EXPECTED.into(), events);
         }
         // This fails from the second time on.
-        let _ = ahead.bus.register(Expecting);
+        let _ = ahead.bus.register(EchoDecider);
         ahead.outbox.hide_halves();
         // Without a decider for it, a command shows only once the server has decided it.
         let rejection = match ahead.predict(&command, stage, now).ok()? {
@@ -157,7 +157,7 @@ impl Predictions {
         self.seen = ahead.outbox.position();
         let (after, events) = (self.seen, Vec::new());
         let (is_changed, has_candidate) = (false, false);
-        self.shown.push(Shown {
+        self.shown.push(ShownPrediction {
             key,
             streams: vec![command.stream.clone()],
             command,
@@ -262,19 +262,19 @@ impl Predictions {
     fn place(&mut self, event: &Event<'_>) {
         // An event without a subject has its source for one.
         let is_in = |stream: &String| event.subject == stream || event.subject == event.source;
-        let is_near = |shown: &Shown| shown.streams.iter().any(is_in);
+        let is_near = |shown: &ShownPrediction| shown.streams.iter().any(is_in);
         let is_marked = transaction::is_marked(&event.raw);
-        let is_open = |shown: &Shown| {
+        let is_open = |shown: &ShownPrediction| {
             is_near(shown) && shown.stage != CommandStage::Queued && shown.after < event.position
         };
         let has_key = event.id.starts_with("command/");
         let is_same_type =
-            |it: &Predicted| it.draft.event_type == event.event_type && is_in(&it.stream);
-        let is_equal = |it: &Predicted| {
+            |it: &PredictedEvent| it.draft.event_type == event.event_type && is_in(&it.stream);
+        let is_equal = |it: &PredictedEvent| {
             let data = || Json::parse(&it.draft.data).ok().zip(Json::parse(&event.data).ok());
             is_same_type(it) && data().is_some_and(|(one, other)| agree(one, other))
         };
-        let tests: [&dyn Fn(&Shown) -> bool; 3] = [
+        let tests: [&dyn Fn(&ShownPrediction) -> bool; 3] = [
             &|shown| {
                 (is_near(shown) || has_key && (is_marked || shown.stage != CommandStage::Queued))
                     && (is_named(&event.id, &self.named(&shown.key))
@@ -289,7 +289,8 @@ impl Predictions {
             },
         ];
         if let Some(at) = tests.iter().find_map(|test| self.shown.iter().position(test)) {
-            let Shown { stage, events, is_changed, has_candidate, .. } = &mut self.shown[at];
+            let ShownPrediction { stage, events, is_changed, has_candidate, .. } =
+                &mut self.shown[at];
             let same =
                 events.iter().position(is_equal).or_else(|| events.iter().position(is_same_type));
             if *stage == CommandStage::Queued || has_key && is_marked {
@@ -333,14 +334,14 @@ impl Predictions {
                     }
                     let event_type = String::from(event.event_type).into();
                     let draft = Draft { event_type, data: event.data.into_owned() };
-                    shown.events.push(Predicted { stream, draft });
+                    shown.events.push(PredictedEvent { stream, draft });
                 }
             }
         }
     }
 }
 
-impl Shown {
+impl ShownPrediction {
     fn pending_key(&self) -> &str {
         self.command.idempotency_key.as_deref().unwrap_or_default()
     }
@@ -348,7 +349,7 @@ impl Shown {
     /// Replaces the command by one that causes only the events that have not come.
     fn expect_rest(&mut self) {
         let mut data = String::new();
-        for Predicted { stream, draft } in &self.events {
+        for PredictedEvent { stream, draft } in &self.events {
             data.push_str(if data.is_empty() { "[{\"type\":" } else { ",{\"type\":" });
             quote(&draft.event_type, &mut data);
             data.push_str(",\"stream\":");
@@ -388,9 +389,9 @@ fn agree(one: Json<'_>, other: Json<'_>) -> bool {
 }
 
 /// Decides that a command causes the events that are its data.
-struct Expecting;
+struct EchoDecider;
 
-impl AnyDecider for Expecting {
+impl AnyDecider for EchoDecider {
     fn command_types(&self) -> Vec<Cow<'static, str>> {
         vec![EXPECTED.into()]
     }

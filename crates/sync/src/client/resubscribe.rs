@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use everview_core::Timestamp;
 
-use super::pending_request::Purpose;
+use super::pending_request::RequestPurpose;
 use super::{AnswerHead, Client, FeedPace, Phase};
 use crate::wire::{EXPIRY_HEADER, RIGHTS_HEADER};
 
@@ -16,7 +16,7 @@ const POLL_MS: i64 = 1_000;
 const DRIFT_MS: i64 = 1_000;
 
 #[derive(Debug, Default)]
-pub(super) struct Renewal {
+pub(super) struct Resubscription {
     pub(super) pace: FeedPace,
     /// True from the end of such a request until the next one is followed, or has failed.
     pub(super) is_under_way: bool,
@@ -25,7 +25,7 @@ pub(super) struct Renewal {
     expiry: Option<i64>,
 }
 
-impl Renewal {
+impl Resubscription {
     /// Takes the head of a request for events that was sent at a time.
     pub(super) fn note_token(&mut self, head: AnswerHead<'_>, sent: i64) {
         self.rights = head.get(RIGHTS_HEADER).map(Into::into);
@@ -50,7 +50,7 @@ impl Client {
     /// Ends the request for events, and asks the same node again after a pause.
     pub(super) fn renew(&mut self, pause_ms: i64) {
         self.renewal.is_under_way |= self.is_followed();
-        self.abort(&|purpose| matches!(purpose, Purpose::Events(_)));
+        self.abort(&|purpose| matches!(purpose, RequestPurpose::Events(_)));
         self.is_due(self.now + pause_ms);
         self.feed.next = None;
         if let Some(mirror) = &mut self.mirror {
@@ -63,7 +63,7 @@ impl Client {
         if pace == FeedPace::Away {
             self.renew(0);
             self.renewal.is_under_way = false;
-            self.abort(&|purpose| purpose == Purpose::Source);
+            self.abort(&|purpose| purpose == RequestPurpose::Source);
         }
     }
 

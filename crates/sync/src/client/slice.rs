@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use super::url::decoded;
 use super::{AnswerHead, Client};
-use crate::wire::{Link, NO_TAG, Proof, SLICE_HEADER, USER_HEADER};
+use crate::wire::{Link, NO_TAG, SLICE_HEADER, SliceProof, USER_HEADER};
 
 /// The shortest pause between two reloads of a slice, in milliseconds, and how often it doubles. A
 /// difference may have a lasting cause.
@@ -55,7 +55,8 @@ impl Client {
     /// Loads the events anew if they are not the slice, or if the token has come to have one, or none.
     pub(super) fn repair_slice(&mut self) {
         let proof = self.link().and_then(Link::proof);
-        let is_wrong = proof == Some(Proof::Different) || proof.is_some() != self.needs_slice();
+        let is_wrong =
+            proof == Some(SliceProof::Different) || proof.is_some() != self.needs_slice();
         if is_wrong && self.is_due(self.reloads.1) {
             let (pause, most) = RELOAD_PAUSE;
             self.reloads.1 = self.now + (pause << self.reloads.0.min(most));

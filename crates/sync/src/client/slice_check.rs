@@ -12,7 +12,7 @@ use core::fmt::Write as _;
 use everview_core::json::{Json, quote};
 use everview_core::{Digest, Engine, Position};
 
-use super::pending_request::Purpose;
+use super::pending_request::RequestPurpose;
 use super::{Client, Status, outdated};
 use crate::wire::SliceSum;
 use crate::wire::digests::{projected_views, view_signature};
@@ -40,7 +40,7 @@ pub(super) struct SliceCheck {
 impl Client {
     /// Takes over the result of the last check, and begins the next one when it is due.
     pub(super) fn check_slice(&mut self, engine: &Engine) {
-        let is_check = |purpose| purpose == Purpose::SliceCheck;
+        let is_check = |purpose| purpose == RequestPurpose::SliceCheck;
         // The next connection may be to another version of the node.
         if self.status() != Status::Live || !self.agreement.has_upcasters_of(engine) {
             self.slice_check = SliceCheck::default();
@@ -72,7 +72,7 @@ impl Client {
         let body = request_body(engine, position, &self.agreement.text);
         let url = [self.name_of(self.feed.node), "/slice/check"].concat();
         let headers = vec![("content-type", "application/json".into())];
-        self.fetch((Purpose::SliceCheck, self.feed.node), url, headers, Some(body));
+        self.fetch((RequestPurpose::SliceCheck, self.feed.node), url, headers, Some(body));
     }
 }
 

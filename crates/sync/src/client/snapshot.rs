@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use everview_cluster::Lineage;
 use everview_core::{Digest, Engine, Position, RestoreError};
 
-use super::pending_request::Purpose;
+use super::pending_request::RequestPurpose;
 use super::{AnswerHead, Client, Phase};
 use crate::wire::{Link, Mirror, bits, cursor};
 
@@ -33,7 +33,7 @@ enum UnfitSnapshot {
 /// The state of a client's start from a snapshot.
 #[derive(Debug, Default)]
 pub(super) struct SnapshotState {
-    stage: Stage,
+    stage: SnapshotStage,
     /// The cursor and the digest in the headers of the answer.
     label: Option<((Lineage, Position), Digest)>,
     /// The reason why the client does without snapshots from now on.
@@ -41,7 +41,7 @@ pub(super) struct SnapshotState {
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
-enum Stage {
+enum SnapshotStage {
     /// The link begins with the first event.
     #[default]
     Unused,
@@ -53,7 +53,7 @@ enum Stage {
 
 impl SnapshotState {
     pub(super) const fn has_arrived(&self) -> bool {
-        matches!(self.stage, Stage::Arrived(_))
+        matches!(self.stage, SnapshotStage::Arrived(_))
     }
 
     pub(super) fn hear_head(&mut self, head: AnswerHead<'_>) {
@@ -67,7 +67,7 @@ impl SnapshotState {
     }
 
     fn refuse(&mut self, reason: String) {
-        (self.stage, self.refusal) = (Stage::Unused, Some(reason));
+        (self.stage, self.refusal) = (SnapshotStage::Unused, Some(reason));
     }
 }
 
@@ -79,9 +79,9 @@ impl Client {
 
     /// Decides how a new link begins.
     pub(super) fn plan_start(&mut self) {
-        self.abort(&|purpose| purpose == Purpose::Snapshot);
+        self.abort(&|purpose| purpose == RequestPurpose::Snapshot);
         if !self.target.starts_from_snapshot || self.snapshot.refusal.is_some() {
-            self.snapshot.stage = Stage::Unused;
+            self.snapshot.stage = SnapshotStage::Unused;
         } else if self.keeping.is_on {
             self.snapshot.refuse("`keep` needs them".into());
         } else if self.filter.is_some() {
@@ -89,13 +89,13 @@ impl Client {
         } else if self.needs_slice() && MOST_RELOADS < self.reloads.0 {
             self.snapshot.refuse("streams often enter or leave the slice".into());
         } else {
-            self.snapshot.stage = Stage::Wanted;
+            self.snapshot.stage = SnapshotStage::Wanted;
         }
     }
 
     /// Asks for a snapshot if one is needed. Returns true while the events have to wait for it.
     pub(super) fn awaits_snapshot(&mut self) -> bool {
-        if let Some(link) = self.link().filter(|_| self.snapshot.stage == Stage::Restored)
+        if let Some(link) = self.link().filter(|_| self.snapshot.stage == SnapshotStage::Restored)
             && link.follower.base() == Position::START
         {
             // The log has changed before the snapshot. The next one could fail as soon.
@@ -104,28 +104,30 @@ impl Client {
             }
             self.start_again();
         }
-        if self.snapshot.stage == Stage::Wanted {
-            self.snapshot.stage = Stage::Asked;
+        if self.snapshot.stage == SnapshotStage::Wanted {
+            self.snapshot.stage = SnapshotStage::Asked;
             let definitions = Digest::of(self.agreement.text.as_bytes());
             let of_slice = format!("/slice/snapshot?definitions={definitions}");
             let path = if self.follows_slice() { &of_slice } else { "/snapshot" };
-            self.get(Purpose::Snapshot, self.feed.node, path);
+            self.get(RequestPurpose::Snapshot, self.feed.node, path);
         }
-        self.snapshot.stage == Stage::Asked || self.snapshot.has_arrived()
+        self.snapshot.stage == SnapshotStage::Asked || self.snapshot.has_arrived()
     }
 
     /// Handles the end of the request: the bytes of a snapshot, or why there is none.
     pub(super) fn hear_snapshot(&mut self, answer: Result<Vec<u8>, String>) {
         self.opening.note_progress(self.now);
         match answer {
-            Ok(bytes) => self.snapshot.stage = Stage::Arrived(bytes),
+            Ok(bytes) => self.snapshot.stage = SnapshotStage::Arrived(bytes),
             Err(reason) => self.snapshot.refuse(reason),
         }
     }
 
     /// Gives an engine without events the snapshot that has arrived. Returns true if it has rows then.
     pub(super) fn restore(&mut self, engine: &mut Engine) -> bool {
-        let Stage::Arrived(bytes) = core::mem::take(&mut self.snapshot.stage) else { return false };
+        let SnapshotStage::Arrived(bytes) = core::mem::take(&mut self.snapshot.stage) else {
+            return false;
+        };
         self.is_due(self.now + 1);
         let restored = match self.snapshot.label {
             None => Err("the answer has no cursor or no digest".into()),
@@ -138,12 +140,12 @@ impl Client {
         match (restored, &mut self.mirror) {
             (Ok((lineage, position)), Some(mirror)) => {
                 mirror.link_mut().start_after(lineage, position, engine.log());
-                self.snapshot.stage = Stage::Restored;
+                self.snapshot.stage = SnapshotStage::Restored;
             }
             (Ok(_), None) => {}
             (Err(reason), _) => self.snapshot.refuse(reason),
         }
-        self.snapshot.stage == Stage::Restored
+        self.snapshot.stage == SnapshotStage::Restored
     }
 
     fn follows_slice(&self) -> bool {
@@ -182,12 +184,12 @@ impl Client {
 
     /// Ends the request for a snapshot that an engine with views of its own could not use.
     pub(super) fn check_own_views(&mut self, engine: &Engine) {
-        if self.snapshot.stage == Stage::Asked
+        if self.snapshot.stage == SnapshotStage::Asked
             && self.target.has_views
             && !engine.definitions().views.is_empty()
             && self.agreement.with_tables_of(engine).is_none()
         {
-            self.abort(&|purpose| purpose == Purpose::Snapshot);
+            self.abort(&|purpose| purpose == RequestPurpose::Snapshot);
             self.snapshot.refuse(UnfitSnapshot::OtherViews.to_string());
             self.is_due(self.now + 1);
         }
@@ -195,7 +197,7 @@ impl Client {
 
     /// Drops the snapshot of a slice if a stream enters or leaves that has events before it.
     pub(super) fn check_splices(&mut self, engine: &Engine) {
-        if self.snapshot.stage == Stage::Restored
+        if self.snapshot.stage == SnapshotStage::Restored
             && self.mirror.as_ref().is_some_and(|it| it.splices_before(engine.log().base()))
         {
             self.start_again();
@@ -204,7 +206,7 @@ impl Client {
 
     /// Drops the snapshot once the log has events of two regions: a late one may belong before it.
     pub(super) fn check_regions(&mut self) {
-        if self.snapshot.stage == Stage::Restored
+        if self.snapshot.stage == SnapshotStage::Restored
             && self.mirror.as_ref().is_some_and(Mirror::has_stamps)
         {
             self.snapshot.refuse("the node is one of two regions".into());

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::DefinitionsError;
-use super::tree::{self, Fields, Node, Wrong};
+use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 
 /// The fields of a reaction. Those from [`WEBHOOK_FIELDS`] on belong to `post`.
 const FIELDS: [&str; 16] = [
@@ -106,15 +106,15 @@ pub fn parse(text: &str) -> Result<Option<Vec<Reaction>>, DefinitionsError> {
 }
 
 /// Checks only the names of the fields, which keeps the rest out of an engine's download.
-pub(super) fn check(node: &Node<'_>) -> Result<(), Wrong> {
+pub(super) fn check(node: &TreeNode<'_>) -> Result<(), UnplacedError> {
     node.entries()?.try_for_each(|(_, node)| node.fields(&FIELDS)?.need("view").map(drop))
 }
 
-fn read(node: &Node<'_>) -> Result<Vec<Reaction>, Wrong> {
+fn read(node: &TreeNode<'_>) -> Result<Vec<Reaction>, UnplacedError> {
     node.entries()?.map(|(name, node)| reaction(name, node)).collect()
 }
 
-fn reaction(name: &str, node: &Node<'_>) -> Result<Reaction, Wrong> {
+fn reaction(name: &str, node: &TreeNode<'_>) -> Result<Reaction, UnplacedError> {
     let fields = node.fields(&FIELDS)?;
     let (action, webhook) = match (fields.text("post")?, fields.text("command")?) {
         (Some(url), None) => (ReactionAction::Post(url), webhook(fields)?),
@@ -129,7 +129,7 @@ fn reaction(name: &str, node: &Node<'_>) -> Result<Reaction, Wrong> {
         (None, None) => return Err(node.wrong("expected `post` or `command`; found neither")),
         (Some(_), Some(_)) => return Err(node.wrong("expected `post` or `command`; found both")),
     };
-    let attempts = |node: &Node<'_>| match node.count("a number from 1")? {
+    let attempts = |node: &TreeNode<'_>| match node.count("a number from 1")? {
         0 => Err(node.wrong("expected a number from 1, found 0")),
         count => Ok(count),
     };
@@ -138,15 +138,15 @@ fn reaction(name: &str, node: &Node<'_>) -> Result<Reaction, Wrong> {
         view: fields.need("view")?.text()?,
         at: fields.text("at")?,
         action,
-        old: fields.get("old").map_or(Ok(false), Node::truth)?,
-        identity: fields.get("identity").map_or(Ok(Vec::new()), Node::one_or_list)?,
+        old: fields.get("old").map_or(Ok(false), TreeNode::truth)?,
+        identity: fields.get("identity").map_or(Ok(Vec::new()), TreeNode::one_or_list)?,
         attempts: fields.get("attempts").map(attempts).transpose()?,
         webhook,
     })
 }
 
-fn webhook(fields: Fields<'_, '_>) -> Result<WebhookOptions, Wrong> {
-    let gap = |node: &Node<'_>| {
+fn webhook(fields: KnownFields<'_, '_>) -> Result<WebhookOptions, UnplacedError> {
+    let gap = |node: &TreeNode<'_>| {
         let rate = json(node);
         let gap = rate.parse().ok().and_then(|it: f64| Duration::try_from_secs_f64(1.0 / it).ok());
         gap.ok_or_else(|| {
@@ -160,13 +160,13 @@ fn webhook(fields: Fields<'_, '_>) -> Result<WebhookOptions, Wrong> {
         signing_key: fields.text("signing_key")?,
         gap: fields.get("rate").map(gap).transpose()?,
         stream: fields.text("stream")?,
-        is_unordered: !fields.get("ordered").map_or(Ok(true), Node::truth)?,
+        is_unordered: !fields.get("ordered").map_or(Ok(true), TreeNode::truth)?,
         on_response: fields.text("on_response")?,
         on_failure: fields.text("on_failure")?,
     })
 }
 
-fn json(node: &Node<'_>) -> String {
+fn json(node: &TreeNode<'_>) -> String {
     let mut text = String::new();
     node.write_json(&mut text);
     text

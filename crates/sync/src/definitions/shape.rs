@@ -10,7 +10,7 @@ use everview_core::{
     TableDefinition, ViewDefinition,
 };
 
-use super::tree::{Fields, Node, Wrong};
+use super::tree::{KnownFields, TreeNode, UnplacedError};
 use super::{reactions, slices, sources, span, upcaster};
 
 const FILE: [&str; 8] =
@@ -24,7 +24,7 @@ const CLAUSE: [&str; 7] = ["when", "set", "add", "max", "min", "append", "delete
 const VERSION: u64 = 1;
 
 /// Reads a file by its `version`, which is 1 if the file has none.
-pub(super) fn definitions(file: &Node<'_>) -> Result<Definitions, Wrong> {
+pub(super) fn definitions(file: &TreeNode<'_>) -> Result<Definitions, UnplacedError> {
     let Some(version) = file.member("version") else { return version_1(file) };
     match version.count("a version such as 1")? {
         1 => version_1(file),
@@ -36,7 +36,7 @@ pub(super) fn definitions(file: &Node<'_>) -> Result<Definitions, Wrong> {
     }
 }
 
-fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
+fn version_1(file: &TreeNode<'_>) -> Result<Definitions, UnplacedError> {
     let file = file.fields(&FILE)?;
     file.text("app")?;
     let (mut definitions, mut groups) = (Definitions::default(), Vec::new());
@@ -57,7 +57,7 @@ fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
                 groups.push(slices::group((name, column), &mut definitions));
             }
             for (field, is_unique) in [("indexes", false), ("unique", true)] {
-                for columns in fields.get(field).map_or(Ok(&[][..]), Node::list)? {
+                for columns in fields.get(field).map_or(Ok(&[][..]), TreeNode::list)? {
                     let view = name.to_owned();
                     let columns = columns.one_or_list()?;
                     definitions.indexes.push(IndexDefinition { view, columns, is_unique });
@@ -79,16 +79,16 @@ fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
     Ok(definitions)
 }
 
-fn view(place: &str, fields: Fields<'_, '_>) -> Result<ViewDefinition, Wrong> {
+fn view(place: &str, fields: KnownFields<'_, '_>) -> Result<ViewDefinition, UnplacedError> {
     let retain = |node| retain(&format!("{place}.retain"), node);
     let table = TableDefinition {
-        key: fields.get("key").map_or_else(|| Ok(Vec::new()), Node::one_or_list)?,
+        key: fields.get("key").map_or_else(|| Ok(Vec::new()), TreeNode::one_or_list)?,
         each: fields.text("each")?,
         columns: fields.get("columns").map_or_else(|| Ok(Vec::new()), columns)?,
         on: fields.get("on").map_or_else(|| Ok(Vec::new()), clauses)?,
         retain: fields.get("retain").map_or_else(|| Ok(Retain::default()), retain)?,
     };
-    let wrong = |problem: &str| Err(Wrong::meaning(place.to_owned(), problem));
+    let wrong = |problem: &str| Err(UnplacedError::meaning(place.to_owned(), problem));
     let has = |field: &&str| fields.get(field).is_some();
     let extra = ["each", "columns", "retain"].into_iter().find(has);
     match (has(&"key"), has(&"on"), fields.text("sql")?, extra) {
@@ -104,24 +104,24 @@ fn view(place: &str, fields: Fields<'_, '_>) -> Result<ViewDefinition, Wrong> {
     }
 }
 
-fn retain(place: &str, node: &Node<'_>) -> Result<Retain, Wrong> {
+fn retain(place: &str, node: &TreeNode<'_>) -> Result<Retain, UnplacedError> {
     let fields = node.fields(&["time", "rows"])?;
     let rows = fields.get("rows").map(|rows| rows.count("u64")).transpose()?;
     if rows == Some(0) {
         let problem = "expected at least 1 row, found 0";
-        return Err(Wrong::meaning(format!("{place}.rows"), problem));
+        return Err(UnplacedError::meaning(format!("{place}.rows"), problem));
     }
     let time = fields.text("time")?.as_deref().map(span::parse).transpose();
-    let time = time.map_err(|problem| Wrong::meaning(format!("{place}.time"), problem))?;
+    let time = time.map_err(|problem| UnplacedError::meaning(format!("{place}.time"), problem))?;
     if time.is_none() && rows.is_none() {
         let problem = "expected `time` or `rows`; found neither";
-        return Err(Wrong::meaning(place.to_owned(), problem));
+        return Err(UnplacedError::meaning(place.to_owned(), problem));
     }
     Ok(Retain { time, rows })
 }
 
-fn columns(node: &Node<'_>) -> Result<Vec<(String, ColumnDefinition)>, Wrong> {
-    let column = |(name, node): (&str, &Node<'_>)| {
+fn columns(node: &TreeNode<'_>) -> Result<Vec<(String, ColumnDefinition)>, UnplacedError> {
+    let column = |(name, node): (&str, &TreeNode<'_>)| {
         let fields = node.fields(&["type", "default"])?;
         let column_type = fields.get("type").map(column_type).transpose()?;
         let default = fields.get("default").map(constant).transpose()?;
@@ -130,7 +130,7 @@ fn columns(node: &Node<'_>) -> Result<Vec<(String, ColumnDefinition)>, Wrong> {
     node.entries()?.map(column).collect()
 }
 
-fn column_type(node: &Node<'_>) -> Result<ColumnType, Wrong> {
+fn column_type(node: &TreeNode<'_>) -> Result<ColumnType, UnplacedError> {
     let name = node.text()?;
     ColumnType::named(&name).ok_or_else(|| {
         let known = ColumnType::ALL.map(ColumnType::name).join(", ");
@@ -140,14 +140,14 @@ fn column_type(node: &Node<'_>) -> Result<ColumnType, Wrong> {
 
 /// Reads a constant expression. Integers and booleans need no quotes. Decimals do, since JSON and
 /// TOML would round them.
-fn constant(node: &Node<'_>) -> Result<String, Wrong> {
+fn constant(node: &TreeNode<'_>) -> Result<String, UnplacedError> {
     let expected = "a constant: an expression in quotes, an integer, true or false";
     let text = node.as_str().map(str::to_owned);
     text.or_else(|| node.as_plain()).ok_or_else(|| node.unlike(expected))
 }
 
 /// Reads the clauses of each event type: one clause, or several in order.
-fn clauses(node: &Node<'_>) -> Result<Vec<(String, Clause)>, Wrong> {
+fn clauses(node: &TreeNode<'_>) -> Result<Vec<(String, Clause)>, UnplacedError> {
     let mut clauses = Vec::new();
     for (event_types, node) in node.entries()? {
         let nodes = match node.as_list() {
@@ -165,7 +165,7 @@ fn clauses(node: &Node<'_>) -> Result<Vec<(String, Clause)>, Wrong> {
 }
 
 /// Returns an error if an event type with dots lacks quotes. TOML reads it as nested tables.
-fn check_dots(event_type: &str, node: &Node<'_>) -> Result<(), Wrong> {
+fn check_dots(event_type: &str, node: &TreeNode<'_>) -> Result<(), UnplacedError> {
     let (mut name, mut inner) = (event_type.to_owned(), node);
     while let Some((part, next)) = inner.entries().ok().and_then(|mut entries| entries.next())
         && !CLAUSE.contains(&part)
@@ -180,7 +180,7 @@ fn check_dots(event_type: &str, node: &Node<'_>) -> Result<(), Wrong> {
     Err(node.wrong(format!("an event type with dots is written in quotes: on.\"{name}\"")))
 }
 
-fn clause(fields: Fields<'_, '_>) -> Result<Clause, Wrong> {
+fn clause(fields: KnownFields<'_, '_>) -> Result<Clause, UnplacedError> {
     Ok(Clause {
         when: fields.text("when")?,
         set: fields.pairs("set")?,
@@ -188,12 +188,12 @@ fn clause(fields: Fields<'_, '_>) -> Result<Clause, Wrong> {
         max: fields.pairs("max")?,
         min: fields.pairs("min")?,
         append: fields.get("append").map_or_else(|| Ok(Vec::new()), appends)?,
-        delete: fields.get("delete").map_or(Ok(false), Node::truth)?,
+        delete: fields.get("delete").map_or(Ok(false), TreeNode::truth)?,
     })
 }
 
-fn appends(node: &Node<'_>) -> Result<Vec<(String, Append)>, Wrong> {
-    let append = |(column, node): (&str, &Node<'_>)| {
+fn appends(node: &TreeNode<'_>) -> Result<Vec<(String, Append)>, UnplacedError> {
+    let append = |(column, node): (&str, &TreeNode<'_>)| {
         let fields = node.fields(&["value", "limit"])?;
         let value = fields.need("value")?.text()?;
         let limit = fields.need("limit")?.count("u32")?;

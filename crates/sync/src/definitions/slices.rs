@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Definitions, Engine, IndexDefinition, TableDefinition, ViewDefinition};
 
-use super::tree::{Node, Wrong};
+use super::tree::{TreeNode, UnplacedError};
 
 /// The view whose rows are a stream and its group.
 pub const STREAMS: &str = "slices.streams";
@@ -117,7 +117,10 @@ pub(super) fn group(
 }
 
 /// Adds the relations of `[slices]`.
-pub(super) fn read(node: &Node<'_>, definitions: &mut Definitions) -> Result<(), Wrong> {
+pub(super) fn read(
+    node: &TreeNode<'_>,
+    definitions: &mut Definitions,
+) -> Result<(), UnplacedError> {
     let fields = node.fields(&["streams", "members", "readers", "everyone"])?;
     definitions
         .views
@@ -133,7 +136,7 @@ pub(super) fn read(node: &Node<'_>, definitions: &mut Definitions) -> Result<(),
         return Ok(());
     }
     wrong_columns(&engine)
-        .map_or(Ok(()), |(name, problem)| Err(Wrong::meaning(name.into(), problem)))
+        .map_or(Ok(()), |(name, problem)| Err(UnplacedError::meaning(name.into(), problem)))
 }
 
 /// Returns a relation with the wrong number of columns, and the problem in words.

@@ -12,7 +12,7 @@ use everview_core::{
 };
 
 use super::DefinitionsError;
-use super::tree::{self, Fields, Node, Wrong};
+use super::tree::{self, KnownFields, TreeNode, UnplacedError};
 use crate::wire::AUDIT_TYPE;
 
 pub(super) const TABLE: [&str; 5] = ["key", "columns", "table", "indexes", "group"];
@@ -141,13 +141,13 @@ pub fn newly_read(current: &str, next: &str) -> Vec<String> {
     all
 }
 
-fn read(file: &Node<'_>) -> Result<Vec<SourceTable>, Wrong> {
+fn read(file: &TreeNode<'_>) -> Result<Vec<SourceTable>, UnplacedError> {
     let mut all: Vec<SourceTable> = Vec::new();
     for (part, known) in [("events", &EVENTS[..]), ("tables", &TABLE)] {
         let Some(node) = file.member(part) else { continue };
         for (name, node) in node.entries()? {
             let fields = node.fields(known)?;
-            let wrong = |problem: &str| Wrong::meaning(format!("{part}.{name}"), problem);
+            let wrong = |problem: &str| UnplacedError::meaning(format!("{part}.{name}"), problem);
             if name.is_empty() || !name.chars().all(|it| it.is_alphanumeric() || "_-".contains(it))
             {
                 return Err(wrong(
@@ -170,11 +170,11 @@ fn read(file: &Node<'_>) -> Result<Vec<SourceTable>, Wrong> {
     Ok(all)
 }
 
-fn names(fields: Fields<'_, '_>, field: &str) -> Result<Vec<String>, Wrong> {
-    fields.get(field).map_or(Ok(Vec::new()), Node::one_or_list)
+fn names(fields: KnownFields<'_, '_>, field: &str) -> Result<Vec<String>, UnplacedError> {
+    fields.get(field).map_or(Ok(Vec::new()), TreeNode::one_or_list)
 }
 
-fn layout(node: &Node<'_>, fields: Fields<'_, '_>) -> Result<EventLayout, Wrong> {
+fn layout(node: &TreeNode<'_>, fields: KnownFields<'_, '_>) -> Result<EventLayout, UnplacedError> {
     let mut layout = EventLayout::default();
     if let Some(named) = fields.get("layout") {
         let unknown = || named.unlike(&format!("one of {}", EventLayout::NAMES.join(", ")));
@@ -206,7 +206,10 @@ fn layout(node: &Node<'_>, fields: Fields<'_, '_>) -> Result<EventLayout, Wrong>
 }
 
 /// Returns the view that has the rows of one of `[tables]`.
-pub(super) fn view(name: &str, fields: Fields<'_, '_>) -> Result<ViewDefinition, Wrong> {
+pub(super) fn view(
+    name: &str,
+    fields: KnownFields<'_, '_>,
+) -> Result<ViewDefinition, UnplacedError> {
     let field = |column: &str| ["data.", &quote_name(column)].concat();
     let mut table = TableDefinition::default();
     for column in fields.need("key")?.one_or_list()? {

@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 use everview_core::{Split, Upcaster};
 use toml_writer::{ToTomlKey as _, ToTomlValue as _};
 
-use super::tree::{Node, Wrong};
+use super::tree::{TreeNode, UnplacedError};
 use super::write::write_texts;
 
 const UPCASTER: [&str; 7] = ["to", "version", "rename", "split", "default", "compute", "remove"];
 
-pub(super) fn read(place: &str, node: &Node<'_>) -> Result<Upcaster, Wrong> {
+pub(super) fn read(place: &str, node: &TreeNode<'_>) -> Result<Upcaster, UnplacedError> {
     let fields = node.fields(&UPCASTER)?;
     let splits = |node| splits(&format!("{place}.split"), node);
     Ok(Upcaster {
@@ -23,15 +23,16 @@ pub(super) fn read(place: &str, node: &Node<'_>) -> Result<Upcaster, Wrong> {
         split: fields.get("split").map_or_else(|| Ok(Vec::new()), splits)?,
         default: fields.pairs("default")?,
         compute: fields.pairs("compute")?,
-        remove: fields.get("remove").map_or_else(|| Ok(Vec::new()), Node::texts)?,
+        remove: fields.get("remove").map_or_else(|| Ok(Vec::new()), TreeNode::texts)?,
     })
 }
 
-fn splits(place: &str, node: &Node<'_>) -> Result<Vec<(String, Split)>, Wrong> {
-    let split = |(field, node): (&str, &Node<'_>)| {
+fn splits(place: &str, node: &TreeNode<'_>) -> Result<Vec<(String, Split)>, UnplacedError> {
+    let split = |(field, node): (&str, &TreeNode<'_>)| {
         let fields = node.fields(&["by", "into"])?;
         let (by, into) = (fields.need("by")?.text()?, fields.need("into")?.texts()?);
-        let wrong = |part, problem| Err(Wrong::meaning(format!("{place}.{field}.{part}"), problem));
+        let wrong =
+            |part, problem| Err(UnplacedError::meaning(format!("{place}.{field}.{part}"), problem));
         match (&*by, &*into) {
             ("", _) => wrong("by", "expected the text between the parts"),
             (_, []) => wrong("into", "expected the names of the parts"),

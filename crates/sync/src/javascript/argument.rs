@@ -3,7 +3,7 @@
 use everview_core::{Read, Selection, TimeFormat};
 
 use super::{Format, Index, Mapping, Query, ReadOptions};
-use crate::definitions::tree::{self, Node, Wrong};
+use crate::definitions::tree::{self, TreeNode, UnplacedError};
 
 /// The error for an argument that does not have its declared type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -14,7 +14,7 @@ pub struct ArgumentError {
 
 pub(super) fn read<T>(
     json: &str,
-    read: impl FnOnce(&Node<'_>) -> Result<T, Wrong>,
+    read: impl FnOnce(&TreeNode<'_>) -> Result<T, UnplacedError>,
 ) -> Result<T, ArgumentError> {
     tree::from_json(json, read).map_err(|problem| ArgumentError { problem })
 }
@@ -72,7 +72,7 @@ pub fn selection_from_json(json: &str) -> Result<Selection, ArgumentError> {
         if let Some(rows) = count("limit")? {
             selection = selection.limit(rows as usize);
         }
-        if fields.get("count").map(Node::truth).transpose()? == Some(true) {
+        if fields.get("count").map(TreeNode::truth).transpose()? == Some(true) {
             selection = selection.counted();
         }
         Ok(selection.skip(count("offset")?.unwrap_or(0) as usize))
@@ -98,7 +98,7 @@ impl Index {
             Ok(Self {
                 view: fields.need("view")?.text()?,
                 columns: fields.need("columns")?.texts()?,
-                unique: fields.get("unique").map_or(Ok(false), Node::truth)?,
+                unique: fields.get("unique").map_or(Ok(false), TreeNode::truth)?,
             })
         })
     }
@@ -159,7 +159,7 @@ impl InputForm {
     pub fn from_json(json: &str) -> Result<Self, ArgumentError> {
         read(json, |node| {
             let fields = node.fields(&KNOWN_OF_INPUT)?;
-            let time_format = |node: &Node<'_>| {
+            let time_format = |node: &TreeNode<'_>| {
                 let text = node.text()?;
                 text.parse::<TimeFormat>().map_err(|error| node.wrong(error.to_string()))
             };
@@ -168,7 +168,7 @@ impl InputForm {
     }
 }
 
-fn format(node: &Node<'_>) -> Result<Format, Wrong> {
+fn format(node: &TreeNode<'_>) -> Result<Format, UnplacedError> {
     Ok(match &*node.text()? {
         "ndjson" => Format::Ndjson,
         "json-array" => Format::JsonArray,
@@ -180,7 +180,7 @@ fn format(node: &Node<'_>) -> Result<Format, Wrong> {
     })
 }
 
-fn mapping(node: &Node<'_>) -> Result<Mapping, Wrong> {
+fn mapping(node: &TreeNode<'_>) -> Result<Mapping, UnplacedError> {
     let known = ["id", "source", "type", "subject", "time", "sequence", "data"];
     let fields = node.fields(&known)?;
     let [id, source, r#type, subject, time, sequence, data] = known.map(|part| fields.text(part));

@@ -7,7 +7,7 @@ use tsify::Tsify;
 
 use super::ArgumentError;
 use super::argument::read;
-use crate::definitions::tree::{Node, Wrong};
+use crate::definitions::tree::{TreeNode, UnplacedError};
 
 /// A change at one place of a log. Its positions are those before the change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Tsify)]
@@ -74,9 +74,9 @@ impl Edit {
     }
 }
 
-fn edit(node: &Node<'_>) -> Result<core::Edit, Wrong> {
+fn edit(node: &TreeNode<'_>) -> Result<core::Edit, UnplacedError> {
     let fields = node.fields(&["after", "dropped", "events"])?;
-    let events = fields.get("events").map_or(Ok(&[][..]), Node::list)?;
+    let events = fields.get("events").map_or(Ok(&[][..]), TreeNode::list)?;
     Ok(core::Edit {
         after: Position::new(fields.need("after")?.count("u64")?),
         dropped: fields.get("dropped").map_or(Ok(0), |dropped| dropped.count("u64"))?,
@@ -84,7 +84,7 @@ fn edit(node: &Node<'_>) -> Result<core::Edit, Wrong> {
     })
 }
 
-fn event(node: &Node<'_>) -> Result<core::NewEvent, Wrong> {
+fn event(node: &TreeNode<'_>) -> Result<core::NewEvent, UnplacedError> {
     // A recorded event comes with its old position, which is ignored.
     let known = ["id", "source", "type", "subject", "time", "data", "position", "epoch", "version"];
     let fields = node.fields(&known)?;

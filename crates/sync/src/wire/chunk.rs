@@ -30,11 +30,11 @@ pub const ACCEPT_PIECES: &str = "text/event-stream; pieces=1";
 const USUAL_BYTES: usize = 512 << 10;
 
 /// The position and the JSON of an event.
-type Event<'a> = (Position, &'a str);
+type ChunkEvent<'a> = (Position, &'a str);
 
 /// Events of one lineage, in order.
 #[derive(Debug, Default)]
-pub(super) struct Piece {
+pub(super) struct EventChunk {
     pub(super) lineage: Lineage,
     /// The last position of the node's log.
     pub(super) head: Position,
@@ -45,7 +45,7 @@ pub(super) struct Piece {
     digest: Digest,
 }
 
-impl Piece {
+impl EventChunk {
     /// Reads the first line of a piece.
     pub(super) fn begin(line: &str) -> Option<Self> {
         let (place, digest) = line.split_once(' ')?;
@@ -74,14 +74,14 @@ impl Piece {
     }
 
     /// Returns the first event, the lines between, and the last event, if there are three or more.
-    pub(super) fn split(&self) -> Option<(Event<'_>, &str, Event<'_>)> {
+    pub(super) fn split(&self) -> Option<(ChunkEvent<'_>, &str, ChunkEvent<'_>)> {
         let (first, rest) = self.lines.strip_suffix('\n')?.split_once('\n')?;
         let (between, last) = rest.rsplit_once('\n')?;
         Some(((*self.positions.first()?, first), between, (*self.positions.last()?, last)))
     }
 
     /// Returns its events.
-    pub(super) fn events(&self) -> impl Iterator<Item = Event<'_>> {
+    pub(super) fn events(&self) -> impl Iterator<Item = ChunkEvent<'_>> {
         self.positions.iter().copied().zip(lines(&self.lines))
     }
 }
@@ -97,14 +97,14 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
 /// Writes events as pieces, for a follower that has sent [`ACCEPT_PIECES`].
 #[derive(Debug)]
 pub struct PieceWriter {
-    piece: Piece,
+    piece: EventChunk,
     text: String,
 }
 
 impl PieceWriter {
     /// Creates a writer for a log that ends at `head`.
     pub fn new(head: Position) -> Self {
-        Self { piece: Piece { head, ..Piece::default() }, text: String::new() }
+        Self { piece: EventChunk { head, ..EventChunk::default() }, text: String::new() }
     }
 
     /// Adds the next event. One of another lineage begins another piece.

@@ -7,7 +7,7 @@ use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::json::Json;
 use everview_core::{Digest, Epoch, Position};
 
-use super::chunk::Piece;
+use super::chunk::EventChunk;
 use super::digests::ViewDigests;
 use super::{Frame, Pulse, PulseNotes, SliceSum};
 
@@ -37,11 +37,11 @@ pub enum FrameError {
 
 /// A message of a node.
 #[derive(Debug)]
-pub(super) enum Heard {
+pub(super) enum NodeMessage {
     /// A frame, with the notes of the latest heartbeat up to it.
     Frame(Frame, PulseNotes),
     /// Events of a piece: all of them, or those that have arrived.
-    Piece(Piece),
+    Piece(EventChunk),
     /// These streams have left the slice.
     Left(Vec<String>),
     /// The follower of a slice has to list its streams.
@@ -75,7 +75,7 @@ pub struct Decoder {
     /// The cursor of the last event, from which the next one may give only its distance.
     last: Option<(Lineage, Position)>,
     /// The piece whose end has not come yet.
-    piece: Option<Piece>,
+    piece: Option<EventChunk>,
     /// The notes of the latest heartbeat.
     pub(crate) notes: PulseNotes,
     /// Its digests of single views, which only a node with views in Rust sends.
@@ -96,13 +96,14 @@ impl Decoder {
     /// Returns [`FrameError`] if a server does not send such bytes.
     pub fn feed(&mut self, chunk: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
         self.hear(chunk, &mut |heard| match heard {
-            Heard::Frame(frame, _) => take(frame),
-            Heard::Piece(piece) => {
+            NodeMessage::Frame(frame, _) => take(frame),
+            NodeMessage::Piece(piece) => {
                 for (position, json) in piece.events() {
                     take(Frame::Event { lineage: piece.lineage, position, json: json.into() });
                 }
             }
-            Heard::Left(_) | Heard::Compare | Heard::Begin | Heard::End => {}
+            NodeMessage::Left(_) | NodeMessage::Compare | NodeMessage::Begin | NodeMessage::End => {
+            }
         })
     }
 
@@ -112,15 +113,15 @@ impl Decoder {
     }
 
     /// Takes out these events.
-    pub(super) fn take_part(&mut self) -> Option<Piece> {
-        self.piece.as_mut().filter(|piece| !piece.positions.is_empty()).map(Piece::take_part)
+    pub(super) fn take_part(&mut self) -> Option<EventChunk> {
+        self.piece.as_mut().filter(|piece| !piece.positions.is_empty()).map(EventChunk::take_part)
     }
 
     /// Reads a chunk like [`Decoder::feed`], and also passes on the messages about a slice.
     pub(super) fn hear(
         &mut self,
         chunk: &[u8],
-        take: &mut dyn FnMut(Heard),
+        take: &mut dyn FnMut(NodeMessage),
     ) -> Result<(), FrameError> {
         let mut rest = chunk;
         while let Some(end) = memchr::memchr(b'\n', rest) {
@@ -143,7 +144,11 @@ impl Decoder {
         Ok(())
     }
 
-    fn take_line(&mut self, line: &[u8], take: &mut dyn FnMut(Heard)) -> Result<(), FrameError> {
+    fn take_line(
+        &mut self,
+        line: &[u8],
+        take: &mut dyn FnMut(NodeMessage),
+    ) -> Result<(), FrameError> {
         let line = core::str::from_utf8(line).map_err(|_| FrameError::Utf8)?;
         let line = line.strip_suffix('\r').unwrap_or(line);
         if let Some(piece) = &mut self.piece
@@ -151,24 +156,26 @@ impl Decoder {
         {
             piece.read(event).ok_or_else(|| wrong("piece", "a position", event))?;
             if piece.lines.len() > LONGEST_LINE {
-                take(Heard::Piece(piece.take_part()));
+                take(NodeMessage::Piece(piece.take_part()));
             }
             return Ok(());
         }
         // Proxies may add comments.
         if let Some(piece) = self.piece.take_if(|_| !line.starts_with(':')) {
-            take(Heard::Piece(piece));
+            take(NodeMessage::Piece(piece));
         }
         if line.is_empty() {
             let heard = match self.event.as_str() {
-                "left" => Some(Heard::Left(names(&self.data).ok_or_else(|| self.wrong("names"))?)),
-                "compare" => Some(Heard::Compare),
-                "begin" if self.data.is_empty() => Some(Heard::Begin),
-                "end" if self.data.is_empty() => Some(Heard::End),
-                _ => self.frame()?.map(|frame| Heard::Frame(frame, self.notes)),
+                "left" => {
+                    Some(NodeMessage::Left(names(&self.data).ok_or_else(|| self.wrong("names"))?))
+                }
+                "compare" => Some(NodeMessage::Compare),
+                "begin" if self.data.is_empty() => Some(NodeMessage::Begin),
+                "end" if self.data.is_empty() => Some(NodeMessage::End),
+                _ => self.frame()?.map(|frame| NodeMessage::Frame(frame, self.notes)),
             };
             // No node begins with a message about a slice.
-            self.has_ignored |= matches!(heard, Some(Heard::Left(_) | Heard::Compare));
+            self.has_ignored |= matches!(heard, Some(NodeMessage::Left(_) | NodeMessage::Compare));
             self.event.clear();
             self.data.clear();
             if let Some(heard) = heard {
@@ -182,7 +189,7 @@ impl Decoder {
             "event" => self.event = value.into(),
             "id" => self.id = value.into(),
             "data" if self.event == "piece" => {
-                let piece = Piece::begin(value);
+                let piece = EventChunk::begin(value);
                 self.piece = Some(piece.ok_or_else(|| wrong("piece", "a digest", value))?);
             }
             "data" => {

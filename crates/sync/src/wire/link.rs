@@ -21,12 +21,12 @@ use everview_cluster::{
 use everview_core::json::Json;
 use everview_core::{Epoch, NewEvent, Position, Timestamp};
 
-use super::decode::Heard;
+use super::decode::NodeMessage;
 use super::{Decoder, Frame, Pulse, PulseNotes, Resume, transaction};
-pub(crate) use filtered_log::Proof;
-use filtered_log::{Part, Slice};
-pub(super) use filtered_log::{Splice, Spliced};
-use open_transaction::Held;
+pub(crate) use filtered_log::SliceProof;
+use filtered_log::{FilteredLog, SliceStreams};
+pub(super) use filtered_log::{LogSplice, SplicedEvent};
+use open_transaction::OpenTransaction;
 
 /// The longest pause before a server that is down is asked again, in milliseconds.
 const LONGEST_PAUSE_MS: u64 = 1_000;
@@ -115,20 +115,20 @@ pub struct Link {
     /// The body of the latest request, if it is a `POST`.
     pub(crate) body: Option<String>,
     /// None if the whole log is followed.
-    part: Option<Part>,
+    part: Option<FilteredLog>,
     /// The last position of the node's log, as a heartbeat or a piece has told it.
     pub(crate) head: Position,
     /// The time since which events wait for the end of their piece.
     held_since: Option<Timestamp>,
     /// The changes that wait for the end of their transaction.
-    held: Option<Held>,
+    held: Option<OpenTransaction>,
     /// True if it has begun after a snapshot that no node has gone on from.
     pub(crate) is_unconfirmed: bool,
 }
 
 /// An output of a link, with those that only a mirror takes.
 #[derive(Debug)]
-pub(super) enum Action {
+pub(super) enum LinkAction {
     Link(LinkOutput),
     /// Append these events, a line each.
     Lines {
@@ -136,7 +136,7 @@ pub(super) enum Action {
         last: Position,
         lines: String,
     },
-    Splice(Splice),
+    Splice(LogSplice),
 }
 
 impl Link {
@@ -181,17 +181,17 @@ impl Link {
 
     /// Follows only the events at a path that ends in `?` or `&`, such as `/events?type=Paid&`.
     pub(crate) fn narrow(&mut self, path: String) {
-        self.part = Some(Part { path, ..Part::default() });
+        self.part = Some(FilteredLog { path, ..FilteredLog::default() });
     }
 
     /// Follows only the streams that the key or token may read.
     pub(crate) fn narrow_to_slice(&mut self) {
-        let slice = Some(Slice::default());
-        self.part = Some(Part { path: "/slice?".into(), slice, ..Part::default() });
+        let slice = Some(SliceStreams::default());
+        self.part = Some(FilteredLog { path: "/slice?".into(), slice, ..FilteredLog::default() });
     }
 
     /// Returns whether the slice equals the node's, or none if no slice is followed.
-    pub(crate) fn proof(&self) -> Option<Proof> {
+    pub(crate) fn proof(&self) -> Option<SliceProof> {
         self.slice().map(|slice| slice.proof)
     }
 
@@ -213,7 +213,7 @@ impl Link {
 
     /// Returns the position of the last event that has arrived, also within a transaction.
     pub(crate) fn last_received(&self) -> Position {
-        let last = |part: &Part| part.positions.last().copied().unwrap_or_default();
+        let last = |part: &FilteredLog| part.positions.last().copied().unwrap_or_default();
         self.part.as_ref().map_or(self.follower.position(), last)
     }
 
@@ -277,20 +277,20 @@ impl Link {
     pub fn step(&mut self, now: Timestamp, input: LinkInput<'_>, out: &mut Vec<LinkOutput>) {
         for action in self.act(now, input) {
             match action {
-                Action::Link(output) => out.push(output),
-                Action::Lines { epoch, last, lines } => {
+                LinkAction::Link(output) => out.push(output),
+                LinkAction::Lines { epoch, last, lines } => {
                     let first = last.get() - lines.matches('\n').count() as u64;
                     for (position, json) in (first..).zip(lines.split('\n')) {
                         let (position, json) = (Position::new(position), json.into());
                         out.push(LinkOutput::Apply { epoch, position, json });
                     }
                 }
-                Action::Splice(_) => {}
+                LinkAction::Splice(_) => {}
             }
         }
     }
 
-    pub(super) fn act(&mut self, now: Timestamp, input: LinkInput<'_>) -> Vec<Action> {
+    pub(super) fn act(&mut self, now: Timestamp, input: LinkInput<'_>) -> Vec<LinkAction> {
         let mut out = Vec::new();
         match input {
             LinkInput::Closed { request } => {
@@ -309,17 +309,19 @@ impl Link {
                 self.step_follower(now, FollowerInput::Tick, &mut out);
             }
         }
-        out.push(Action::Link(LinkOutput::WaitUntil(self.until)));
+        out.push(LinkAction::Link(LinkOutput::WaitUntil(self.until)));
         out
     }
 
-    fn read(&mut self, now: Timestamp, request: u64, bytes: &[u8], out: &mut Vec<Action>) {
+    fn read(&mut self, now: Timestamp, request: u64, bytes: &[u8], out: &mut Vec<LinkAction>) {
         // A large event may take long, but its bytes show that the node is alive.
         self.follower.keep_until(now.plus_millis(SUSPICION_MS));
         let mut messages = Vec::new();
         let fed = self.decoder.hear(bytes, &mut |heard| messages.push(heard));
         let mut problem = fed.err().map(|error| error.to_string());
-        messages.extend(problem.as_ref().and_then(|_| self.decoder.take_part()).map(Heard::Piece));
+        messages.extend(
+            problem.as_ref().and_then(|_| self.decoder.take_part()).map(NodeMessage::Piece),
+        );
         for heard in messages {
             // An earlier frame may have made the follower choose another node.
             if self.request != request {
@@ -341,10 +343,15 @@ impl Link {
         }
     }
 
-    fn hear(&mut self, now: Timestamp, heard: Heard, out: &mut Vec<Action>) -> Result<(), String> {
+    fn hear(
+        &mut self,
+        now: Timestamp,
+        heard: NodeMessage,
+        out: &mut Vec<LinkAction>,
+    ) -> Result<(), String> {
         let session = Session(self.request);
         let answer = match heard {
-            Heard::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
+            NodeMessage::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
                 // The event at the cursor may have left the slice, so the node does not name it.
                 if self.slice().is_some() {
                     event_id = self.follower.cursor().event_id;
@@ -353,15 +360,15 @@ impl Link {
                 self.history = history.clone();
                 Answer::Continue { epoch, history, event_id }
             }
-            Heard::Frame(Frame::Rewind { epoch, history, position }, _) => {
+            NodeMessage::Frame(Frame::Rewind { epoch, history, position }, _) => {
                 self.history = history.clone();
                 Answer::RewindTo { epoch, history, position }
             }
-            Heard::Frame(Frame::Event { lineage, position, json }, _) => {
+            NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
                 return self.hear_event(now, (lineage, position), json, out);
             }
-            Heard::Piece(piece) => return self.hear_piece(now, &piece, out),
-            Heard::Frame(Frame::Heartbeat(pulse), notes) => {
+            NodeMessage::Piece(piece) => return self.hear_piece(now, &piece, out),
+            NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
                 // With a filter, a node that is written to may never have sent all up to its latest head.
                 let heads = [self.head, pulse.head];
                 self.hear_heartbeat(now, (pulse, notes), out);
@@ -370,22 +377,26 @@ impl Link {
                 }
                 return Ok(());
             }
-            Heard::Left(_) | Heard::Begin if self.followed_slice().is_none() => return Ok(()),
-            Heard::Left(streams) => {
+            NodeMessage::Left(_) | NodeMessage::Begin if self.followed_slice().is_none() => {
+                return Ok(());
+            }
+            NodeMessage::Left(streams) => {
                 self.hear_left(&streams);
                 return Ok(());
             }
-            Heard::Begin => {
+            NodeMessage::Begin => {
                 self.hold_all();
                 return Ok(());
             }
-            Heard::End => {
-                if self.follower.node().is_some() && !self.slice().is_some_and(Slice::is_waiting) {
+            NodeMessage::End => {
+                if self.follower.node().is_some()
+                    && !self.slice().is_some_and(SliceStreams::is_waiting)
+                {
                     self.release(out);
                 }
                 return Ok(());
             }
-            Heard::Compare => {
+            NodeMessage::Compare => {
                 if let Some(slice) = self.followed_slice() {
                     slice.must_list = true;
                     let mut outputs = Vec::new();
@@ -404,7 +415,7 @@ impl Link {
         now: Timestamp,
         (lineage, position): (Lineage, Position),
         json: String,
-        out: &mut Vec<Action>,
+        out: &mut Vec<LinkAction>,
     ) -> Result<(), String> {
         let entry = self.entry(lineage, position, json)?;
         let cursor = self.follower.position();
@@ -419,11 +430,11 @@ impl Link {
         Ok(())
     }
 
-    fn slice(&self) -> Option<&Slice> {
+    fn slice(&self) -> Option<&SliceStreams> {
         self.part.as_ref()?.slice.as_ref()
     }
 
-    fn followed_slice(&mut self) -> Option<&mut Slice> {
+    fn followed_slice(&mut self) -> Option<&mut SliceStreams> {
         self.follower.node()?;
         self.part.as_mut()?.slice.as_mut()
     }
@@ -440,7 +451,7 @@ impl Link {
     }
 
     /// Gives the follower an event after its cursor.
-    fn pass_on(&mut self, now: Timestamp, entry: Entry, out: &mut Vec<Action>) {
+    fn pass_on(&mut self, now: Timestamp, entry: Entry, out: &mut Vec<LinkAction>) {
         if let Some(part) = &mut self.part {
             part.quiet = None;
             self.follower.pass_over(entry.position.previous());
@@ -453,7 +464,7 @@ impl Link {
         &mut self,
         now: Timestamp,
         (pulse, notes): (Pulse, PulseNotes),
-        out: &mut Vec<Action>,
+        out: &mut Vec<LinkAction>,
     ) {
         if let Some(part) = &mut self.part
             && notes.sent.is_none()
@@ -481,7 +492,7 @@ impl Link {
             let proven = notes.sum.and_then(|sum| part.prove(sum, self.follower.position()));
             let Some((splice, later)) = proven else { return };
             self.release(out);
-            out.extend(splice.map(Action::Splice));
+            out.extend(splice.map(LinkAction::Splice));
             for entry in later {
                 self.pass_on(now, entry, out);
             }
@@ -490,13 +501,13 @@ impl Link {
         self.follower.pass_over(sent);
     }
 
-    fn step_follower(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<Action>) {
+    fn step_follower(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<LinkAction>) {
         let mut outputs = Vec::new();
         self.follower.step(now, input, &mut outputs);
         self.carry_out(outputs, out);
     }
 
-    fn carry_out(&mut self, outputs: Vec<FollowerOutput>, out: &mut Vec<Action>) {
+    fn carry_out(&mut self, outputs: Vec<FollowerOutput>, out: &mut Vec<LinkAction>) {
         for output in outputs {
             let output = match output {
                 FollowerOutput::Connect { node, session, after, .. } => {
@@ -510,13 +521,17 @@ impl Link {
                     let position = part.map_or(in_log, |part| part.push(in_log, &event.subject));
                     let json = Arc::unwrap_or_clone(event).data;
                     let is_end = transaction::is_end(&json);
-                    let apply = Action::Link(LinkOutput::Apply { epoch, position, json });
+                    let apply = LinkAction::Link(LinkOutput::Apply { epoch, position, json });
                     self.deliver(apply, in_log, is_end, out);
                     continue;
                 }
                 FollowerOutput::Rewind(last) => {
                     let kept = self.part.as_mut().map_or(Some(last), |part| part.rewind(last));
-                    self.deliver_rewind(kept.map(LinkOutput::Rewind).map(Action::Link), last, out);
+                    self.deliver_rewind(
+                        kept.map(LinkOutput::Rewind).map(LinkAction::Link),
+                        last,
+                        out,
+                    );
                     continue;
                 }
                 FollowerOutput::Forget => {
@@ -530,7 +545,7 @@ impl Link {
                 // The follower requests every event, so it gets no snapshot.
                 FollowerOutput::Restore(_) | FollowerOutput::Refuse { .. } => continue,
             };
-            out.push(Action::Link(output));
+            out.push(LinkAction::Link(output));
         }
     }
 

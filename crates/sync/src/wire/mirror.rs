@@ -7,7 +7,7 @@ use core::ops::Range;
 use everview_core::json::Json;
 use everview_core::{Engine, Epoch, Position, Timestamp};
 
-use super::link::{Action, Splice, Spliced};
+use super::link::{LinkAction, LogSplice, SplicedEvent};
 use super::{Link, LinkInput, LinkOutput, Merger};
 
 /// Keeps the log of an engine equal to that of a server.
@@ -31,7 +31,7 @@ use super::{Link, LinkInput, LinkOutput, Merger};
 pub struct Mirror {
     link: Link,
     /// The changes that are not applied to the engine yet.
-    changes: Vec<Action>,
+    changes: Vec<LinkAction>,
     merger: Option<Merger>,
     /// The number of events before the first one that was removed or moved, in the order of arrival.
     pub(crate) unchanged: Option<Position>,
@@ -106,7 +106,7 @@ impl Mirror {
 
     /// Removes all events, and goes on with a link that has none.
     pub(crate) fn start_over(&mut self, link: Link) {
-        (self.link, self.changes) = (link, alloc::vec![Action::Link(LinkOutput::Forget)]);
+        (self.link, self.changes) = (link, alloc::vec![LinkAction::Link(LinkOutput::Forget)]);
     }
 
     /// Gives a new mirror a kept cursor and its events. Returns none if they do not fit.
@@ -128,7 +128,9 @@ impl Mirror {
 
     /// Returns true if a stream enters or leaves a slice with events up to a position of the engine.
     pub(crate) fn splices_before(&self, position: Position) -> bool {
-        self.changes.iter().any(|it| matches!(it, Action::Splice(splice) if splice.kept < position))
+        self.changes
+            .iter()
+            .any(|it| matches!(it, LinkAction::Splice(splice) if splice.kept < position))
     }
 
     /// Handles an input at the time `now`.
@@ -136,10 +138,10 @@ impl Mirror {
         let mut wanted = Wanted { open: None, until: now };
         for action in self.link.act(now, input) {
             match action {
-                Action::Link(LinkOutput::Open { request: number, address }) => {
+                LinkAction::Link(LinkOutput::Open { request: number, address }) => {
                     wanted.open = Some(Request { number, address });
                 }
-                Action::Link(LinkOutput::WaitUntil(until)) => wanted.until = until,
+                LinkAction::Link(LinkOutput::WaitUntil(until)) => wanted.until = until,
                 change => self.changes.push(change),
             }
         }
@@ -161,17 +163,17 @@ impl Mirror {
     pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
         let merger = self.merger.get_or_insert_with(|| Merger::new(engine.limits()));
         let mut mirrored = Mirrored::default();
-        let mut lines = Lines::default();
+        let mut lines = EventLines::default();
         let mut note = |kept| self.unchanged = Some(self.unchanged.unwrap_or(kept).min(kept));
         // A splice is applied by itself. It moves events, so it would hide which ones are new.
-        let splice = self.changes.iter().position(|it| matches!(it, Action::Splice(_)));
+        let splice = self.changes.iter().position(|it| matches!(it, LinkAction::Splice(_)));
         for action in self.changes.drain(..splice.map_or(self.changes.len(), |at| at.max(1))) {
             let change = match action {
-                Action::Link(change) => change,
-                Action::Lines { epoch, last, lines } => {
+                LinkAction::Link(change) => change,
+                LinkAction::Lines { epoch, last, lines } => {
                     LinkOutput::Apply { epoch, position: last, json: lines }
                 }
-                Action::Splice(splice) => {
+                LinkAction::Splice(splice) => {
                     note(splice.kept);
                     return rearrange(engine, merger, splice);
                 }
@@ -215,15 +217,15 @@ impl Mirror {
 fn rearrange(
     engine: &mut Engine,
     merger: &mut Merger,
-    Splice { kept, events }: Splice,
+    LogSplice { kept, events }: LogSplice,
 ) -> Result<Mirrored, MirrorError> {
     let (playhead, was_at_head) = (engine.position(), engine.position() == engine.head());
-    let (mut stretches, mut moved) = (Vec::<Lines>::new(), playhead.min(kept));
+    let (mut stretches, mut moved) = (Vec::<EventLines>::new(), playhead.min(kept));
     let mut known = engine.log().after(kept);
     for (position, event) in (kept.get() + 1..).map(Position::new).zip(events) {
         let (epoch, json) = match event {
-            Spliced::New(epoch, json) => (epoch, json),
-            Spliced::Known(at) => {
+            SplicedEvent::New(epoch, json) => (epoch, json),
+            SplicedEvent::Known(at) => {
                 moved = if at <= playhead { position } else { moved };
                 // If spilled events cannot be read, the engine has a failure.
                 let Some(event) = known.find(|event| event.position == at) else { break };
@@ -232,7 +234,7 @@ fn rearrange(
             }
         };
         if stretches.last().is_none_or(|lines| lines.epoch != epoch) {
-            stretches.push(Lines { epoch, ..Lines::default() });
+            stretches.push(EventLines { epoch, ..EventLines::default() });
         }
         if let Some(lines) = stretches.last_mut() {
             lines.text.extend([&json, "\n"]);
@@ -255,7 +257,7 @@ impl Mirrored {
     }
 }
 
-impl Lines {
+impl EventLines {
     /// Reads the lines into the log. All must be accepted, as they were by the server. If the engine
     /// was rewound for them, returns to where.
     fn take(
@@ -280,7 +282,7 @@ impl Lines {
 
 /// Consecutive events of the same epoch.
 #[derive(Debug, Default)]
-struct Lines {
+struct EventLines {
     text: String,
     epoch: Epoch,
     last: Position,

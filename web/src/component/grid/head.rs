@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use super::{GridColumn, Sorting};
+use super::{ColumnSorting, GridColumn};
 use crate::reactive::part;
 
 /// The widths of the columns.
@@ -35,10 +35,10 @@ pub(super) fn Head(
 
 fn title(place: usize, column: GridColumn, on_sort: Option<Callback<usize>>) -> impl IntoView {
     let (order, arrow) = match column.sorting {
-        Sorting::Never => (None, ""),
-        Sorting::Unsorted => (Some("none"), ""),
-        Sorting::Ascending => (Some("ascending"), " ▲"),
-        Sorting::Descending => (Some("descending"), " ▼"),
+        ColumnSorting::Never => (None, ""),
+        ColumnSorting::Unsorted => (Some("none"), ""),
+        ColumnSorting::Ascending => (Some("ascending"), " ▲"),
+        ColumnSorting::Descending => (Some("descending"), " ▼"),
     };
     let text = column.title.clone();
     let content = match on_sort.filter(|_| order.is_some()) {

@@ -2,13 +2,13 @@
 
 use leptos::prelude::*;
 
-use super::scroll::Scroll;
+use super::scroll::ScrollPosition;
 use super::{GridColumn, GridRow, GridRows, RowMark};
 use crate::reactive::part;
 
 /// The chosen row or cell, and the callback to choose another.
 #[derive(Clone, Copy)]
-pub(super) struct Picking {
+pub(super) struct GridSelection {
     /// The chosen cell, if single cells can be chosen.
     pub(super) cursor: Option<Signal<Option<(u64, usize)>>>,
     pub(super) chosen: Signal<Option<u64>>,
@@ -27,8 +27,8 @@ pub(super) fn Rows(
     /// The number of rows, loaded or not.
     count: Signal<u64>,
     /// The scroll position.
-    scroll: Scroll,
-    picking: Picking,
+    scroll: ScrollPosition,
+    picking: GridSelection,
 ) -> impl IntoView {
     let numbers = Memo::new(move |_| {
         columns.with(|columns| columns.iter().map(|column| column.is_number).collect::<Vec<_>>())
@@ -38,7 +38,7 @@ pub(super) fn Rows(
         let last = (first + scroll.shown()).min(count.get());
         let (rows, numbers) = (rows.read(), numbers.read());
         let row = |place| {
-            let content = Content { known: rows.at(place), numbers: &numbers };
+            let content = RowContent { known: rows.at(place), numbers: &numbers };
             content.draw(label, place, picking)
         };
         (first..last).map(row).collect_view()
@@ -63,14 +63,14 @@ impl GridRows {
 }
 
 /// The text of a row, and which of its cells are numbers.
-struct Content<'a> {
+struct RowContent<'a> {
     known: Option<&'a GridRow>,
     numbers: &'a [bool],
 }
 
-impl Content<'_> {
-    fn draw(&self, label: &str, place: u64, picking: Picking) -> impl IntoView + use<> {
-        let Picking { cursor, chosen, on_pick } = picking;
+impl RowContent<'_> {
+    fn draw(&self, label: &str, place: u64, picking: GridSelection) -> impl IntoView + use<> {
+        let GridSelection { cursor, chosen, on_pick } = picking;
         let cells = self.known.map_or_else(|| vec!["…".to_owned()], |row| row.cells.clone());
         let changes = self.known.map_or_else(Vec::new, |row| row.changes.clone());
         let length = self.known.and_then(|row| row.length);

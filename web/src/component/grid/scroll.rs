@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use web_sys::HtmlElement;
 
 use crate::dom::{media, on_resize};
-use crate::model::virtual_list::Window;
+use crate::model::virtual_list::VisibleRange;
 use crate::reactive::react;
 
 /// The height of a row in pixels, as in the style sheet: with a mouse, and on a touch screen.
@@ -16,16 +16,16 @@ const ROW_PX: (f64, f64) = (28.0, 40.0);
 /// The first visible row decides. The scroll bar follows it, and is read only when the user moves
 /// it, because in a long list one of its pixels stands for many rows.
 #[derive(Clone, Copy)]
-pub(super) struct Scroll {
+pub(super) struct ScrollPosition {
     /// The index of the row at the top.
     pub(super) first: RwSignal<u64>,
     pane: NodeRef<html::Div>,
-    window: Memo<Window>,
+    window: Memo<VisibleRange>,
     /// The position to which the scroll bar was last set.
     put: StoredValue<f64>,
 }
 
-impl Scroll {
+impl ScrollPosition {
     pub(super) fn new(
         pane: NodeRef<html::Div>,
         count: Signal<u64>,
@@ -35,7 +35,7 @@ impl Scroll {
         let height = RwSignal::new(0.0_f64);
         let is_narrow = media("(max-width: 767px)");
         let row_px = move || if is_narrow.get() { ROW_PX.1 } else { ROW_PX.0 };
-        let window = Memo::new(move |_| Window {
+        let window = Memo::new(move |_| VisibleRange {
             rows: count.get(),
             fit: whole_rows(height.get() - head_px, row_px()),
             row_px: row_px(),
@@ -47,7 +47,7 @@ impl Scroll {
                 on_resize(&pane, move |_, _| height.set(f64::from(watched.client_height())));
             }
         });
-        Effect::new(move |before: Option<Window>| {
+        Effect::new(move |before: Option<VisibleRange>| {
             let now = window.get();
             let first = scroll.first.get_untracked();
             let was_at_end = before.is_none_or(|before| before.last_first() <= first);

@@ -46,7 +46,7 @@ fn events_lie_where_the_time_was() {
 fn idle_times_are_short_whatever_their_length() {
     const HOUR: i64 = 3_600_000;
     let axis = times(&[(1, 0), (60, 60_000), (61, 3 * HOUR), (120, 3 * HOUR + 60_000)], 120);
-    assert_eq!(axis.idle(), [Idle { after: 60, ms: 3 * 3_600_000 - 60_000 }]);
+    assert_eq!(axis.idle(), [IdleGap { after: 60, ms: 3 * 3_600_000 - 60_000 }]);
     assert!((axis.share(61.0) - axis.share(60.0) - 0.04).abs() < 0.001);
     assert!((axis.share(60.0) - 0.48).abs() < 0.01);
     // Times of equal length are not idle, however long, and neither are times with many events.

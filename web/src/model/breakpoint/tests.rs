@@ -1,7 +1,7 @@
 use super::*;
 
-fn scan(positions: &[u64], reached: u64) -> Scan {
-    let mut scan = Scan::default();
+fn scan(positions: &[u64], reached: u64) -> BreakpointScan {
+    let mut scan = BreakpointScan::default();
     assert!(scan.take(0, Onsets { positions: positions.into(), reached }));
     scan
 }
@@ -26,7 +26,7 @@ fn a_stretch_that_comes_twice_or_too_late_is_left_out() {
 
 #[test]
 fn a_breakpoint_that_is_not_understood_stops_nothing() {
-    let scan = Scan { problem: Some("no column".into()), ..Scan::default() };
+    let scan = BreakpointScan { problem: Some("no column".into()), ..BreakpointScan::default() };
     assert_eq!(scan.limit(0, 20), None);
 }
 

@@ -4,16 +4,16 @@ use core::fmt::Write as _;
 
 use everview_protocol::board::{Point, Series};
 
-use super::{Chart, Lettering, float, round_step, round_values, time_names};
+use super::{Chart, LabelStyle, float, round_step, round_values, time_names};
 
 /// The ranges of times and values that a chart covers.
 #[derive(Debug, Clone, Copy)]
-struct Frame {
+struct ChartDomain {
     times: (i64, i64),
     values: (f64, f64),
 }
 
-impl Frame {
+impl ChartDomain {
     fn place(self, (time, value): Point) -> (f64, f64) {
         let ((from, to), (least, most)) = (self.times, self.values);
         let left = float(time.max(from).abs_diff(from)) / float(to.abs_diff(from).max(1));
@@ -44,14 +44,14 @@ impl Chart {
         lines: &[Series],
         times: (i64, i64),
         open_after: i64,
-        look: Lettering,
+        look: LabelStyle,
     ) -> Self {
         let values = || lines.iter().flat_map(|line| &line.points).map(|point| point.1);
         let least = values().fold(0.0, f64::min);
         let most = values().fold(0.0, f64::max);
         // Half steps, so that the scale does not move with every event.
         let half = round_step(least, most, look.unit) / 2.0;
-        let frame = Frame { times, values: (least, (most / half).ceil() * half) };
+        let frame = ChartDomain { times, values: (least, (most / half).ceil() * half) };
         let paths = |Series { points, .. }: &Series| {
             let ended = points.partition_point(|point| point.0 <= open_after);
             // A step of no length shows a single point.
@@ -69,7 +69,7 @@ impl Chart {
 
 /// The small curve of a number.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Spark {
+pub(crate) struct SparklineShape {
     pub(crate) line: String,
     pub(crate) area: String,
     /// The line of the previous period.
@@ -78,7 +78,7 @@ pub(crate) struct Spark {
     pub(crate) end: f64,
 }
 
-impl Spark {
+impl SparklineShape {
     /// Lays out a curve, unless it covers no time. It shows a shape, so it need not begin at zero.
     pub(crate) fn new(points: &[Point], before: &[Point]) -> Option<Self> {
         let (first, newest) = (points.first()?, points.last()?);
@@ -86,7 +86,7 @@ impl Spark {
         let (least, most) = (values().fold(newest.1, f64::min), values().fold(newest.1, f64::max));
         let from = before.first().map_or(first.0, |point| point.0.min(first.0));
         let room = if least < most { (most - least) / 10.0 } else { 1.0 };
-        let frame = Frame { times: (from, newest.0), values: (least - room, most + room) };
+        let frame = ChartDomain { times: (from, newest.0), values: (least - room, most + room) };
         (from < newest.0).then(|| Self {
             line: frame.path(points),
             area: frame.area(points, least - room),

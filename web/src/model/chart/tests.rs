@@ -1,7 +1,7 @@
 use everview_protocol::board::{Figure, Series, Unit};
 use everview_protocol::session::{Bar, ChartPage};
 
-use super::{Chart, Lettering, curve, sentence};
+use super::{Chart, LabelStyle, curve, sentence};
 use crate::model::date::DAY_MS;
 
 const OCTOBER: i64 = 1_569_888_000_000;
@@ -78,7 +78,7 @@ fn the_step_to_a_period_that_has_not_ended_is_drawn_apart() {
         figure: Figure { value: Some(value), ..Figure::default() },
         points: vec![(OCTOBER, 0.0), (OCTOBER + DAY_MS / 2, value)],
     };
-    let look = Lettering { unit: Unit::Plain, apart: 9.0, ahead: 0 };
+    let look = LabelStyle { unit: Unit::Plain, apart: 9.0, ahead: 0 };
     let (day, noon) = ((OCTOBER, OCTOBER + DAY_MS), OCTOBER + DAY_MS / 2);
     let chart = Chart::of_lines(&[line(4.0)], day, noon - 1, look);
     assert_eq!(chart.lines, [["M0.00 100.0h0", "M0.00 100.0L50.00 0.0"]]);

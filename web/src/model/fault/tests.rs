@@ -6,8 +6,8 @@ use super::*;
 fn every_kind_becomes_a_step_that_scripts_know() {
     for kind in kinds() {
         let target = match kind.needs {
-            Needs::Heir => "B",
-            Needs::Server => "S1",
+            FaultArguments::Heir => "B",
+            FaultArguments::Server => "S1",
             _ => "leader",
         };
         let draft =

@@ -1,6 +1,6 @@
 use everview_protocol::session::KnownField;
 
-use super::{Kind, SchemaField, data, refusal};
+use super::{InputKind, SchemaField, data, refusal};
 
 fn field(name: &str, is_required: bool, schema: &str) -> SchemaField {
     let (name, schema) = (name.to_owned(), schema.to_owned());
@@ -9,12 +9,12 @@ fn field(name: &str, is_required: bool, schema: &str) -> SchemaField {
 
 #[test]
 fn a_schema_gives_the_kind_and_the_first_text() {
-    let choice = |all: [&str; 2]| Kind::Choice(all.map(str::to_owned).to_vec());
+    let choice = |all: [&str; 2]| InputKind::Choice(all.map(str::to_owned).to_vec());
     for (schema, kind, initial) in [
-        (r#"{"type":"string","default":"a"}"#, Kind::Text, "a"),
-        (r#"{"type":["integer","null"],"default":null}"#, Kind::Integer, ""),
-        (r#"{"anyOf":[{"type":"number"},{"type":"null"}]}"#, Kind::Number, ""),
-        (r#"{"type":"boolean","default":true}"#, Kind::Checkbox, "true"),
+        (r#"{"type":"string","default":"a"}"#, InputKind::Text, "a"),
+        (r#"{"type":["integer","null"],"default":null}"#, InputKind::Integer, ""),
+        (r#"{"anyOf":[{"type":"number"},{"type":"null"}]}"#, InputKind::Number, ""),
+        (r#"{"type":"boolean","default":true}"#, InputKind::Checkbox, "true"),
         (r#"{"type":"boolean"}"#, choice(["true", "false"]), ""),
         (
             r#"{"type":"string","enum":["a","b"],"default":"b"}"#,
@@ -22,10 +22,10 @@ fn a_schema_gives_the_kind_and_the_first_text() {
             "\"b\"",
         ),
         (r#"{"anyOf":[{"const":1},{"const":2}]}"#, choice(["1", "2"]), ""),
-        (r#"{"anyOf":[{"const":1},{"type":"string"}]}"#, Kind::Json, ""),
-        (r##"{"anyOf":[{"$ref":"#"},{"type":"string"}]}"##, Kind::Json, ""),
-        (r#"{"type":"array","default":[]}"#, Kind::Json, "[]"),
-        ("true", Kind::Json, ""),
+        (r#"{"anyOf":[{"const":1},{"type":"string"}]}"#, InputKind::Json, ""),
+        (r##"{"anyOf":[{"$ref":"#"},{"type":"string"}]}"##, InputKind::Json, ""),
+        (r#"{"type":"array","default":[]}"#, InputKind::Json, "[]"),
+        ("true", InputKind::Json, ""),
     ] {
         let field = field("a", false, schema);
         assert_eq!((field.kind, &*field.initial), (kind, initial), "{schema}");

@@ -15,7 +15,7 @@ fn cluster(change: impl FnOnce(&mut StatusReport)) -> Health {
     let roles = [("B", MemberRole::Standby), ("A", MemberRole::Leader), ("C", MemberRole::Standby)];
     report.nodes = roles.map(|(name, role)| node(name, role)).into();
     change(&mut report);
-    Health::of_server(&Contact::Told(report.into()))
+    Health::of_server(&LastContact::Told(report.into()))
 }
 
 fn alone(change: impl FnOnce(&mut StatusReport)) -> Health {
@@ -29,11 +29,11 @@ fn kill(node: &mut NodeStatus, silent_ms: u64) {
     (node.state, node.silent_ms) = (Liveness::Down, silent_ms);
 }
 
-fn texts(clauses: &[Clause]) -> String {
-    clauses.iter().map(Clause::text).collect::<Vec<_>>().join(". ")
+fn texts(clauses: &[HealthClause]) -> String {
+    clauses.iter().map(HealthClause::text).collect::<Vec<_>>().join(". ")
 }
 
-fn said(health: &Health) -> (Level, String) {
+fn said(health: &Health) -> (Severity, String) {
     (health.level(), texts(&health.sentence()))
 }
 
@@ -41,8 +41,8 @@ fn said(health: &Health) -> (Level, String) {
 fn a_single_node_speaks_of_no_cluster() {
     let (fine, full) = (alone(|_| {}), alone(|it| it.nodes[0].write_trouble = Some("full".into())));
 
-    assert_eq!(said(&fine), (Level::Fine, "The server runs. Writes are accepted".into()));
-    assert_eq!(said(&full), (Level::Outage, "The server runs. The log takes no writes".into()));
+    assert_eq!(said(&fine), (Severity::Fine, "The server runs. Writes are accepted".into()));
+    assert_eq!(said(&full), (Severity::Outage, "The server runs. The log takes no writes".into()));
     assert_eq!(full.headline(), "The log takes no writes");
 }
 
@@ -50,7 +50,7 @@ fn a_single_node_speaks_of_no_cluster() {
 fn a_healthy_cluster_says_who_would_take_over() {
     let health = cluster(|_| {});
 
-    assert_eq!(said(&health), (Level::Fine, "3 of 3 nodes run. Writes are accepted".into()));
+    assert_eq!(said(&health), (Severity::Fine, "3 of 3 nodes run. Writes are accepted".into()));
     assert_eq!(texts(&health.notes), "If A fails, B or C takes over");
     assert_eq!(health.headline(), "3 of 3 nodes run");
 }
@@ -60,9 +60,9 @@ fn a_standby_that_is_down_is_named_and_leads_to_its_followers() {
     let health = cluster(|it| kill(&mut it.nodes[2], 12_400));
 
     let sentence = "2 of 3 nodes run. Writes are accepted. C has been down for 12 s";
-    assert_eq!(said(&health), (Level::Warning, sentence.into()));
+    assert_eq!(said(&health), (Severity::Warning, sentence.into()));
     assert_eq!(texts(&health.notes), "No write was lost. If A fails too, B takes over");
-    assert_eq!(health.problems[0].subject, Some(Subject::Followers));
+    assert_eq!(health.problems[0].subject, Some(HealthSubject::Followers));
     assert_eq!(health.headline(), "C has been down for 12 s");
 }
 
@@ -79,7 +79,7 @@ fn writes_wait_while_a_killed_leader_has_no_successor() {
     });
 
     let sentence = "2 of 3 nodes run. Writes wait for a new leader. A has been down for 1 s";
-    assert_eq!(said(&killed), (Level::Outage, sentence.into()));
+    assert_eq!(said(&killed), (Severity::Outage, sentence.into()));
     assert_eq!(said(&last).1, "1 of 3 nodes runs. Writes are accepted. A and C are down");
     assert_eq!(last.notes[1].text(), "If B fails too, nobody takes over");
     assert_eq!(reader.headline(), "No node takes writes");
@@ -113,7 +113,7 @@ fn no_node_is_blamed_while_the_store_is_down() {
 
     let sentence =
         "The shared log has not answered B for 4 s. Writes wait there, and B still answers reads";
-    assert_eq!(said(&health), (Level::Outage, sentence.into()));
+    assert_eq!(said(&health), (Severity::Outage, sentence.into()));
     assert_eq!(texts(&health.notes), "A and C cannot be heard without the log");
 }
 
@@ -122,13 +122,13 @@ fn writes_are_not_promised_while_the_leader_is_not_heard() {
     let health = cluster(|it| it.nodes[1].state = Liveness::Unknown);
 
     let sentence = "2 of 3 nodes run. Writes may wait. The state of A is unknown";
-    assert_eq!(said(&health), (Level::Unknown, sentence.into()));
+    assert_eq!(said(&health), (Severity::Unknown, sentence.into()));
 }
 
 #[test]
 fn a_page_that_is_cut_off_says_nothing_of_the_nodes() {
     let lost = |ms, is_offline| {
-        said(&Health::of_server(&Contact::Lost { host: "shop:4300".into(), ms, is_offline })).1
+        said(&Health::of_server(&LastContact::Lost { host: "shop:4300".into(), ms, is_offline })).1
     };
 
     let sentence = "This page cannot reach shop:4300. Health has been unknown for 1 m";
@@ -138,9 +138,12 @@ fn a_page_that_is_cut_off_says_nothing_of_the_nodes() {
 
 #[test]
 fn without_a_status_health_is_unknown() {
-    for contact in [Contact::Asking, Contact::Untold, Contact::Told(Box::default())] {
+    for contact in [LastContact::Asking, LastContact::Untold, LastContact::Told(Box::default())] {
         let (level, sentence) = said(&Health::of_server(&contact));
-        assert!(level == Level::Unknown && sentence.starts_with("Health is unknown"), "{sentence}");
+        assert!(
+            level == Severity::Unknown && sentence.starts_with("Health is unknown"),
+            "{sentence}"
+        );
     }
 }
 
@@ -168,7 +171,7 @@ fn every_problem_is_named_or_counted() {
          behind. C is not ready. The other region is not heard. 1 view failed. Reaction notify is \
          failing. 1 event was refused by a view"
     );
-    assert_eq!(health.problems[7].subject, Some(Subject::Refused(Some(7))));
+    assert_eq!(health.problems[7].subject, Some(HealthSubject::Refused(Some(7))));
     assert!(said(&health).1.ends_with("servers is down. There are 7 more problems"));
 }
 

@@ -1,7 +1,7 @@
 use super::*;
 
 /// Returns the plots of an hour that ends at 2:00, with two events a second in these half minutes.
-fn hour(halves: impl Iterator<Item = u64>) -> Option<Hour> {
+fn hour(halves: impl Iterator<Item = u64>) -> Option<HourPlots> {
     let sample = |half| {
         let mut sample = Sample::default();
         (sample.at_ms, sample.counted_ms, sample.written) = (half * Sample::MS, Sample::MS, 60);
@@ -10,7 +10,7 @@ fn hour(halves: impl Iterator<Item = u64>) -> Option<Hour> {
     };
     let mut report = HistoryReport::default();
     (report.now_ms, report.hour) = (120 * MINUTE_MS, halves.map(sample).collect());
-    Hour::new(&report)
+    HourPlots::new(&report)
 }
 
 #[test]

@@ -1,6 +1,6 @@
 use super::*;
 use crate::model::axis::Axis;
-use crate::model::line::Stretch;
+use crate::model::line::LogRange;
 
 fn hits<'a>(all: &'a [&'a [u64]]) -> impl Iterator<Item = (MarkerKind, &'a [u64])> {
     all.iter().map(|hits| (MarkerKind::Breakpoint, *hits))
@@ -8,7 +8,7 @@ fn hits<'a>(all: &'a [&'a [u64]]) -> impl Iterator<Item = (MarkerKind, &'a [u64]
 
 #[test]
 fn markers_of_every_kind_are_passed_in_order() {
-    let address = Address::from("#/?a=7&b=2&bookmark=5:start&bookmark=7:again");
+    let address = Route::from("#/?a=7&b=2&bookmark=5:start&bookmark=7:again");
     let markers = markers(&address, hits(&[&[3, 5], &[3]]), [6].into_iter());
     let signs: Vec<_> =
         markers.iter().map(|marker| (marker.position, marker.kind.sign())).collect();
@@ -24,14 +24,14 @@ fn markers_of_every_kind_are_passed_in_order() {
     assert_eq!(beside(&markers, 2, false), None);
 }
 
-fn line(shown: Option<Stretch>) -> Line {
-    Line::new(Axis::even((0, 1_000_000)), shown)
+fn line(shown: Option<LogRange>) -> TimeScale {
+    TimeScale::new(Axis::even((0, 1_000_000)), shown)
 }
 
 #[test]
 fn a_million_markers_are_drawn_as_a_few() {
     let millions: Vec<u64> = (1..=1_000_000).collect();
-    let address = Address::from("#/?bookmark=500000:half&bookmark=2000000:later");
+    let address = Route::from("#/?bookmark=500000:half&bookmark=2000000:later");
     let drawn = drawn(&markers(&address, hits(&[&millions]), 1..9), &line(None));
     assert_eq!(drawn.len(), 201);
     assert_eq!(drawn.iter().filter(|marker| marker.kind == MarkerKind::Bookmark).count(), 1);
@@ -40,9 +40,9 @@ fn a_million_markers_are_drawn_as_a_few() {
 #[test]
 fn only_markers_on_the_line_and_at_its_ends_are_drawn() {
     let address =
-        Address::from("#/?bookmark=99&bookmark=100&bookmark=500&bookmark=1000&bookmark=1001");
+        Route::from("#/?bookmark=99&bookmark=100&bookmark=500&bookmark=1000&bookmark=1001");
     let all = markers(&address, hits(&[&[100, 101, 999, 1_000]]), 1..9);
-    let drawn = drawn(&all, &line(Some(Stretch { from: 100.0, to: 1_000.0 })));
+    let drawn = drawn(&all, &line(Some(LogRange { from: 100.0, to: 1_000.0 })));
     let drawn: Vec<_> = drawn.iter().map(|marker| (marker.position, marker.kind.sign())).collect();
     assert_eq!(drawn, [(100, "◆"), (100, "☆"), (500, "☆"), (999, "◆"), (1_000, "☆")]);
 }

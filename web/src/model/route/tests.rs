@@ -24,7 +24,7 @@ fn some_choice(rng: &mut Rng) -> BoardChoice {
     BoardChoice { range, filters: filters.collect() }
 }
 
-fn some_address(rng: &mut Rng) -> Address {
+fn some_address(rng: &mut Rng) -> Route {
     let page = match rng.below(10) {
         0 => Page::Overview,
         1 => Page::Streams,
@@ -35,7 +35,7 @@ fn some_address(rng: &mut Rng) -> Address {
         6 => Page::Chaos,
         7 => Page::Settings,
         8 => Page::Build,
-        _ => Page::Cluster(Section::ALL[usize::try_from(rng.below(8)).unwrap()]),
+        _ => Page::Cluster(ClusterSection::ALL[usize::try_from(rng.below(8)).unwrap()]),
     };
     let source = match rng.below(8) {
         0 => None,
@@ -54,7 +54,7 @@ fn some_address(rng: &mut Rng) -> Address {
     };
     let sort = (rng.below(2) == 0)
         .then(|| Sort { column: some_text(rng), is_descending: rng.below(2) == 0 });
-    let selected = (rng.below(2) == 0).then(|| Selected {
+    let selected = (rng.below(2) == 0).then(|| SelectedRow {
         key: some_text(rng),
         column: (rng.below(2) == 0).then(|| some_text(rng)),
     });
@@ -64,11 +64,12 @@ fn some_address(rng: &mut Rng) -> Address {
     let bookmarks = positions.into_iter().map(&mut bookmark).collect();
     let mut breakpoint = |()| Breakpoint { view: some_text(rng), condition: some_text(rng) };
     let breakpoints = [(), ()].into_iter().map(&mut breakpoint).collect();
-    Address {
+    Route {
         page,
         selected,
         board: some_choice(rng),
-        pane: [None, Some(Pane::Why), Some(Pane::History)][usize::try_from(rng.below(3)).unwrap()],
+        pane: [None, Some(DrawerPane::Why), Some(DrawerPane::History)]
+            [usize::try_from(rng.below(3)).unwrap()],
         bookmarks,
         breakpoints,
         edited: (rng.below(2) == 0).then(|| some_text(rng)),
@@ -98,20 +99,20 @@ fn every_address_is_read_back_from_its_text() {
     for _ in 0..2_000 {
         let address = some_address(&mut rng);
         let text = address.to_string();
-        assert_eq!(Address::from(text.as_str()), address, "{text}");
+        assert_eq!(Route::from(text.as_str()), address, "{text}");
     }
 }
 
 #[test]
 fn a_link_reads_like_what_it_shows() {
-    let address = Address::from("#/views/orders?at=12345&sort=-total&src=sim:42");
+    let address = Route::from("#/views/orders?at=12345&sort=-total&src=sim:42");
     assert_eq!(address.to_string(), "#/views/orders?src=sim:42&at=12345&sort=-total");
 }
 
 #[test]
 fn a_link_to_a_cell_and_what_is_marked_reads_like_it() {
     let text = "#/views/orders?sel=row:order-1&cell=total&tab=why&bookmark=7:start&break=orders:total%20%3E%205";
-    let address = Address::from(text);
+    let address = Route::from(text);
     assert_eq!(address.selected.as_ref().unwrap().column.as_deref(), Some("total"));
     assert_eq!(address.breakpoints[0].condition, "total > 5");
     assert_eq!(address.to_string(), text);
@@ -120,17 +121,17 @@ fn a_link_to_a_cell_and_what_is_marked_reads_like_it() {
         "#/views/revenue?sel=row:north&tab=why&bookmark=7:start&break=orders:total%20%3E%205";
     assert_eq!(other.to_string(), text);
     assert_eq!(
-        Address::from("#/?bookmark=x:y&bookmark=9&bookmark=9:z&break=x&cell=c&tab=x&sel=y"),
-        Address {
+        Route::from("#/?bookmark=x:y&bookmark=9&bookmark=9:z&break=x&cell=c&tab=x&sel=y"),
+        Route {
             bookmarks: vec![Bookmark { position: 9, name: String::new() }],
-            ..Address::default()
+            ..Route::default()
         }
     );
 }
 
 #[test]
 fn a_bookmark_is_set_in_order_and_removed_by_the_second_press() {
-    let mut address = Address::default();
+    let mut address = Route::default();
     for position in [9, 3, 5, 9] {
         address.toggle_bookmark(position);
     }
@@ -140,16 +141,16 @@ fn a_bookmark_is_set_in_order_and_removed_by_the_second_press() {
 
 #[test]
 fn unknown_parts_of_an_address_are_ignored() {
-    assert_eq!(Address::from("#/nowhere?at=x&colour=red&src=sim:x"), Address::default());
-    assert_eq!(Address::from(""), Address::default());
-    assert_eq!(Address::from("#/streams?q=100%").filter.text, "100%");
+    assert_eq!(Route::from("#/nowhere?at=x&colour=red&src=sim:x"), Route::default());
+    assert_eq!(Route::from(""), Route::default());
+    assert_eq!(Route::from("#/streams?q=100%").filter.text, "100%");
 }
 
 #[test]
 fn another_page_keeps_the_session_and_forgets_the_order_of_rows() {
-    let address = Address::from("#/views/orders?src=sim:1&at=5&type=a&event=3&sort=-x&rows=y");
+    let address = Route::from("#/views/orders?src=sim:1&at=5&type=a&event=3&sort=-x&rows=y");
     assert_eq!(
-        address.on(Page::Cluster(Section::Map)).to_string(),
+        address.on(Page::Cluster(ClusterSection::Map)).to_string(),
         "#/cluster?src=sim:1&at=5&type=a"
     );
 }
@@ -168,9 +169,9 @@ fn a_mark_is_set_moved_and_removed() {
 #[test]
 fn a_link_has_no_invalid_range_and_a_bounded_number_of_filters() {
     for range in ["0d", "99999h", "2026-02-30..2026-03-01", "..", "decade"] {
-        assert_eq!(Address::from(format!("#/?range={range}").as_str()), Address::default());
+        assert_eq!(Route::from(format!("#/?range={range}").as_str()), Route::default());
     }
     let filters: Vec<_> = (0..100).map(|value| format!("where=a:{value}")).collect();
-    let address = Address::from(format!("#/?{}", filters.join("&")).as_str());
+    let address = Route::from(format!("#/?{}", filters.join("&")).as_str());
     assert_eq!(address.board.filters.len(), MAX_FILTERS + 1);
 }

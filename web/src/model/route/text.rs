@@ -6,11 +6,12 @@ use everview_protocol::board::BoardFilter;
 use everview_protocol::session::Sort;
 
 use super::{
-    Address, Bookmark, Breakpoint, Page, Pane, RangeChoice, Section, Selected, SourceLink, ViewForm,
+    Bookmark, Breakpoint, ClusterSection, DrawerPane, Page, RangeChoice, Route, SelectedRow,
+    SourceLink, ViewForm,
 };
 use crate::model::axis::AxisKind;
 
-impl fmt::Display for Address {
+impl fmt::Display for Route {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.page {
             Page::Overview => f.write_str("#/")?,
@@ -21,7 +22,7 @@ impl fmt::Display for Address {
             Page::Definitions => f.write_str("#/definitions")?,
             Page::Build => f.write_str("#/build")?,
             Page::Commands => f.write_str("#/commands")?,
-            Page::Cluster(Section::Map) => f.write_str("#/cluster")?,
+            Page::Cluster(ClusterSection::Map) => f.write_str("#/cluster")?,
             Page::Cluster(section) => write!(f, "#/cluster/{}", section.path())?,
             Page::Application => f.write_str("#/application")?,
             Page::Chaos => f.write_str("#/chaos")?,
@@ -35,7 +36,7 @@ impl fmt::Display for Address {
     }
 }
 
-impl Address {
+impl Route {
     fn fields(&self) -> Vec<(&'static str, String)> {
         let mut fields = Vec::new();
         let mut add = |name, value: Option<String>| fields.extend(value.map(|value| (name, value)));
@@ -120,7 +121,7 @@ impl Address {
     }
 }
 
-impl Address {
+impl Route {
     /// Adds a bookmark in its order, unless the position has one.
     fn add_bookmark(&mut self, text: &str) {
         let (position, name) = text.split_once(':').unwrap_or((text, ""));
@@ -132,19 +133,19 @@ impl Address {
     }
 }
 
-fn selected_row(key: &str) -> Selected {
-    Selected { key: key.into(), column: None }
+fn selected_row(key: &str) -> SelectedRow {
+    SelectedRow { key: key.into(), column: None }
 }
 
-fn pane_text(pane: Pane) -> &'static str {
+fn pane_text(pane: DrawerPane) -> &'static str {
     match pane {
-        Pane::Why => "why",
-        Pane::History => "history",
+        DrawerPane::Why => "why",
+        DrawerPane::History => "history",
     }
 }
 
-fn pane_from_text(text: &str) -> Option<Pane> {
-    [Pane::Why, Pane::History].into_iter().find(|pane| pane_text(*pane) == text)
+fn pane_from_text(text: &str) -> Option<DrawerPane> {
+    [DrawerPane::Why, DrawerPane::History].into_iter().find(|pane| pane_text(*pane) == text)
 }
 
 fn range_text((from, to): (u64, u64)) -> String {
@@ -169,7 +170,7 @@ fn breakpoint_from_text(text: &str) -> Option<Breakpoint> {
 
 /// Ignores everything that is unknown: a user may have typed the text, or an older version written
 /// it.
-impl From<&str> for Address {
+impl From<&str> for Route {
     fn from(text: &str) -> Self {
         let text = text.trim_start_matches('#').trim_start_matches('/');
         let (path, query) = text.split_once('?').unwrap_or((text, ""));
@@ -194,7 +195,7 @@ fn page_from_path(path: &str) -> Page {
         ("commands", _) => Page::Commands,
         ("application", _) | ("cluster", "reactions") => Page::Application,
         ("cluster", path) => {
-            let section = Section::ALL.into_iter().find(|section| section.path() == path);
+            let section = ClusterSection::ALL.into_iter().find(|section| section.path() == path);
             Page::Cluster(section.unwrap_or_default())
         }
         ("chaos", _) => Page::Chaos,

@@ -2,12 +2,12 @@ use everview_protocol::session::Moment;
 
 use super::{Tick, ticks};
 use crate::model::axis::Axis;
-use crate::model::line::Line;
+use crate::model::line::TimeScale;
 
 const HOUR_MS: i64 = 3_600_000;
 
-fn line(head: u64) -> Line {
-    Line::new(Axis::even((0, head)), None)
+fn line(head: u64) -> TimeScale {
+    TimeScale::new(Axis::even((0, head)), None)
 }
 
 fn moments(times: impl IntoIterator<Item = i64>) -> Vec<Moment> {

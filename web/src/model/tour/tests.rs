@@ -1,8 +1,11 @@
-use super::Door;
+use super::EntryPoint;
 
 #[test]
 fn every_step_is_a_sentence_that_is_read_at_a_glance() {
-    for step in [Door::Events, Door::Leader, Door::Designs].iter().flat_map(|door| door.steps()) {
+    for step in [EntryPoint::Events, EntryPoint::Leader, EntryPoint::Designs]
+        .iter()
+        .flat_map(|door| door.steps())
+    {
         assert!(step.ends_with('.') && step.len() < 100, "{step}");
     }
 }

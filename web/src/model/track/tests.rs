@@ -1,10 +1,10 @@
 use super::*;
 use crate::model::axis::Axis;
-use crate::model::line::Stretch;
+use crate::model::line::LogRange;
 
-fn outline(edges: &[u64], heights: &[f32], shown: Option<Stretch>) -> String {
+fn outline(edges: &[u64], heights: &[f32], shown: Option<LogRange>) -> String {
     let density = Density { edges: edges.into(), heights: heights.into() };
-    density.outline(&Line::new(Axis::even((0, 100)), shown))
+    density.outline(&TimeScale::new(Axis::even((0, 100)), shown))
 }
 
 #[test]
@@ -18,7 +18,7 @@ fn an_outline_is_a_closed_area() {
 
 #[test]
 fn an_outline_lies_where_its_stretches_lie_on_the_line() {
-    let shown = Some(Stretch { from: 40.0, to: 60.0 });
+    let shown = Some(LogRange { from: 40.0, to: 60.0 });
     assert_eq!(
         outline(&[0, 30, 50, 100], &[0.5, 0.0, 1.0], shown),
         "M0 100L0.00 100.0L50.00 100.0L50.00 4.0L100.00 4.0L100.00 100Z"

@@ -1,7 +1,7 @@
 use super::*;
 
-fn list(rows: u64) -> Window {
-    Window { rows, fit: 20, row_px: 28.0 }
+fn list(rows: u64) -> VisibleRange {
+    VisibleRange { rows, fit: 20, row_px: 28.0 }
 }
 
 const LENGTHS: [u64; 10] = [0, 1, 19, 20, 21, 500, 285_714, 599_000, 1_000_000, 50_000_000];

@@ -5,16 +5,16 @@ use everview_protocol::session::Keeping;
 use leptos::html;
 use leptos::prelude::*;
 
-use super::Desk;
+use super::BoardState;
 use super::range::{FilterChips, RangeChooser};
 use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
 use crate::model::board::free_name;
 use crate::model::route::{Page, RangeChoice};
 use crate::reactive::{When, part};
-use crate::store::Saving;
+use crate::store::SaveState;
 
-impl Desk {
+impl BoardState {
     fn show(self, name: &str) {
         self.store().go(&self
             .store()
@@ -29,8 +29,8 @@ impl Desk {
         let is_proposed = boards.all.with(|all| all.as_ref().is_none_or(Vec::is_empty));
         let may_change = self.store().may_change_boards();
         match (boards.saving.get(), keeping.unwrap_or_default()) {
-            (Saving::Busy, _) => ("Saving…", none, false),
-            (Saving::Failed(_) | Saving::Disputed(..), _) => ("Not saved", none, false),
+            (SaveState::Busy, _) => ("Saving…", none, false),
+            (SaveState::Failed(_) | SaveState::Disputed(..), _) => ("Not saved", none, false),
             _ if is_proposed && may_change => {
                 ("Proposed from the views", "Your first change saves it.".into(), false)
             }
@@ -64,7 +64,7 @@ impl Desk {
 }
 
 #[component]
-pub(super) fn BoardBar(desk: Desk) -> impl IntoView {
+pub(super) fn BoardBar(desk: BoardState) -> impl IntoView {
     let store = desk.store();
     let is_past = Memo::new(move |_| {
         store
@@ -116,7 +116,7 @@ pub(super) fn BoardBar(desk: Desk) -> impl IntoView {
 
 /// The name of the board, which opens the list of all.
 #[component]
-fn Chooser(desk: Desk) -> impl IntoView {
+fn Chooser(desk: BoardState) -> impl IntoView {
     let store = desk.store();
     let list = NodeRef::<html::Details>::new();
     close_elsewhere(list);
@@ -186,22 +186,22 @@ fn Chooser(desk: Desk) -> impl IntoView {
 
 /// Says what went wrong with saving, and offers to undo a removal.
 #[component]
-pub(super) fn Remarks(desk: Desk) -> impl IntoView {
+pub(super) fn Remarks(desk: BoardState) -> impl IntoView {
     let store = desk.store();
     let button = |words: &'static str, act: Box<dyn Fn()>| {
         view! { <button type="button" class="button" on:click=move |_| act()>{words}</button> }
     };
     let trouble = move || {
         let (text, buttons) = match store.boards().saving.get() {
-            Saving::Done | Saving::Busy | Saving::Closed => return None,
-            Saving::Unread(reason) => {
+            SaveState::Done | SaveState::Busy | SaveState::Closed => return None,
+            SaveState::Unread(reason) => {
                 (format!("The saved boards cannot be read: {reason}."), vec![])
             }
-            Saving::Failed(reason) => (
+            SaveState::Failed(reason) => (
                 format!("Your change is not saved: {reason}."),
                 vec![button("Try again", Box::new(move || store.save_boards()))],
             ),
-            Saving::Disputed(theirs, names) => (
+            SaveState::Disputed(theirs, names) => (
                 format!(
                     "{} has changed “{}” meanwhile, so your change is not saved.",
                     theirs.by.as_deref().unwrap_or("Somebody else"),

@@ -11,7 +11,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast as _;
 use web_sys::{Element, KeyboardEvent, MouseEvent};
 
-use super::reading::Shown;
+use super::reading::ShownTile;
 use super::table::table;
 use super::tile::Slot;
 use crate::component::badge::{Badge, Tone};
@@ -20,8 +20,8 @@ use crate::component::icon::Icon;
 use crate::dom::focus_later;
 use crate::model::axis::float;
 use crate::model::board::{difference, keywords, measure_name, period_name};
-use crate::model::chart::lines::Spark;
-use crate::model::chart::{Chart, LATE, Lettering};
+use crate::model::chart::lines::SparklineShape;
+use crate::model::chart::{Chart, LATE, LabelStyle};
 use crate::model::date::DAY_MS;
 use crate::model::format::grouped;
 use crate::model::unit::{amount, parts, rounded, rounded_column, words};
@@ -55,8 +55,8 @@ pub(super) fn content(slot: Slot) -> AnyView {
 }
 
 /// Returns the sentences on what the figures leave out, and on the reader's choices that do not reach them.
-fn caveats(tile: &TileSpec, shown: &Shown) -> String {
-    let Shown { reading, choice, .. } = shown;
+fn caveats(tile: &TileSpec, shown: &ShownTile) -> String {
+    let ShownTile { reading, choice, .. } = shown;
     let mut sentences = reading.caveats.clone();
     if !matches!(reading.content, TileContent::Problem(_) | TileContent::Later) {
         if !reading.ignored_filters.is_empty() {
@@ -70,7 +70,7 @@ fn caveats(tile: &TileSpec, shown: &Shown) -> String {
     sentences.join(" ")
 }
 
-pub(super) fn no_rows(shown: &Shown) -> &'static str {
+pub(super) fn no_rows(shown: &ShownTile) -> &'static str {
     if shown.choice.filters.iter().any(|it| !shown.reading.ignored_filters.contains(&it.column)) {
         "No rows match the filters."
     } else if shown.reading.time.is_some() {
@@ -116,9 +116,9 @@ impl Slot {
         focus_later("drawer");
     }
 
-    fn look(self, tile: &TileSpec, now: i64) -> Lettering {
+    fn look(self, tile: &TileSpec, now: i64) -> LabelStyle {
         let apart = if matches!(tile.size, Size::Small | Size::Medium) { 36.0 } else { 12.0 };
-        Lettering { unit: tile.shown_unit(), apart, ahead: self.desk.zone().ahead(now) }
+        LabelStyle { unit: tile.shown_unit(), apart, ahead: self.desk.zone().ahead(now) }
     }
 }
 
@@ -141,7 +141,7 @@ fn filter_of(tile: &TileSpec, figure: &Figure) -> Option<BoardFilter> {
 }
 
 /// Says what a number is compared with. Rows count as they are now, so that is not the number that was shown then.
-fn baseline(shown: &Shown) -> String {
+fn baseline(shown: &ShownTile) -> String {
     let Range { start, end } = shown.range_ms;
     let days = (end - start + DAY_MS / 2) / DAY_MS;
     let length = match shown.choice.span() {
@@ -165,7 +165,7 @@ fn number(
     line: &Series,
     earlier: Option<f64>,
     earlier_points: &[Point],
-    shown: &Shown,
+    shown: &ShownTile,
 ) -> AnyView {
     let unit = tile.shown_unit();
     let (most, rest) =
@@ -181,7 +181,7 @@ fn number(
             </p>
         }
     });
-    let spark = Spark::new(&line.points, earlier_points).map(|spark| {
+    let spark = SparklineShape::new(&line.points, earlier_points).map(|spark| {
         view! {
             <div class="spark" class:spark-here=is_open aria-hidden="true">
                 <svg viewBox="0 0 100 100" preserveAspectRatio="none">
@@ -295,8 +295,8 @@ pub(super) fn code(sql: &str) -> AnyView {
     view! { <pre class="tile-sql" title=sql.to_owned()>{keywords(sql).into_iter().map(piece).collect_view()}</pre> }.into_any()
 }
 
-fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown) -> AnyView {
-    let Shown { period, now_ms: now, .. } = *shown;
+fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &ShownTile) -> AnyView {
+    let ShownTile { period, now_ms: now, .. } = *shown;
     let starts: Vec<i64> = columns.iter().map(|(start, _)| *start).collect();
     let chosen = starts.iter().position(|start| Some(*start) == slot.pointed.get());
     let index = chosen.unwrap_or(starts.len().saturating_sub(1));

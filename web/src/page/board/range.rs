@@ -3,7 +3,7 @@
 use everview_protocol::board::{BoardFilter, BoardSpan, Kind, Period, Reach, TileSpec};
 use leptos::prelude::*;
 
-use super::Desk;
+use super::BoardState;
 use super::content::label;
 use super::menu::choice;
 use crate::component::icon::Icon;
@@ -16,7 +16,7 @@ use crate::reactive::part;
 const ROLLING: [BoardSpan; 3] =
     [BoardSpan::LastHours(24), BoardSpan::LastDays(7), BoardSpan::LastDays(30)];
 
-impl Desk {
+impl BoardState {
     /// Changes the link, so that the browser's Back undoes the choice.
     fn choose(self, change: impl FnOnce(&mut BoardChoice)) {
         let mut address = self.store().address.get_untracked();
@@ -41,7 +41,7 @@ impl Desk {
 }
 
 /// Returns true if a tile shows the chosen period of the calendar. Otherwise that is only the step of the charts.
-fn shows_one_period(desk: Desk) -> bool {
+fn shows_one_period(desk: BoardState) -> bool {
     let follows = |tile: &TileSpec| {
         tile.names_range()
             || tile.kind == Kind::Columns
@@ -60,7 +60,7 @@ struct ShownRange {
 
 /// The range of the board, unless its events have no times.
 #[component]
-pub(super) fn RangeChooser(desk: Desk) -> impl IntoView {
+pub(super) fn RangeChooser(desk: BoardState) -> impl IntoView {
     let shown = Memo::new(move |_| {
         desk.contents.with(|it| {
             it.last.range_ms.map(|(from_ms, to_ms)| ShownRange {
@@ -124,7 +124,7 @@ pub(super) fn RangeChooser(desk: Desk) -> impl IntoView {
 }
 
 /// Returns the ranges that are offered. Periods of the calendar mean nothing to a board of totals.
-fn options(desk: Desk, shown: ShownRange, has_periods: bool) -> Vec<Option<RangeChoice>> {
+fn options(desk: BoardState, shown: ShownRange, has_periods: bool) -> Vec<Option<RangeChoice>> {
     let within_ms = match desk.choice.get().range {
         Some(RangeChoice::Calendar { within_ms, .. }) => within_ms,
         _ => None,
@@ -141,7 +141,7 @@ fn options(desk: Desk, shown: ShownRange, has_periods: bool) -> Vec<Option<Range
 }
 
 fn range_list(
-    desk: Desk,
+    desk: BoardState,
     mut options: Vec<Option<RangeChoice>>,
     chosen: Option<RangeChoice>,
 ) -> AnyView {
@@ -169,7 +169,7 @@ fn range_list(
     )
 }
 
-fn stepper(desk: Desk, shown: ShownRange) -> AnyView {
+fn stepper(desk: BoardState, shown: ShownRange) -> AnyView {
     let ShownRange { period, from_ms, to_ms } = shown;
     // The link names the middle of the period, which is the same day for readers in most time zones.
     let half = period.length_ms() / 2;
@@ -189,7 +189,7 @@ fn stepper(desk: Desk, shown: ShownRange) -> AnyView {
     .into_any()
 }
 
-fn date_fields(desk: Desk, dates: &[String; 2]) -> AnyView {
+fn date_fields(desk: BoardState, dates: &[String; 2]) -> AnyView {
     let field = |index: usize, label: &'static str| {
         let mut next = dates.clone();
         let change = move |event| {
@@ -209,7 +209,7 @@ fn date_fields(desk: Desk, dates: &[String; 2]) -> AnyView {
 
 /// The filters of the board. Pressing one removes it.
 #[component]
-pub(super) fn FilterChips(desk: Desk) -> impl IntoView {
+pub(super) fn FilterChips(desk: BoardState) -> impl IntoView {
     let chip = move |filter: BoardFilter| {
         let name = capital(&desk.filter_name(&filter));
         let action = format!("Remove the filter {name}");

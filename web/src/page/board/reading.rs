@@ -8,11 +8,11 @@ use everview_protocol::board::{
 };
 use leptos::prelude::*;
 
-use super::Desk;
+use super::BoardState;
 use crate::dom::now_ms;
 use crate::model::route::{BoardChoice, RangeChoice};
 use crate::reactive::react;
-use crate::store::Turn;
+use crate::store::SerialRequests;
 
 /// The least time between two readings of a live log: by the worker, and by the node.
 const LIVE: Duration = Duration::from_millis(200);
@@ -23,9 +23,9 @@ const CLOCK: Duration = Duration::from_secs(5);
 
 /// The contents of the tiles.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Contents {
+pub(super) struct TileContents {
     /// Each content with what was asked for it.
-    all: Vec<(TileSpec, Shown)>,
+    all: Vec<(TileSpec, ShownTile)>,
     /// The last reading, without its tiles.
     pub(super) last: BoardReading,
     /// The reason why there is no newer one.
@@ -34,7 +34,7 @@ pub(super) struct Contents {
 
 /// The content of a tile.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Shown {
+pub(super) struct ShownTile {
     pub(super) reading: TileReading,
     pub(super) now_ms: i64,
     pub(super) period: Period,
@@ -54,8 +54,8 @@ fn question_of(tile: &TileSpec) -> TileSpec {
     asked
 }
 
-impl Contents {
-    pub(super) fn of(&self, tile: &TileSpec) -> Option<Shown> {
+impl TileContents {
+    pub(super) fn of(&self, tile: &TileSpec) -> Option<ShownTile> {
         let asked = question_of(tile);
         self.all.iter().find(|(known, _)| *known == asked).map(|(_, content)| content.clone())
     }
@@ -64,19 +64,19 @@ impl Contents {
         let all = tiles.into_iter().zip(std::mem::take(&mut last.tiles)).map(|(tile, reading)| {
             let is_outdated = reading.content == TileContent::Later;
             let known =
-                self.of(&tile).filter(|_| is_outdated).map(|it| Shown { is_outdated, ..it });
+                self.of(&tile).filter(|_| is_outdated).map(|it| ShownTile { is_outdated, ..it });
             let now_ms = last.now_ms.unwrap_or_default();
             let range_ms = last.range_ms.map_or(0..0, |(from, to)| from..to);
             let choice = choice.clone();
             let shown =
-                Shown { reading, now_ms, period: last.period, range_ms, choice, is_outdated };
+                ShownTile { reading, now_ms, period: last.period, range_ms, choice, is_outdated };
             (tile, known.unwrap_or(shown))
         });
         *self = Self { all: all.collect(), last, problem: None };
     }
 }
 
-impl Desk {
+impl BoardState {
     /// Returns the time now, if a real clock dates the events.
     #[expect(clippy::cast_possible_truncation, reason = "milliseconds since 1970 fit")]
     pub(super) fn clock_ms(self) -> Option<i64> {
@@ -112,7 +112,7 @@ impl Desk {
                 })
             })
         });
-        let turn = StoredValue::new(Turn::Free);
+        let turn = StoredValue::new(SerialRequests::Free);
         react(move || {
             let _ = (place.get(), self.range());
             untrack(|| self.read(turn));
@@ -130,15 +130,15 @@ impl Desk {
         });
     }
 
-    fn read(self, turn: StoredValue<Turn>) {
+    fn read(self, turn: StoredValue<SerialRequests>) {
         let store = self.store();
         let Some(board) = self.board.get().filter(|_| self.outline.with(Option::is_some)) else {
             return;
         };
-        if turn.get_value() != Turn::Free {
-            return turn.set_value(Turn::AskAgain);
+        if turn.get_value() != SerialRequests::Free {
+            return turn.set_value(SerialRequests::AskAgain);
         }
-        turn.set_value(Turn::Asked);
+        turn.set_value(SerialRequests::Asked);
         let tiles: Vec<TileSpec> = board.tiles.iter().map(question_of).collect();
         let question = TileQuestion::Read { tiles: tiles.clone(), range: self.range() };
         let choice = self.choice.get();
@@ -164,7 +164,7 @@ impl Desk {
             let go_on = move || {
                 if turn
                     .try_update_value(std::mem::take)
-                    .is_some_and(|it| it == Turn::AskAgain || !is_done)
+                    .is_some_and(|it| it == SerialRequests::AskAgain || !is_done)
                 {
                     untrack(|| self.read(turn));
                 }

@@ -6,7 +6,7 @@ use everview_protocol::board::{
 use leptos::prelude::*;
 
 use super::content::{label, no_rows};
-use super::reading::Shown;
+use super::reading::ShownTile;
 use super::tile::Slot;
 use crate::model::format::{counted, grouped};
 use crate::model::route::Page;
@@ -60,7 +60,13 @@ fn shown_columns(tile: &TileSpec, table: &TileTable) -> Vec<ShownColumn> {
     shown.into_iter().map(column).collect()
 }
 
-fn cell(slot: Slot, shown: &Shown, column: &ShownColumn, number: u32, row: &TableRow) -> AnyView {
+fn cell(
+    slot: Slot,
+    shown: &ShownTile,
+    column: &ShownColumn,
+    number: u32,
+    row: &TableRow,
+) -> AnyView {
     let store = slot.desk.store();
     let text = row.cells.get(column.index).map_or("", String::as_str);
     let Some(formatted) = column.numbers.as_ref().and_then(|all| all.get(number as usize)) else {
@@ -94,7 +100,7 @@ fn cell(slot: Slot, shown: &Shown, column: &ShownColumn, number: u32, row: &Tabl
     .into_any()
 }
 
-pub(super) fn table(slot: Slot, tile: &TileSpec, table: &TileTable, shown: &Shown) -> AnyView {
+pub(super) fn table(slot: Slot, tile: &TileSpec, table: &TileTable, shown: &ShownTile) -> AnyView {
     let TileTable { rows, total, .. } = table;
     let columns = shown_columns(tile, table);
     let head = |column: &ShownColumn| {

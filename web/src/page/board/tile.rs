@@ -7,11 +7,11 @@ use leptos::html;
 use leptos::prelude::*;
 use web_sys::{DragEvent, KeyboardEvent};
 
-use super::Desk;
+use super::BoardState;
 use super::alert::TileAlerts;
 use super::content::content;
 use super::menu::TileMenu;
-use super::reading::Shown;
+use super::reading::ShownTile;
 use crate::component::icon::Icon;
 use crate::dom::{focus, save, show_later};
 use crate::model::board::{dated, days_name, period_name, rolling_name, title};
@@ -26,17 +26,17 @@ const FLOATING: f64 = 320.0;
 /// One place on the board, with the tile that is there.
 #[derive(Clone, Copy)]
 pub(super) struct Slot {
-    pub(super) desk: Desk,
+    pub(super) desk: BoardState,
     pub(super) index: usize,
     pub(super) tile: Memo<TileSpec>,
-    pub(super) content: Memo<Option<Shown>>,
+    pub(super) content: Memo<Option<ShownTile>>,
     pub(super) title: Memo<String>,
     /// The time in a chart that the pointer or the keys have chosen.
     pub(super) pointed: RwSignal<Option<i64>>,
 }
 
 impl Slot {
-    fn new(desk: Desk, index: usize) -> Self {
+    fn new(desk: BoardState, index: usize) -> Self {
         let tile = Memo::new(move |_| {
             desk.board
                 .with(|it| it.as_ref().and_then(|it| it.tiles.get(index).cloned()))
@@ -44,7 +44,7 @@ impl Slot {
         });
         let content = Memo::new(move |_| tile.with(|tile| desk.contents.with(|all| all.of(tile))));
         let named = Memo::new(move |_| {
-            content.with(|it: &Option<Shown>| heading(&tile.get(), it.as_ref()))
+            content.with(|it: &Option<ShownTile>| heading(&tile.get(), it.as_ref()))
         });
         Self { desk, index, tile, content, title: named, pointed: RwSignal::new(None) }
     }
@@ -61,7 +61,7 @@ impl Slot {
     }
 }
 
-pub(super) fn heading(tile: &TileSpec, shown: Option<&Shown>) -> String {
+pub(super) fn heading(tile: &TileSpec, shown: Option<&ShownTile>) -> String {
     let window = match shown.map(|shown| &shown.reading.content) {
         Some(TileContent::Lines { window_ms, .. }) => *window_ms,
         _ => None,
@@ -71,8 +71,8 @@ pub(super) fn heading(tile: &TileSpec, shown: Option<&Shown>) -> String {
 }
 
 /// Returns the name of the times that a tile with a range covers.
-fn range_name(desk: Desk, shown: &Shown) -> String {
-    let Shown { period, range_ms, .. } = shown;
+fn range_name(desk: BoardState, shown: &ShownTile) -> String {
+    let ShownTile { period, range_ms, .. } = shown;
     let zone = desk.zone();
     let days = |from: i64, to: i64| days_name(&zone.date(from), &zone.date(to - 1));
     // "Today" and "last" are true only beside a real clock.
@@ -101,7 +101,7 @@ fn range_name(desk: Desk, shown: &Shown) -> String {
 }
 
 /// Returns the words beside the title, which say what the numbers cover.
-pub(super) fn caption(desk: Desk, tile: &TileSpec, shown: &Shown) -> String {
+pub(super) fn caption(desk: BoardState, tile: &TileSpec, shown: &ShownTile) -> String {
     let reading = &shown.reading;
     let covered = match &reading.time {
         _ if matches!(reading.content, TileContent::Problem(_) | TileContent::Later) => None,
@@ -164,7 +164,7 @@ const fn size_class(size: Size) -> &'static str {
 
 #[component]
 pub(super) fn TileSlot(
-    desk: Desk,
+    desk: BoardState,
     index: usize,
     wide_area: Signal<String>,
     narrow_area: Signal<String>,

@@ -4,16 +4,16 @@ use everview_protocol::board::{TileAnswer, TileFigure, TileQuestion, Unit};
 use everview_protocol::session::WhyPage;
 use leptos::prelude::*;
 
-use super::Desk;
+use super::BoardState;
 use super::content::{code, label};
 use super::tile::{caption, heading};
 use crate::component::icon::Icon;
 use crate::component::why::Why;
 use crate::model::board::period_name;
 use crate::reactive::{When, part, react};
-use crate::store::{AskedFigure, Store, Turn};
+use crate::store::{AskedFigure, SerialRequests, Store};
 
-impl Desk {
+impl BoardState {
     /// Tells the drawer which figure is asked for, and again whenever its tile has changed.
     pub(super) fn keep_asking(self) {
         let why = self.store().boards().why;
@@ -66,16 +66,16 @@ impl Desk {
 }
 
 /// An answer with the title and the unit that belong to it.
-type Found = Option<(String, Unit, TileAnswer)>;
+type WhyResult = Option<(String, Unit, TileAnswer)>;
 
-fn ask(store: Store, turn: StoredValue<Turn>, found: RwSignal<Found>) {
+fn ask(store: Store, turn: StoredValue<SerialRequests>, found: RwSignal<WhyResult>) {
     let Some(AskedFigure { title, unit, question }) = store.boards().why.get() else {
         return found.set(None);
     };
-    if turn.get_value() != Turn::Free {
-        return turn.set_value(Turn::AskAgain);
+    if turn.get_value() != SerialRequests::Free {
+        return turn.set_value(SerialRequests::AskAgain);
     }
-    turn.set_value(Turn::Asked);
+    turn.set_value(SerialRequests::Asked);
     let answer = move |mut answer: TileAnswer| {
         // Other events leave the drawer alone, and with it the focus.
         if let TileAnswer::Why { why: WhyPage { position, .. }, .. } = &mut answer {
@@ -87,7 +87,7 @@ fn ask(store: Store, turn: StoredValue<Turn>, found: RwSignal<Found>) {
         }
         if turn
             .try_update_value(std::mem::take)
-            .is_some_and(|it| it == Turn::AskAgain || !is_complete)
+            .is_some_and(|it| it == SerialRequests::AskAgain || !is_complete)
         {
             untrack(|| ask(store, turn, found));
         }
@@ -100,7 +100,7 @@ fn ask(store: Store, turn: StoredValue<Turn>, found: RwSignal<Found>) {
 pub(crate) fn FigureDrawer() -> impl IntoView {
     let store = expect_context::<Store>();
     let asked = store.boards().why;
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let found = RwSignal::new(None);
     react(move || ask(store, turn, found));
     let title = Memo::new(move |_| asked.with(|it| it.as_ref().map(|it| it.title.clone())));

@@ -7,7 +7,7 @@ use everview_protocol::session::{FieldFacts, TypeFields};
 use leptos::prelude::*;
 
 use super::filters::Filters;
-use super::{Building, span};
+use super::{ViewBuilder, span};
 use crate::model::axis::float;
 use crate::model::format::{counted, grouped};
 use crate::reactive::{When, part};
@@ -16,8 +16,8 @@ use crate::reactive::{When, part};
 const KINDS: usize = 6;
 
 #[component]
-pub(super) fn Choices(building: Building) -> impl IntoView {
-    let Building { types, draft, .. } = building;
+pub(super) fn Choices(building: ViewBuilder) -> impl IntoView {
+    let ViewBuilder { types, draft, .. } = building;
     let of_type = Memo::new(move |_| building.fields().unwrap_or_default());
     // The buttons are drawn anew only for other events, so that a choice keeps the focus.
     let shows_all = RwSignal::new(false);
@@ -121,7 +121,7 @@ pub(super) fn Choices(building: Building) -> impl IntoView {
 
 /// Returns the text of `aria-pressed` for a choice.
 fn pressed(
-    building: Building,
+    building: ViewBuilder,
     is_it: impl Fn(&Recipe) -> bool + Send + Sync + 'static,
 ) -> Signal<String> {
     Signal::derive(move || building.draft.with(|it| it.as_ref().is_some_and(&is_it)).to_string())
@@ -161,7 +161,7 @@ fn select(
 
 /// The choice of a duration, with its end and its unit.
 #[component]
-fn Until(building: Building) -> impl IntoView {
+fn Until(building: ViewBuilder) -> impl IntoView {
     let duration = Memo::new(move |_| building.draft.get().and_then(|it| it.duration));
     let ends = Memo::new(move |_| {
         let names = building.types.get().into_iter().map(|known| known.event_type);
@@ -204,7 +204,13 @@ fn Until(building: Building) -> impl IntoView {
     }
 }
 
-fn event_row(event_type: &str, words: &str, count: u64, most: u64, building: Building) -> AnyView {
+fn event_row(
+    event_type: &str,
+    words: &str,
+    count: u64,
+    most: u64,
+    building: ViewBuilder,
+) -> AnyView {
     let (wanted, own) = (event_type.to_owned(), event_type.to_owned());
     let choose = move |_| {
         let known = building.types.with_untracked(|types| fields_of(types, &wanted));
@@ -245,7 +251,7 @@ fn first_number(known: &TypeFields) -> Option<String> {
     known.fields.iter().find(|field| field.is_number).map(|field| field.path.clone())
 }
 
-fn number_row(field: &FieldFacts, building: Building) -> impl IntoView + use<> {
+fn number_row(field: &FieldFacts, building: ViewBuilder) -> impl IntoView + use<> {
     let (path, own) = (field.path.clone(), field.path.clone());
     let is_chosen = pressed(building, move |it| it.draft.work.field() == Some(&own));
     let choose = move |_| {

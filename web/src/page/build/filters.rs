@@ -4,14 +4,14 @@ use everview_protocol::proposal::{Comparison, field_name};
 use everview_protocol::session::TypeFields;
 use leptos::prelude::*;
 
-use super::Building;
+use super::ViewBuilder;
 use super::choices::options;
 use crate::dom::focus;
 use crate::reactive::{When, part, react};
 
 /// The filters so far, and a form for another one.
 #[component]
-pub(super) fn Filters(building: Building, of_type: Memo<TypeFields>) -> impl IntoView {
+pub(super) fn Filters(building: ViewBuilder, of_type: Memo<TypeFields>) -> impl IntoView {
     let (field, comparison) = (RwSignal::new(0_usize), RwSignal::new(0_usize));
     let (value, problem) = (RwSignal::new(String::new()), RwSignal::new(None::<String>));
     react(move || {

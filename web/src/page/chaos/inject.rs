@@ -3,8 +3,8 @@
 use everview_protocol::session::{ClusterState, Reply, Request};
 use leptos::prelude::*;
 
-use super::Lab;
-use crate::model::fault::{FaultDraft, FaultKind, Needs, kinds};
+use super::ChaosDrafts;
+use crate::model::fault::{FaultArguments, FaultDraft, FaultKind, kinds};
 use crate::page::cluster::regions::{names_of, regions_of};
 use crate::reactive::part;
 use crate::store::Store;
@@ -37,7 +37,7 @@ const QUICK_REGIONS: [(&str, &str); 8] = [
 /// A form for a fault, and buttons for common ones.
 #[component]
 pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
-    let (store, lab) = (expect_context::<Store>(), expect_context::<Lab>());
+    let (store, lab) = (expect_context::<Store>(), expect_context::<ChaosDrafts>());
     let problem = RwSignal::new(None::<String>);
     let inject = move |text: String| {
         problem.set(None);
@@ -77,7 +77,8 @@ pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let kind = Memo::new(move |_| lab.fault.with(|draft| draft.kind.clone()));
     let fields = move || {
         kind.track();
-        let targets = Targets { nodes: nodes.get(), servers: servers.get(), sites: sites.get() };
+        let targets =
+            FaultTargets { nodes: nodes.get(), servers: servers.get(), sites: sites.get() };
         fields(lab, &targets, lab.fault.with_untracked(FaultDraft::kind))
     };
     let options = move || {
@@ -123,21 +124,21 @@ pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     }
 }
 
-fn kind_option(kind: &FaultKind, lab: Lab) -> impl IntoView + use<> {
+fn kind_option(kind: &FaultKind, lab: ChaosDrafts) -> impl IntoView + use<> {
     let name = kind.name;
     let is_chosen = move || lab.fault.with(|draft| draft.kind == name);
     view! { <option value=name prop:selected=is_chosen>{format!("{name}: {}", kind.words)}</option> }
 }
 
 /// The possible targets of a fault.
-struct Targets {
+struct FaultTargets {
     nodes: Vec<String>,
     servers: Vec<String>,
     /// The sites of regions with a log each, which have no leader and no other targets.
     sites: Vec<String>,
 }
 
-impl Targets {
+impl FaultTargets {
     fn with_nodes(&self, others: &[&str]) -> Vec<String> {
         let is_led = self.sites.is_empty();
         let others = others.iter().filter(|_| is_led).map(|&name| name.to_owned());
@@ -156,20 +157,20 @@ impl Targets {
 }
 
 /// Returns the fields for the arguments of a kind of fault.
-fn fields(lab: Lab, targets: &Targets, kind: FaultKind) -> Vec<AnyView> {
+fn fields(lab: ChaosDrafts, targets: &FaultTargets, kind: FaultKind) -> Vec<AnyView> {
     let mut fields = match kind.needs {
-        Needs::Node => vec![choice(lab, &TARGET, "Target", targets.machines())],
-        Needs::Server => vec![choice(lab, &TARGET, "Target", targets.servers.clone())],
-        Needs::Heir => vec![choice(lab, &TARGET, "Target", targets.with_nodes(&[]))],
-        Needs::Link => {
+        FaultArguments::Node => vec![choice(lab, &TARGET, "Target", targets.machines())],
+        FaultArguments::Server => vec![choice(lab, &TARGET, "Target", targets.servers.clone())],
+        FaultArguments::Heir => vec![choice(lab, &TARGET, "Target", targets.with_nodes(&[]))],
+        FaultArguments::Link => {
             vec![
                 choice(lab, &TARGET, "From", targets.everybody()),
                 choice(lab, &OTHER, "To", targets.everybody()),
             ]
         }
-        Needs::Group => vec![input(lab, &TEXT, "Nodes, such as A C", "A")],
-        Needs::Number => vec![input(lab, &TEXT, "Number", "1")],
-        Needs::Nothing => Vec::new(),
+        FaultArguments::Group => vec![input(lab, &TEXT, "Nodes, such as A C", "A")],
+        FaultArguments::Number => vec![input(lab, &TEXT, "Number", "1")],
+        FaultArguments::Nothing => Vec::new(),
     };
     if let Some(amount) = kind.amount {
         fields.push(input(lab, &AMOUNT, amount.unit, amount.usual));
@@ -211,7 +212,7 @@ const SECONDS: FaultField = FaultField {
 };
 
 fn choice(
-    lab: Lab,
+    lab: ChaosDrafts,
     field: &'static FaultField,
     label: &'static str,
     names: Vec<String>,
@@ -244,7 +245,7 @@ fn choice(
 }
 
 fn input(
-    lab: Lab,
+    lab: ChaosDrafts,
     field: &'static FaultField,
     label: &'static str,
     usual: &'static str,

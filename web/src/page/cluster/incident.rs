@@ -12,7 +12,7 @@ use crate::component::sentence::sentence;
 use crate::component::track::share_at;
 use crate::model::axis::float;
 use crate::model::format::{duration, grouped};
-use crate::model::incident::{Lanes, Span, phase_words, rounded_duration, story, waited};
+use crate::model::incident::{LaneSpan, Lanes, phase_words, rounded_duration, story, waited};
 use crate::model::quorum::Quorum;
 use crate::reactive::{part, react};
 use crate::store::Store;
@@ -114,7 +114,7 @@ fn draw(
         let position = known.with_untracked(|known| position_at(&known.moments, at));
         store.jump_to_moment(position, at);
     };
-    let leader = |span: &Span| {
+    let leader = |span: &LaneSpan| {
         let is_led = span.words.is_some();
         let words = span
             .words

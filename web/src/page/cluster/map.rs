@@ -9,7 +9,7 @@ use crate::component::badge::{Badge, Tone};
 use crate::component::sentence::sentence;
 use crate::model::format::{counted, duration, grouped};
 use crate::model::incident::deed;
-use crate::model::map::{Area, Map, Spot, WIDTH, line};
+use crate::model::map::{Map, MapArea, MapSpot, WIDTH, line};
 use crate::model::quorum::{Quorum, outlook, sentence as state};
 use crate::reactive::{When, part};
 
@@ -65,7 +65,7 @@ fn map(cluster: &ClusterState) -> AnyView {
         }
     });
     let area = |class: &'static str| {
-        move |area: &Area| {
+        move |area: &MapArea| {
             view! {
                 <g class=class>
                     <rect x=area.x y=area.y width=area.width height=area.height rx="10" />
@@ -88,14 +88,14 @@ fn map(cluster: &ClusterState) -> AnyView {
     .into_any()
 }
 
-fn link(from: &Spot, to: &Spot, node: &NodeState) -> impl IntoView + use<> {
+fn link(from: &MapSpot, to: &MapSpot, node: &NodeState) -> impl IntoView + use<> {
     let is_cut = matches!(node.role, NodeRole::Down)
         || node.heartbeat_age_ms.is_none_or(|silent| SILENT < silent);
     let class = if is_cut { "map-link map-cut" } else { "map-link" };
     view! { <path class=class d=line((from.x, from.y), (to.x, to.y)) /> }
 }
 
-fn machine(node: &NodeState, spot: &Spot, cluster: &ClusterState) -> impl IntoView + use<> {
+fn machine(node: &NodeState, spot: &MapSpot, cluster: &ClusterState) -> impl IntoView + use<> {
     let latest = cluster.nodes.iter().map(|node| node.position).max().unwrap_or_default();
     let behind = latest.saturating_sub(node.position);
     let (class, about) = match node.role {

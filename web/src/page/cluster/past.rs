@@ -4,7 +4,7 @@ use everview_protocol::session::PastCluster;
 use leptos::prelude::*;
 
 use crate::model::format::{duration, position};
-use crate::model::route::Section;
+use crate::model::route::ClusterSection;
 use crate::reactive::{When, part};
 use crate::store::Store;
 
@@ -13,12 +13,12 @@ const STEP_MS: u64 = 50;
 
 /// The moment that is shown, with a slider over the time until the next event.
 #[component]
-pub(super) fn PastBanner(section: Section) -> impl IntoView {
+pub(super) fn PastBanner(section: ClusterSection) -> impl IntoView {
     let store = expect_context::<Store>();
     let is_past = Memo::new(move |_| store.is_past());
     let past = move || store.simulated().past.get();
     let words = move || match section {
-        Section::Availability => {
+        ClusterSection::Availability => {
             "You are looking at the past. This is a total until now.".to_owned()
         }
         _ => past().map_or_else(|| "Looking up the past…".to_owned(), |past| past_words(&past)),
@@ -29,7 +29,7 @@ pub(super) fn PastBanner(section: Section) -> impl IntoView {
         is_long.then_some((past.position, past.from_ms, past.until_ms))
     });
     let slider = move || {
-        span.get().filter(|_| section != Section::Availability).map(|(at, from, until)| {
+        span.get().filter(|_| section != ClusterSection::Availability).map(|(at, from, until)| {
             // The cluster was not observed at every moment, and the slider stays where it is put.
             let chosen = move || store.simulated().moment.get().filter(|(of, _)| *of == at);
             let now = move || chosen().map_or(from, |(_, at_ms)| at_ms.clamp(from, until));

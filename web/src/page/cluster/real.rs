@@ -14,8 +14,8 @@ use super::server_conflicts::ServerConflicts;
 use super::watch_failover::WatchFailover;
 use super::{NodeCard, TABS, tab};
 use crate::component::health::HealthFacts;
-use crate::model::health::Contact;
-use crate::model::route::{Page, Section};
+use crate::model::health::LastContact;
+use crate::model::route::{ClusterSection, Page};
 use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
@@ -31,16 +31,18 @@ const SLOWLY: u32 = 3_000;
 
 /// The tabs, and the chosen one. The parts that only the simulation has lead to the nodes.
 #[component]
-pub(super) fn RealCluster(section: Section) -> impl IntoView {
+pub(super) fn RealCluster(section: ClusterSection) -> impl IntoView {
     let store = expect_context::<Store>();
     let status = last_status(store);
     let chosen = match section {
-        Section::Failovers | Section::Availability | Section::Conflicts => section,
-        _ => Section::Map,
+        ClusterSection::Failovers | ClusterSection::Availability | ClusterSection::Conflicts => {
+            section
+        }
+        _ => ClusterSection::Map,
     };
     let has_regions = Memo::new(move |_| status.with(|status| status.region.is_some()));
     let tabs = move || {
-        let conflicts = has_regions.get().then_some((Section::Conflicts, "Conflicts"));
+        let conflicts = has_regions.get().then_some((ClusterSection::Conflicts, "Conflicts"));
         TABS.into_iter().chain(conflicts).map(|one| tab(one, chosen, store)).collect_view()
     };
     let closed = move |what: &'static str| {
@@ -55,7 +57,7 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
     };
     let is_open = Signal::derive(move || reads_all(status));
     let content = match section {
-        Section::Failovers => view! {
+        ClusterSection::Failovers => view! {
             <When is_true=is_open otherwise=move || part(closed("the failovers"))>
                 <Moment status />
                 <RealIncidents />
@@ -63,8 +65,8 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
             </When>
         }
         .into_any(),
-        Section::Conflicts => view! { <ServerConflicts has_regions /> }.into_any(),
-        Section::Availability => {
+        ClusterSection::Conflicts => view! { <ServerConflicts has_regions /> }.into_any(),
+        ClusterSection::Availability => {
             let history = store.report("/status/history", SLOWLY, is_open);
             view! {
                 <When is_true=is_open otherwise=move || part(closed("the uptime"))>
@@ -74,7 +76,7 @@ pub(super) fn RealCluster(section: Section) -> impl IntoView {
             }
             .into_any()
         }
-        Section::Followers => view! {
+        ClusterSection::Followers => view! {
             <When is_true=is_open otherwise=move || part(closed("who is connected"))>
                 <Moment status />
                 <Followers status is_whole=true />
@@ -100,9 +102,9 @@ pub(crate) fn Members() -> impl IntoView {
 /// Returns the last status that the node has told. It stays while the node does not answer.
 fn last_status(store: Store) -> Memo<StatusReport> {
     Memo::new(move |before: Option<&StatusReport>| match store.status.contact.get() {
-        Contact::Told(status) => *status,
-        Contact::Asking => StatusReport::default(),
-        Contact::Untold | Contact::Lost { .. } => before.cloned().unwrap_or_default(),
+        LastContact::Told(status) => *status,
+        LastContact::Asking => StatusReport::default(),
+        LastContact::Untold | LastContact::Lost { .. } => before.cloned().unwrap_or_default(),
     })
 }
 
@@ -111,7 +113,7 @@ fn reads_all(status: Memo<StatusReport>) -> bool {
 }
 
 /// Returns the link to a part of the cluster page.
-fn link(store: Store, section: Section) -> String {
+fn link(store: Store, section: ClusterSection) -> String {
     store.address.with(|address| address.on(Page::Cluster(section)).to_string())
 }
 

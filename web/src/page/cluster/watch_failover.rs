@@ -3,7 +3,7 @@
 use everview_protocol::session::Request;
 use leptos::prelude::*;
 
-use crate::model::route::{Address, Page, Section, SourceLink};
+use crate::model::route::{ClusterSection, Page, Route, SourceLink};
 use crate::reactive::When;
 use crate::store::{FIRST_SEED, Store};
 
@@ -13,10 +13,10 @@ pub(super) fn WatchFailover() -> impl IntoView {
     let store = expect_context::<Store>();
     let is_single = move || store.with_status(|status| status.store.is_none()) == Some(true);
     let watch = move |_| {
-        store.go(&Address {
-            page: Page::Cluster(Section::Failovers),
+        store.go(&Route {
+            page: Page::Cluster(ClusterSection::Failovers),
             source: Some(SourceLink::Simulation(FIRST_SEED)),
-            ..Address::default()
+            ..Route::default()
         });
         // The worker handles requests in order, so the simulation is open by then.
         store.send(Request::Inject { text: "kill leader".into() });

@@ -5,14 +5,14 @@ use leptos::prelude::*;
 
 use super::sending::Sending;
 use crate::reactive::part;
-use crate::store::{CommandKind, Draft, Store};
+use crate::store::{CommandDraft, CommandKind, Store};
 
 /// A field of a command.
 pub(super) struct Field {
     label: &'static str,
     id: &'static str,
-    get: fn(&Draft) -> &String,
-    set: fn(&mut Draft, String),
+    get: fn(&CommandDraft) -> &String,
+    set: fn(&mut CommandDraft, String),
 }
 
 const ORDER: Field = Field {
@@ -93,7 +93,7 @@ pub(crate) fn CommandForm(
     let kind = Memo::new(move |_| store.draft.with(|draft| draft.kind));
     let send = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
-        match store.draft.with_untracked(Draft::command) {
+        match store.draft.with_untracked(CommandDraft::command) {
             Ok(command) => {
                 problem.set(None);
                 store.dispatch(command.type_name(), command.data());

@@ -6,9 +6,9 @@ use leptos::prelude::*;
 
 use super::form;
 use super::sending::Sending;
-use crate::model::form::{self as model, Invalid, Kind, SchemaField};
+use crate::model::form::{self as model, InputKind, InvalidInput, SchemaField};
 use crate::reactive::{When, part};
-use crate::store::{Draft, Store};
+use crate::store::{CommandDraft, Store};
 
 /// The form, with the draft of a command.
 #[component]
@@ -39,7 +39,7 @@ pub(super) fn ServerForm(
         known.iter().map(SchemaField::of).collect::<Vec<_>>()
     });
     // The problem of the last attempt, with the type of its command, if the form has found one.
-    let found = RwSignal::new(None::<(String, Invalid)>);
+    let found = RwSignal::new(None::<(String, InvalidInput)>);
     let invalid = Memo::new(move |_| {
         let name = name.get();
         if let Some((command_type, invalid)) = found.get() {
@@ -60,7 +60,7 @@ pub(super) fn ServerForm(
         event.prevent_default();
         let (name, draft) = (name.get_untracked(), store.draft.get_untracked());
         let data = if draft.order.trim().is_empty() {
-            Err(Invalid { field: None, problem: "Enter a stream.".into() })
+            Err(InvalidInput { field: None, problem: "Enter a stream.".into() })
         } else {
             model::data(&fields.get_untracked(), |field| said(&draft, &name, field))
         };
@@ -94,7 +94,7 @@ pub(super) fn ServerForm(
 }
 
 /// Returns the text in a field of a command.
-fn said(draft: &Draft, command_type: &str, field: &SchemaField) -> String {
+fn said(draft: &CommandDraft, command_type: &str, field: &SchemaField) -> String {
     draft.said.get(&(command_type.to_owned(), field.name.clone())).unwrap_or(&field.initial).clone()
 }
 
@@ -118,7 +118,7 @@ fn button(known: KnownCommand, chosen: Signal<String>) -> impl IntoView {
 fn input(
     field: SchemaField,
     command_type: Signal<String>,
-    invalid: Memo<Option<Invalid>>,
+    invalid: Memo<Option<InvalidInput>>,
     store: Store,
 ) -> impl IntoView {
     // The inputs for the stream and the key have ids that begin with `command-`.
@@ -126,11 +126,11 @@ fn input(
     let (about, label, kind) = (format!("about-{id}"), field.label(), field.kind.clone());
     let notes = [
         (!field.is_required).then_some("Optional."),
-        (kind == Kind::Json).then_some("As JSON."),
+        (kind == InputKind::Json).then_some("As JSON."),
         field.description.as_deref(),
     ];
     let hint = notes.into_iter().flatten().collect::<Vec<_>>().join(" ");
-    let (is_wide, field) = (kind == Kind::Json, StoredValue::new(field));
+    let (is_wide, field) = (kind == InputKind::Json, StoredValue::new(field));
     let text = Signal::derive(move || {
         store.draft.with(|draft| field.with_value(|field| said(draft, &command_type.get(), field)))
     });
@@ -145,7 +145,7 @@ fn input(
     let is_invalid = Signal::derive(move || problem.get().is_some().to_string());
     let (own, described) = (id.clone(), about.clone());
     let control = match kind {
-        Kind::Checkbox => view! {
+        InputKind::Checkbox => view! {
             <input
                 id=own
                 type="checkbox"
@@ -156,7 +156,7 @@ fn input(
             />
         }
         .into_any(),
-        Kind::Choice(choices) => view! {
+        InputKind::Choice(choices) => view! {
             <select
                 id=own
                 aria-describedby=described
@@ -167,7 +167,7 @@ fn input(
             </select>
         }
         .into_any(),
-        Kind::Json => view! {
+        InputKind::Json => view! {
             <textarea
                 id=own
                 rows="3"
@@ -179,7 +179,7 @@ fn input(
             ></textarea>
         }
         .into_any(),
-        Kind::Text | Kind::Integer | Kind::Number => view! {
+        InputKind::Text | InputKind::Integer | InputKind::Number => view! {
             <input
                 id=own
                 type="text"

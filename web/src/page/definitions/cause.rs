@@ -5,7 +5,7 @@ use everview_protocol::release::RefusedEvent;
 use everview_protocol::session::{EventDetail, Reply, Request};
 use leptos::prelude::*;
 
-use super::drafting::{Drafting, Replayed};
+use super::drafting::{DraftEditor, ReplayResult};
 use super::{button, caption};
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::grouped;
@@ -18,12 +18,12 @@ use crate::zone::Zone;
 const FIELDS: usize = 16;
 const LENGTH: usize = 80;
 
-pub(super) fn refused_event(drafting: Drafting) -> AnyView {
+pub(super) fn refused_event(drafting: DraftEditor) -> AnyView {
     let (store, zone) = (drafting.store(), Zone::of_page());
     // The event stays while the draft has a mistake.
     let shown = RwSignal::new(None::<RefusedEvent>);
     react(move || {
-        if drafting.replayed.with(|replayed| matches!(replayed, Some(Replayed::Done(_)))) {
+        if drafting.replayed.with(|replayed| matches!(replayed, Some(ReplayResult::Done(_)))) {
             shown.set(drafting.refused.get());
         }
     });
@@ -51,7 +51,7 @@ pub(super) fn refused_event(drafting: Drafting) -> AnyView {
         let note = format!("event {}{}", grouped(at), time.unwrap_or_default());
         let quiet = "button button-quiet";
         let next = drafting.replayed.with(|replayed| {
-            let Some(Replayed::Done(run)) = replayed else { return None };
+            let Some(ReplayResult::Done(run)) = replayed else { return None };
             let positions = || run.refused.iter().map(|event| event.position);
             positions().find(|next| at < *next).or_else(|| positions().find(|first| *first != at))
         });
@@ -123,7 +123,7 @@ fn code(event: &EventDetail, expression: &str) -> Vec<AnyView> {
     parts
 }
 
-fn verdicts(drafting: Drafting, event: Option<&RefusedEvent>) -> Vec<AnyView> {
+fn verdicts(drafting: DraftEditor, event: Option<&RefusedEvent>) -> Vec<AnyView> {
     let line = |name: String, (tone, words): (Tone, String)| {
         view! {
             <dt>{name}</dt>
@@ -136,7 +136,7 @@ fn verdicts(drafting: Drafting, event: Option<&RefusedEvent>) -> Vec<AnyView> {
         None => (Tone::Ok, taking(effect)),
     };
     let is_known = !drafting.is_replaying.get()
-        && drafting.replayed.with(|replayed| matches!(replayed, Some(Replayed::Done(_))));
+        && drafting.replayed.with(|replayed| matches!(replayed, Some(ReplayResult::Done(_))));
     if !is_known && event.is_none() {
         return Vec::new();
     }

@@ -25,7 +25,7 @@ const LOOK_PAUSE: Duration = Duration::from_secs(2);
 
 /// The result of the last replay.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Replayed {
+pub(super) enum ReplayResult {
     Done(DryRun),
     Mistake(Mistake),
     /// There is none, for this reason.
@@ -55,14 +55,14 @@ struct NodeViews {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Drafting {
+pub(super) struct DraftEditor {
     store: StoredValue<Store>,
     pub(super) is_server: bool,
     pub(super) in_use: RwSignal<Option<InUse>>,
     pub(super) has_draft: Memo<bool>,
     /// The draft before it was discarded or replaced by a version.
     pub(super) discarded: RwSignal<Option<DraftText>>,
-    pub(super) replayed: RwSignal<Option<Replayed>>,
+    pub(super) replayed: RwSignal<Option<ReplayResult>>,
     /// True while `replayed` is about another text.
     pub(super) is_replaying: RwSignal<bool>,
     /// The refused event that is shown.
@@ -73,11 +73,11 @@ pub(super) struct Drafting {
     replays: StoredValue<(u32, Option<AbortController>), LocalStorage>,
 }
 
-impl Drafting {
+impl DraftEditor {
     /// Creates the state, and keeps it up to date until the page is left.
     pub(super) fn begin(store: Store) -> Self {
         store.restore_draft();
-        let (draft, replayed) = (store.editing().draft, RwSignal::new(None::<Replayed>));
+        let (draft, replayed) = (store.editing().draft, RwSignal::new(None::<ReplayResult>));
         let refused = Memo::new(move |_| {
             let (asked, view) = store.address.with(|it| (it.refused, it.edited.clone()));
             let is_meant = |event: &&RefusedEvent| match asked {
@@ -85,7 +85,7 @@ impl Drafting {
                 None => view.as_ref().is_none_or(|view| *view == event.view),
             };
             replayed.with(|replayed| match replayed {
-                Some(Replayed::Done(run)) => run.refused.iter().find(is_meant).cloned(),
+                Some(ReplayResult::Done(run)) => run.refused.iter().find(is_meant).cloned(),
                 _ => None,
             })
         });
@@ -139,7 +139,7 @@ impl Drafting {
     /// Returns the reason that a version gets if its author gives none.
     pub(super) fn suggested_reason(self) -> String {
         self.replayed.with(|replayed| match replayed {
-            Some(Replayed::Done(run)) => suggested_reason(run),
+            Some(ReplayResult::Done(run)) => suggested_reason(run),
             _ => String::new(),
         })
     }
@@ -285,7 +285,7 @@ impl Drafting {
         let in_use = match in_use {
             Ok(in_use) => in_use,
             Err(error) if known.is_none() => {
-                return self.hear(Replayed::Impossible(error.to_string()));
+                return self.hear(ReplayResult::Impossible(error.to_string()));
             }
             Err(_) => return,
         };
@@ -382,15 +382,15 @@ impl Drafting {
                 self.replays.update_value(|(_, known)| *known = control);
                 match store.dry_run(&text, event, signal.as_ref()).await {
                     _ if !is_latest() => return,
-                    Ok(run) => return self.hear(Replayed::Done(run)),
+                    Ok(run) => return self.hear(ReplayResult::Done(run)),
                     Err(NodeError::Refused { status: 422, detail, .. }) => {
-                        return self.hear(Replayed::Mistake(mistake_in(&detail)));
+                        return self.hear(ReplayResult::Mistake(mistake_in(&detail)));
                     }
                     Err(NodeError::Refused { code, .. }) if code == "dry-run-busy" => {}
                     Err(error @ NodeError::Unreachable) => {
-                        self.hear(Replayed::Impossible(error.to_string()));
+                        self.hear(ReplayResult::Impossible(error.to_string()));
                     }
-                    Err(error) => return self.hear(Replayed::Impossible(error.to_string())),
+                    Err(error) => return self.hear(ReplayResult::Impossible(error.to_string())),
                 }
                 TimeoutFuture::new(RETRY_MS).await;
             }
@@ -400,16 +400,16 @@ impl Drafting {
             store.ask(Request::Draft(DraftRequest::DryRun { in_use, text, event }), move |reply| {
                 match reply {
                     _ if !is_latest() => {}
-                    Reply::DryRun(Ok(run)) => self.hear(Replayed::Done(*run)),
-                    Reply::DryRun(Err(mistake)) => self.hear(Replayed::Mistake(mistake)),
-                    Reply::Impossible(reason) => self.hear(Replayed::Impossible(reason)),
+                    Reply::DryRun(Ok(run)) => self.hear(ReplayResult::Done(*run)),
+                    Reply::DryRun(Err(mistake)) => self.hear(ReplayResult::Mistake(mistake)),
+                    Reply::Impossible(reason) => self.hear(ReplayResult::Impossible(reason)),
                     _ => {}
                 }
             });
         });
     }
 
-    fn hear(self, replayed: Replayed) {
+    fn hear(self, replayed: ReplayResult) {
         self.replayed.set(Some(replayed));
         self.is_replaying.set(false);
     }
@@ -417,7 +417,7 @@ impl Drafting {
     fn keep_annotated(self) {
         let Annotations { marks: shown, views, .. } = self.annotations;
         react(move || match &*self.replayed.read() {
-            Some(Replayed::Done(run)) => {
+            Some(ReplayResult::Done(run)) => {
                 shown.set(marks(None, &run.warnings, self.refused.get().as_ref()));
                 let mut lines = String::new();
                 for view in &run.views {
@@ -426,7 +426,7 @@ impl Drafting {
                 }
                 views.set(lines);
             }
-            Some(Replayed::Mistake(mistake)) => shown.set(marks(Some(mistake), &[], None)),
+            Some(ReplayResult::Mistake(mistake)) => shown.set(marks(Some(mistake), &[], None)),
             _ => shown.set(String::new()),
         });
         // The cursor goes to what the address names, once for each address.

@@ -3,7 +3,7 @@
 use everview_protocol::release::{ChangedRow, DryRun, ViewChange, ViewFate};
 use leptos::prelude::*;
 
-use super::drafting::{Drafting, ReleaseStep, Replayed};
+use super::drafting::{DraftEditor, ReleaseStep, ReplayResult};
 use super::{button, caption};
 use crate::component::badge::{Badge, Tone};
 use crate::component::editor::point_at;
@@ -23,7 +23,7 @@ const FIRST_CELLS: usize = 3;
 /// The most views between which arrows are drawn.
 const JOINED: usize = 4;
 
-pub(super) fn result(drafting: Drafting) -> AnyView {
+pub(super) fn result(drafting: DraftEditor) -> AnyView {
     let answer = move || {
         let (statements, says, action) = words(drafting);
         let statement = |(key, rest): Statement| view! { <span><b>{key}</b>{rest}</span>" " };
@@ -34,7 +34,7 @@ pub(super) fn result(drafting: Drafting) -> AnyView {
     };
     let shows_all = RwSignal::new(false);
     let details = move || {
-        let Some(Replayed::Done(run)) = drafting.replayed.get() else { return None };
+        let Some(ReplayResult::Done(run)) = drafting.replayed.get() else { return None };
         let warning = |warning: everview_protocol::release::Mistake| {
             let word = Signal::stored(format!("Line {}: {}", warning.line, warning.message));
             view! { <li><Badge tone=Signal::stored(Tone::Warn) word /></li> }
@@ -53,7 +53,7 @@ pub(super) fn result(drafting: Drafting) -> AnyView {
 }
 
 /// Returns the answer, the sentence below it, and what can be done about it.
-fn words(drafting: Drafting) -> (Vec<Statement>, String, Option<AnyView>) {
+fn words(drafting: DraftEditor) -> (Vec<Statement>, String, Option<AnyView>) {
     let one = |key: &str, rest: &str| vec![(key.to_owned(), rest.to_owned())];
     let again = || Some(button("link", "Replay again", move || untrack(|| drafting.replay())));
     let (has_draft, is_replaying) = (drafting.has_draft.get(), drafting.is_replaying.get());
@@ -73,16 +73,16 @@ fn words(drafting: Drafting) -> (Vec<Statement>, String, Option<AnyView>) {
             let says = format!("{} are folded {place}. Nothing changes.", counted(head, "event"));
             (one("Replaying", " the log with the draft…"), says, None)
         }
-        Some(Replayed::Mistake(mistake)) if !is_replaying => {
+        Some(ReplayResult::Mistake(mistake)) if !is_replaying => {
             let place = (mistake.line, mistake.column);
             let go = button("link", "Go there", move || point_at(place, true));
             let line = format!("Line {}", grouped(mistake.line as u64));
             (one(&line, " has a mistake."), upper(&format!("{mistake}.")), Some(go))
         }
-        Some(Replayed::Impossible(reason)) => {
+        Some(ReplayResult::Impossible(reason)) => {
             (one("No replay", " was possible."), upper(&format!("{reason}.")), again())
         }
-        Some(Replayed::Done(run)) if has_draft => {
+        Some(ReplayResult::Done(run)) if has_draft => {
             let position = run.position;
             let is_behind = Memo::new(move |_| position < drafting.store().head());
             let again = part(move || {
@@ -92,7 +92,7 @@ fn words(drafting: Drafting) -> (Vec<Statement>, String, Option<AnyView>) {
             });
             (headline(&run), summary(&run), Some(again.into_any()))
         }
-        Some(Replayed::Done(run)) if 0 < run.still_refused && !is_replaying => {
+        Some(ReplayResult::Done(run)) if 0 < run.still_refused && !is_replaying => {
             let verb = if run.still_refused == 1 { " is refused." } else { " are refused." };
             let says =
                 "Edit the text: the log is replayed with your draft, which shows what it repairs.";
@@ -109,7 +109,7 @@ fn words(drafting: Drafting) -> (Vec<Statement>, String, Option<AnyView>) {
 }
 
 /// Draws the cells that differ.
-fn cells(drafting: Drafting, run: &DryRun, shows_all: RwSignal<bool>) -> Option<AnyView> {
+fn cells(drafting: DraftEditor, run: &DryRun, shows_all: RwSignal<bool>) -> Option<AnyView> {
     let views = || run.views.iter().filter(|view| !view.rows.is_empty());
     let each = (FIRST_ROWS / views().count().max(1)).max(1);
     let (rows, cells) =
@@ -197,9 +197,9 @@ fn lines(
     cells.collect()
 }
 
-pub(super) fn rebuilt(drafting: Drafting) -> AnyView {
+pub(super) fn rebuilt(drafting: DraftEditor) -> AnyView {
     part(move || {
-        let Some(Replayed::Done(run)) = drafting.replayed.get() else { return None };
+        let Some(ReplayResult::Done(run)) = drafting.replayed.get() else { return None };
         let views: Vec<&ViewChange> = run.views.iter().filter(|it| it.change != ViewFate::Same).collect();
         let (first, others) = views.split_first().filter(|_| drafting.has_draft.get())?;
         let is_joined = views.len() <= JOINED && !others.is_empty()

@@ -5,7 +5,7 @@ use everview_protocol::release::Release;
 use everview_protocol::session::Request;
 use leptos::prelude::*;
 
-use super::drafting::{Drafting, ReleaseStep, Replayed};
+use super::drafting::{DraftEditor, ReleaseStep, ReplayResult};
 use super::{button, caption};
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{counted, grouped, percent};
@@ -25,7 +25,7 @@ fn badge(tone: Tone, words: String) -> AnyView {
     view! { <Badge tone=Signal::stored(tone) word=Signal::stored(words) /> }.into_any()
 }
 
-pub(super) fn publish(drafting: Drafting) -> AnyView {
+pub(super) fn publish(drafting: DraftEditor) -> AnyView {
     let store = drafting.store();
     let is_stale = Memo::new(move |_| drafting.is_stale() && !drafting.is_releasing());
     let may = Memo::new(move |_| !drafting.is_server || store.may_operate());
@@ -71,7 +71,7 @@ pub(super) fn publish(drafting: Drafting) -> AnyView {
 }
 
 /// Says that other definitions came into use, and offers to go on from them.
-fn stale(drafting: Drafting) -> AnyView {
+fn stale(drafting: DraftEditor) -> AnyView {
     let (name, releases) = (drafting.name(), drafting.store().editing().releases.get());
     let latest = releases.as_ref().and_then(|all| all.versions.first());
     let words = match latest {
@@ -93,7 +93,7 @@ fn stale(drafting: Drafting) -> AnyView {
     .into_any()
 }
 
-fn form(drafting: Drafting) -> AnyView {
+fn form(drafting: DraftEditor) -> AnyView {
     let store = drafting.store();
     let word = move || {
         let last =
@@ -105,7 +105,7 @@ fn form(drafting: Drafting) -> AnyView {
         }
     };
     let is_off = move || {
-        let has_mistake = drafting.replayed.with(|it| matches!(it, Some(Replayed::Mistake(_))));
+        let has_mistake = drafting.replayed.with(|it| matches!(it, Some(ReplayResult::Mistake(_))));
         drafting.is_releasing() || has_mistake && !drafting.is_replaying.get()
     };
     let note = move || {
@@ -157,7 +157,7 @@ fn form(drafting: Drafting) -> AnyView {
 }
 
 /// Draws how far the views are built, on the node or in the tab.
-fn progress(drafting: Drafting) -> AnyView {
+fn progress(drafting: DraftEditor) -> AnyView {
     let store = drafting.store();
     let state = Memo::new(move |_| match drafting.step.get() {
         ReleaseStep::Building(_, state) => Some(state).filter(|(_, total)| 0 < *total),
@@ -186,7 +186,7 @@ fn progress(drafting: Drafting) -> AnyView {
     .into_any()
 }
 
-pub(super) fn versions(drafting: Drafting) -> AnyView {
+pub(super) fn versions(drafting: DraftEditor) -> AnyView {
     let (store, zone, shows_all) = (drafting.store(), Zone::of_page(), RwSignal::new(false));
     part(move || {
         let releases = store.editing().releases.get().filter(|all| !all.versions.is_empty())?;

@@ -4,8 +4,8 @@ use everview_protocol::session::{Leadership, Request};
 use leptos::prelude::*;
 use web_sys::HtmlInputElement;
 
-use crate::model::route::{Page, Section};
-use crate::model::tour::Door;
+use crate::model::route::{ClusterSection, Page};
+use crate::model::tour::EntryPoint;
 use crate::reactive::part;
 use crate::store::Store;
 
@@ -32,12 +32,12 @@ fn OpenDoor() -> impl IntoView {
     let store = expect_context::<Store>();
     let picked = move |input: HtmlInputElement| {
         if let Some(file) = input.files().and_then(|files| files.get(0)) {
-            store.begin_tour(Door::Events);
+            store.begin_tour(EntryPoint::Events);
             store.open_file(&file);
         }
     };
     let example = move |_| {
-        store.begin_tour(Door::Events);
+        store.begin_tour(EntryPoint::Events);
         store.send(Request::OpenExample);
     };
     view! {
@@ -80,9 +80,9 @@ fn LeaderDoor() -> impl IntoView {
     let kill = move |_| {
         let Some(name) = leader.get_untracked() else { return };
         store.follow();
-        store.begin_tour(Door::Leader);
+        store.begin_tour(EntryPoint::Leader);
         store.send(Request::Inject { text: format!("kill {name}") });
-        store.go(&store.address.get_untracked().on(Page::Cluster(Section::Failovers)));
+        store.go(&store.address.get_untracked().on(Page::Cluster(ClusterSection::Failovers)));
     };
     let node = |class: &'static str, y: u32, name: Option<String>| {
         view! {
@@ -123,9 +123,9 @@ fn LeaderDoor() -> impl IntoView {
 fn DesignsDoor() -> impl IntoView {
     let store = expect_context::<Store>();
     let begin = move |_| {
-        store.begin_tour(Door::Designs);
+        store.begin_tour(EntryPoint::Designs);
         store.begin_study();
-        store.go(&store.address.get_untracked().on(Page::Cluster(Section::Study)));
+        store.go(&store.address.get_untracked().on(Page::Cluster(ClusterSection::Study)));
     };
     view! {
         <section class="door">

@@ -11,10 +11,10 @@ use crate::model::column::common_decimals;
 use crate::model::format::{counted, duration, grouped};
 use crate::model::quorum::Quorum;
 use crate::model::regions::{accepting, agreement, conflicts};
-use crate::model::route::{Page, Section};
+use crate::model::route::{ClusterSection, Page};
 use crate::model::unit::in_column;
 use crate::reactive::{part, react};
-use crate::store::{Store, Turn};
+use crate::store::{SerialRequests, Store};
 
 /// The rows of each list.
 const ROWS: u32 = 5;
@@ -40,7 +40,7 @@ fn Latest() -> impl IntoView {
         let stands = store.session.with(|open| open.as_ref().map_or(0, |open| open.position));
         (history.get(), stands)
     });
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let search = store.search.get_untracked();
         let (_, at) = at.get_untracked();
@@ -86,8 +86,9 @@ fn Keepers() -> impl IntoView {
     let machines = move || cluster.with(|now| now.as_ref().map(machines));
     let title =
         move || if store.is_regional() { "Regions keep them" } else { "Machines keep them" };
-    let link =
-        move || store.address.with(|address| address.on(Page::Cluster(Section::Map)).to_string());
+    let link = move || {
+        store.address.with(|address| address.on(Page::Cluster(ClusterSection::Map)).to_string())
+    };
     view! {
         <section class="card" aria-label="Cluster">
             <h2><a href=Signal::derive(link)>{Signal::derive(title)}</a></h2>
@@ -181,7 +182,7 @@ fn Sums() -> impl IntoView {
     let at = Memo::new(move |_| {
         store.session.with(|open| open.as_ref().map(|open| (open.generation, open.position)))
     });
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let query = ChartQuery { view: view.get_untracked().unwrap_or_default(), column: None };
         let answer = move |reply| {

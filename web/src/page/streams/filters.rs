@@ -8,7 +8,7 @@ use crate::component::badge::{Badge, Tone};
 use crate::dom::close_elsewhere;
 use crate::model::format::{grouped, percent};
 use crate::reactive::{When, part, react};
-use crate::store::{Store, Turn};
+use crate::store::{SerialRequests, Store};
 
 /// Filters for text, stream and types.
 #[component]
@@ -63,7 +63,7 @@ fn Advice() -> impl IntoView {
     // Fields are known only once there are events.
     let has_events = Memo::new(move |_| 0 < store.head());
     let advice = RwSignal::new(None::<String>);
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let answer = move |reply| {
             advice.try_set(if let Reply::Invalid(words) = reply { Some(words) } else { None });

@@ -7,7 +7,7 @@ use leptos::prelude::*;
 
 use crate::model::column::ColumnFormat;
 use crate::reactive::react;
-use crate::store::{Store, Turn};
+use crate::store::{SerialRequests, Store};
 use crate::zone::Zone;
 
 /// The most rows that are marked. An event that changes more of them changes about all.
@@ -49,7 +49,7 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> Memo<ChangedCe
         let stands = store.session.with(|session| session.as_ref().map(|open| open.position));
         (history.get(), stands.unwrap_or_default())
     });
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let (_, to) = at.get_untracked();
         let from = Some(to.saturating_sub(1));

@@ -11,9 +11,9 @@ use crate::component::track::share_at;
 use crate::model::chart::{Chart, sentence};
 use crate::model::column::{aligned, common_decimals};
 use crate::model::format::grouped;
-use crate::model::route::{Page, Pane, Selected, ViewForm};
+use crate::model::route::{DrawerPane, Page, SelectedRow, ViewForm};
 use crate::reactive::{When, part, react};
-use crate::store::{Store, Turn};
+use crate::store::{SerialRequests, Store};
 
 /// The most groups of a chart above a table.
 const GROUPS: usize = 7;
@@ -38,7 +38,7 @@ pub(in crate::page) fn drawn(
             .with(|session| session.as_ref().map(|open| (open.position, open.building.is_some())));
         (version.get(), stands)
     });
-    let turn = StoredValue::new(Turn::Free);
+    let turn = StoredValue::new(SerialRequests::Free);
     let want = move || {
         let query = ChartQuery { view: name.get_untracked(), column: column.get_untracked() };
         let answer = move |reply| {
@@ -95,8 +95,8 @@ pub(in crate::page) fn ChartPane(
         if let Some(key) = key.filter(|_| is_view) {
             let column = chart.with_untracked(|page| page.as_ref().map(|page| page.column.clone()));
             store.address.update(|address| {
-                address.selected = Some(Selected { key, column });
-                (address.pane, address.event) = (Some(Pane::Why), None);
+                address.selected = Some(SelectedRow { key, column });
+                (address.pane, address.event) = (Some(DrawerPane::Why), None);
             });
         }
     };

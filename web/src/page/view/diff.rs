@@ -7,7 +7,7 @@ use leptos::prelude::*;
 
 use super::selection::{VisibleRows, cursor};
 use super::{grid_columns, widen};
-use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
+use crate::component::grid::{ColumnSorting, Grid, GridColumn, GridRow, GridRows};
 use crate::model::column::{ColumnFormat, KeyedCell};
 use crate::model::format::{fork_name, grouped, position};
 use crate::reactive::{When, react};
@@ -137,9 +137,9 @@ fn columns(page: &DiffPage, widths: &[usize]) -> Vec<GridColumn> {
         title: "change".into(),
         width_ch: CHANGE_WIDTH,
         is_number: false,
-        sorting: Sorting::Never,
+        sorting: ColumnSorting::Never,
     };
-    let of_view = grid_columns(&page.columns, widths, |_| Sorting::Never);
+    let of_view = grid_columns(&page.columns, widths, |_| ColumnSorting::Never);
     std::iter::once(change).chain(of_view).collect()
 }
 

@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use crate::model::breakpoint::{ConditionCell, condition};
 use crate::model::route::{self, Breakpoint};
 use crate::reactive::react;
-use crate::store::{Reach, Store};
+use crate::store::{SearchTarget, Store};
 
 /// A condition, with buttons to find it and to stop there.
 #[component]
@@ -50,7 +50,7 @@ pub(super) fn Finder(name: StoredValue<String>, known: RwSignal<Option<Page>>) -
                 on:submit=move |event| {
                     event.prevent_default();
                     if !is_empty() {
-                        find(Reach::First);
+                        find(SearchTarget::First);
                     }
                 }
             >
@@ -67,7 +67,7 @@ pub(super) fn Finder(name: StoredValue<String>, known: RwSignal<Option<Page>>) -
                 <button type="submit" class="button" disabled=is_empty title="The first position at which a row meets it">
                     "When first"
                 </button>
-                <button type="button" class="button" disabled=is_empty title="The last position at which a row met it" on:click=move |_| find(Reach::Last)>
+                <button type="button" class="button" disabled=is_empty title="The last position at which a row met it" on:click=move |_| find(SearchTarget::Last)>
                     "When last"
                 </button>
                 <button type="button" class="button" disabled=is_empty title="A breakpoint: playing stops where a row comes to meet it" on:click=move |_| stop_there()>
@@ -79,7 +79,7 @@ pub(super) fn Finder(name: StoredValue<String>, known: RwSignal<Option<Page>>) -
 }
 
 /// Returns a condition that holds for the row and value of the selected cell only.
-fn of_cell(page: &Page, selected: &route::Selected) -> Option<String> {
+fn of_cell(page: &Page, selected: &route::SelectedRow) -> Option<String> {
     let row = page.keys.iter().position(|key| *key == selected.key)?;
     let cells = page.rows.get(row)?.iter().zip(&page.columns).map(|(text, column)| ConditionCell {
         column: &column.name,

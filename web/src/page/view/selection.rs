@@ -2,8 +2,8 @@
 
 use leptos::prelude::*;
 
-use crate::component::grid::Cursor;
-use crate::model::route::{Pane, Selected};
+use crate::component::grid::GridCursor;
+use crate::model::route::{DrawerPane, SelectedRow};
 use crate::reactive::react;
 use crate::store::Store;
 
@@ -18,13 +18,13 @@ pub(super) struct VisibleRows {
 }
 
 impl VisibleRows {
-    fn selected(&self, (place, column): (u64, usize)) -> Option<Selected> {
+    fn selected(&self, (place, column): (u64, usize)) -> Option<SelectedRow> {
         let row = usize::try_from(place.checked_sub(self.first)?).ok()?;
         let column = self.columns.get(column).cloned().flatten();
-        Some(Selected { key: self.keys.get(row)?.clone(), column })
+        Some(SelectedRow { key: self.keys.get(row)?.clone(), column })
     }
 
-    fn place(&self, selected: &Selected) -> Option<(u64, usize)> {
+    fn place(&self, selected: &SelectedRow) -> Option<(u64, usize)> {
         let row = self.keys.iter().position(|key| *key == selected.key)?;
         let column = self.columns.iter().position(|column| *column == selected.column);
         Some((self.first + row as u64, column.unwrap_or(0)))
@@ -32,7 +32,7 @@ impl VisibleRows {
 }
 
 /// Connects the selection of a grid with the one in the address.
-pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> Cursor {
+pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> GridCursor {
     // A selected cell whose row is not loaded yet.
     let wanted = RwSignal::new(None::<(u64, usize)>);
     react(move || {
@@ -46,12 +46,13 @@ pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> Cursor {
         let chosen = store.address.with(|address| address.selected.clone());
         wanted.get().or_else(|| visible.with(|visible| visible.place(&chosen?)))
     });
-    Cursor {
+    GridCursor {
         at: at.into(),
         choose: Callback::new(move |at| wanted.set(Some(at))),
         open: Callback::new(move |()| {
             store.address.update(|address| {
-                (address.pane, address.event) = (Some(address.pane.unwrap_or(Pane::Why)), None);
+                (address.pane, address.event) =
+                    (Some(address.pane.unwrap_or(DrawerPane::Why)), None);
             });
         }),
     }

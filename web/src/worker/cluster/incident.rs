@@ -3,7 +3,7 @@
 use everview_protocol::session::{IncidentMoment, IncidentState};
 
 use super::Cluster;
-use super::past::{Moment, Observed};
+use super::past::{Moment, ObservedCluster};
 use super::seen::{milliseconds, stale_since};
 use super::world::World;
 
@@ -23,12 +23,12 @@ impl Cluster {
         let from = failover.start.plus_millis(-around / 2);
         let to = lasts.map_or(self.world.now(), |lasts| failover.start.plus_millis(lasts + around));
         let lost = |moment: &Moment| match &moment.observed {
-            Observed::OneLog(status) => status.lost,
-            Observed::PerRegion(_) => 0,
+            ObservedCluster::OneLog(status) => status.lost,
+            ObservedCluster::PerRegion(_) => 0,
         };
         let moments = self.past.between(from, to);
         let told = moments.iter().filter_map(|moment| {
-            let Observed::OneLog(status) = &moment.observed else { return None };
+            let ObservedCluster::OneLog(status) = &moment.observed else { return None };
             let stale = moment.observed.health().and_then(stale_since);
             Some(IncidentMoment {
                 at_ms: milliseconds(status.now.millis_since(start)),

@@ -20,7 +20,7 @@ const TERMS: usize = 200;
 
 /// The recorded past of the cluster.
 #[derive(Debug, Default)]
-pub(super) struct Past {
+pub(super) struct ClusterPast {
     /// Sorted by time, and so by position.
     moments: Vec<Moment>,
     terms: Vec<Term>,
@@ -28,14 +28,14 @@ pub(super) struct Past {
 
 /// The state of the cluster at a moment.
 #[derive(Debug, Clone)]
-pub(super) enum Observed {
+pub(super) enum ObservedCluster {
     /// Nodes that share one log.
     OneLog(Status),
     /// Regions with a log each.
     PerRegion(RegionsSeen),
 }
 
-impl Observed {
+impl ObservedCluster {
     pub(super) const fn now(&self) -> Timestamp {
         match self {
             Self::OneLog(status) => status.now,
@@ -74,7 +74,7 @@ impl Observed {
 
 #[derive(Debug)]
 pub(super) struct Moment {
-    pub(super) observed: Observed,
+    pub(super) observed: ObservedCluster,
     /// The last event that the page's client had then and still has. For regions with a log each,
     /// the last event that was made until then.
     pub(super) position: Position,
@@ -91,9 +91,9 @@ pub(super) struct Term {
     pub(super) position: Position,
 }
 
-impl Past {
+impl ClusterPast {
     /// Records the present state of the cluster.
-    pub(super) fn note(&mut self, observed: Observed) {
+    pub(super) fn note(&mut self, observed: ObservedCluster) {
         let (position, now) = (observed.position(), observed.now());
         // Events that were removed cannot be shown, so their moments move to the last one left.
         let later = |at: Position| position < at;
@@ -107,7 +107,7 @@ impl Past {
         let is_news = last.is_none_or(|last| {
             last.position != position || QUIET <= now.millis_since(last.observed.now())
         });
-        if let Observed::OneLog(status) = &observed {
+        if let ObservedCluster::OneLog(status) = &observed {
             self.note_term(status, position);
         }
         if is_change || is_news {

@@ -14,14 +14,14 @@ use everview_cluster::sim::regions::{RegionStatus, Regions};
 use everview_cluster::{Health, NodeId};
 use everview_core::{Engine, Epoch, Position, Timestamp};
 
-use super::News;
+use super::LogUpdate;
 
 /// The time after which the page stops reading a silent region, in milliseconds.
 const PATIENCE: i64 = 1_000;
 
 /// The region that the page reads, and what the page has of its log.
 #[derive(Debug, Default)]
-pub(super) struct Reader {
+pub(super) struct RegionReader {
     at: Option<NodeId>,
     /// The time since which that region is silent, if it is.
     silent_since: Option<Timestamp>,
@@ -58,7 +58,7 @@ impl RegionsSeen {
     }
 }
 
-impl Reader {
+impl RegionReader {
     /// Checks if the region runs, and chooses another one if it is silent for too long.
     pub(super) fn look(&mut self, regions: &Regions) {
         let (now, status) = (regions.now(), regions.status());
@@ -103,8 +103,8 @@ impl Reader {
     }
 
     /// Brings an engine up to date with the merged log, which may reorder its last events.
-    pub(super) fn feed(&mut self, regions: &Regions, engine: &mut Engine) -> News {
-        let Some(site) = self.site(regions) else { return News::Nothing };
+    pub(super) fn feed(&mut self, regions: &Regions, engine: &mut Engine) -> LogUpdate {
+        let Some(site) = self.site(regions) else { return LogUpdate::Nothing };
         let is_same = |(one, other): &(&Arc<Change>, &Arc<Change>)| one.stamp == other.stamp;
         let common = self.has.iter().zip(site.merged()).take_while(is_same).count();
         let new: Vec<_> = site.merged().skip(common).cloned().collect();
@@ -119,9 +119,9 @@ impl Reader {
         let has_news = !new.is_empty();
         self.has.extend(new);
         match (is_rewound, has_news) {
-            (true, _) => News::Rewind(Position::new(common as u64)),
-            (false, true) => News::Events,
-            (false, false) => News::Nothing,
+            (true, _) => LogUpdate::Rewind(Position::new(common as u64)),
+            (false, true) => LogUpdate::Events,
+            (false, false) => LogUpdate::Nothing,
         }
     }
 

@@ -11,7 +11,7 @@ use everview_protocol::session::{
 
 use super::Cluster;
 use super::conflicts::regions_state;
-use super::past::{Observed, Term};
+use super::past::{ObservedCluster, Term};
 use super::world::World;
 
 impl Cluster {
@@ -35,7 +35,7 @@ impl Cluster {
         })
     }
 
-    fn state_of(&self, observed: &Observed, chaos: ChaosState) -> ClusterState {
+    fn state_of(&self, observed: &ObservedCluster, chaos: ChaosState) -> ClusterState {
         let now = observed.now();
         let term = |term: &Term| TermState {
             leader: term.leader.map(|leader| leader.to_string()),
@@ -65,7 +65,7 @@ impl Cluster {
             terms: self.past.terms().iter().map(term).collect(),
         };
         match observed {
-            Observed::OneLog(status) => ClusterState {
+            ObservedCluster::OneLog(status) => ClusterState {
                 leader: status.leader.map(|leader| leader.to_string()),
                 epoch: status.epoch.get(),
                 held_ms: status.leads_since.map(|since| milliseconds(now.millis_since(since))),
@@ -80,7 +80,7 @@ impl Cluster {
                     .map(|node| node.to_string()),
                 ..state
             },
-            Observed::PerRegion(seen) => ClusterState {
+            ObservedCluster::PerRegion(seen) => ClusterState {
                 regions: Some(regions_state(seen)),
                 followed: seen.at.map(|at| at.to_string()),
                 ..state

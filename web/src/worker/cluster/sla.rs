@@ -12,12 +12,12 @@ use everview_protocol::session::SlaState;
 /// The client is served while it follows a leader that it hears. Time before it was first served
 /// does not count as an outage.
 #[derive(Debug)]
-pub(super) struct Observer {
+pub(super) struct AvailabilityObserver {
     watch: Watch,
     has_begun: bool,
 }
 
-impl Observer {
+impl AvailabilityObserver {
     /// Creates an observer. Only the meter's total is read, so one slot is enough.
     pub(super) fn new() -> Self {
         let meter = Meter::new(Duration::from_mins(1), Duration::from_mins(1));

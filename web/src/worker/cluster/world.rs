@@ -4,20 +4,20 @@ use everview_cluster::sim::regions::{Regions, deed};
 use everview_cluster::sim::{Action, MachineState, Script, Simulation, Step, Violation};
 use everview_core::Timestamp;
 
-use super::reader::Reader;
+use super::reader::RegionReader;
 
 pub(super) enum World {
     /// Nodes that share one log, and their clients.
     OneLog(Box<Simulation>),
     /// Regions with a log each, and the page's reader for them.
-    PerRegion(Box<Regions>, Reader),
+    PerRegion(Box<Regions>, RegionReader),
 }
 
 impl World {
     /// Returns the world of a script, at its start.
     pub(super) fn of(script: &Script) -> Self {
         if script.is_regional() {
-            Self::PerRegion(Box::new(script.regions(None)), Reader::default())
+            Self::PerRegion(Box::new(script.regions(None)), RegionReader::default())
         } else {
             Self::OneLog(Box::new(script.simulation(None)))
         }

@@ -2,14 +2,14 @@
 
 use everview_protocol::session::OpeningState;
 
-use super::{Mode, Session};
-use crate::worker::opening::{Opened, Opening, OpeningError, Step};
+use super::{Session, SessionMode};
+use crate::worker::opening::{FileOpener, OpenedLog, OpeningError, OpeningStep};
 
 impl Session {
     /// Shows the part of a file that was read.
-    pub(in crate::worker) fn open_early(&mut self, opened: Opened) {
+    pub(in crate::worker) fn open_early(&mut self, opened: OpenedLog) {
         self.open(opened);
-        self.mode = Mode::Arriving;
+        self.mode = SessionMode::Arriving;
     }
 
     /// Reads on, into the engine that is shown or, before that, into one of its own.
@@ -19,8 +19,8 @@ impl Session {
     /// Returns an error if the file cannot be opened, or not be read to its end.
     pub(in crate::worker) fn read_on(
         &mut self,
-        opening: &mut Opening,
-    ) -> Result<Step, OpeningError> {
+        opening: &mut FileOpener,
+    ) -> Result<OpeningStep, OpeningError> {
         let is_shown = opening.is_shown();
         let step = opening.step(is_shown.then(|| self.futures.root_mut()))?;
         let engine = if is_shown { Some(self.futures.root_mut()) } else { opening.engine() };
@@ -41,20 +41,20 @@ impl Session {
     }
 
     /// Returns the progress of reading a file. `now` is in milliseconds.
-    pub(in crate::worker) fn progress(&self, opening: &Opening, now: f64) -> OpeningState {
+    pub(in crate::worker) fn progress(&self, opening: &FileOpener, now: f64) -> OpeningState {
         opening.state(now, opening.is_shown().then(|| self.futures.root()))
     }
 
     /// Reads the last record of the file that is shown.
-    pub(in crate::worker) fn finish_arriving(&mut self, opening: &mut Opening) {
+    pub(in crate::worker) fn finish_arriving(&mut self, opening: &mut FileOpener) {
         opening.finish_into(self.futures.root_mut());
         self.end_arriving();
     }
 
     /// Records that nothing more is read, so that the browser may keep the session.
     pub(in crate::worker) fn end_arriving(&mut self) {
-        if matches!(self.mode, Mode::Arriving) {
-            self.mode = Mode::File { was_sorted: false };
+        if matches!(self.mode, SessionMode::Arriving) {
+            self.mode = SessionMode::File { was_sorted: false };
         }
     }
 }

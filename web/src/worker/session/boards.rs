@@ -41,8 +41,8 @@ impl Session {
     /// Keeps the boards, also if the events are being written right now.
     fn keep_boards(&mut self) {
         use everview_protocol::session::Keeping::{Kept, Writing};
-        if matches!(self.keeping, Kept | Writing) && self.unkept == super::Unkept::Nothing {
-            (self.keeping, self.unkept) = (Writing, super::Unkept::About);
+        if matches!(self.keeping, Kept | Writing) && self.unkept == super::UnsavedPart::Nothing {
+            (self.keeping, self.unkept) = (Writing, super::UnsavedPart::About);
         }
     }
 }

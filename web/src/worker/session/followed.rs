@@ -17,10 +17,10 @@ use everview_protocol::session::{
 use everview_protocol::wire::{Link, Pulse};
 
 use super::Session;
-use super::mode::Mode;
-use super::remote::Remote;
-use crate::worker::cluster::News;
-use crate::worker::opening::{LIMITS, Opened, OpeningError};
+use super::mode::SessionMode;
+use super::remote::RemoteLog;
+use crate::worker::cluster::LogUpdate;
+use crate::worker::opening::{LIMITS, OpenedLog, OpeningError};
 use copy::LogCopy;
 
 /// The shortest interruption that is reported, in milliseconds.
@@ -34,7 +34,7 @@ const SETTLED: i64 = 1_000;
 const TOLD: i64 = 20_000;
 
 /// What the page is told about the connection to a server.
-pub(super) struct Followed {
+pub(super) struct FollowedServer {
     /// The number of the opening that it came from.
     opening: u32,
     state: ConnectionState,
@@ -42,7 +42,7 @@ pub(super) struct Followed {
     /// The time at which the page moved on from another node.
     moved: Option<Timestamp>,
     /// The current interruption.
-    lost: Option<Lost>,
+    lost: Option<Interruption>,
     /// The time at which the last interruption ended.
     caught_up: Option<Timestamp>,
     /// The position of the last event.
@@ -54,12 +54,12 @@ pub(super) struct Followed {
     /// True if the node answers in place of the engine when it is asked to.
     can_inquire: bool,
     /// The node's state, while it does so.
-    pub(super) remote: Option<Remote>,
+    pub(super) remote: Option<RemoteLog>,
     copy: LogCopy,
 }
 
 /// An interruption.
-struct Lost {
+struct Interruption {
     since: Timestamp,
     /// The last position before the interruption, or an earlier one after a rewind.
     head: Position,
@@ -102,7 +102,7 @@ impl Session {
             engine.define(&definitions)?;
         }
         let source = Source::Server { url: url.into() };
-        self.open(Opened {
+        self.open(OpenedLog {
             source,
             engine,
             definitions: definitions.clone(),
@@ -110,7 +110,7 @@ impl Session {
             forks: Vec::new(),
             is_stored: false,
         });
-        let remote = head.map(|(node, head)| Remote::new(node, head, now));
+        let remote = head.map(|(node, head)| RemoteLog::new(node, head, now));
         let state = ConnectionState {
             url: url.into(),
             moved_from: None,
@@ -127,7 +127,7 @@ impl Session {
             nodes: Vec::new(),
             absence: None,
         };
-        self.mode = Mode::Server(Box::new(Followed {
+        self.mode = SessionMode::Server(Box::new(FollowedServer {
             opening,
             state,
             told: None,
@@ -168,7 +168,7 @@ impl Session {
                 Ok(mirrored) => {
                     rewound = rewound.into_iter().chain(mirrored.rewound).min();
                     let events = engine.head().get();
-                    let news = mirrored.rewound.map_or(News::Events, News::Rewind);
+                    let news = mirrored.rewound.map_or(LogUpdate::Events, LogUpdate::Rewind);
                     // Streams enter and leave before the playhead, which has stayed at its event.
                     let has_moved = mirrored.rewound.is_some() && client.identity().has_slice;
                     let before = if has_moved { (before.0, engine.position()) } else { before };
@@ -247,7 +247,7 @@ impl Session {
     }
 }
 
-impl Lost {
+impl Interruption {
     /// Returns the report of its end, if it was long enough or rewound the log.
     fn over(self, position: Position) -> Option<CaughtUp> {
         let after_ms = self.back?.millis_since(self.since);
@@ -260,7 +260,7 @@ impl Lost {
     }
 }
 
-impl Followed {
+impl FollowedServer {
     /// Notes that the command of a request is sent.
     pub(super) fn note_command(&mut self, id: u32) {
         self.sent.insert(id, self.position);
@@ -301,7 +301,7 @@ impl Followed {
         (state.condition, state.silent_s, state.problem) = (condition, silent_s, problem);
     }
 
-    fn note_remote(&mut self, remote: &Remote, now: Timestamp, date: Timestamp) {
+    fn note_remote(&mut self, remote: &RemoteLog, now: Timestamp, date: Timestamp) {
         let state = &mut self.state;
         (state.is_complete, state.progress, state.check) = (true, None, None);
         state.node.clone_from(&remote.head.node);
@@ -351,7 +351,7 @@ impl Followed {
             (_, None) if !self.state.is_complete => {}
             (_, None) => {
                 let since = client.heard();
-                self.lost = Some(Lost { since, head: position, rewound: None, back: None });
+                self.lost = Some(Interruption { since, head: position, rewound: None, back: None });
             }
         }
     }

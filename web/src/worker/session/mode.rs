@@ -1,20 +1,20 @@
 //! The state that a session has only for one kind of source.
 
-use super::followed::Followed;
-use super::remote::Remote;
+use super::followed::FollowedServer;
+use super::remote::RemoteLog;
 use crate::worker::cluster::Cluster;
 
-pub(super) enum Mode {
+pub(super) enum SessionMode {
     /// A file, of which the rest is still read.
     Arriving,
     File {
         was_sorted: bool,
     },
     Simulation(Box<Cluster>),
-    Server(Box<Followed>),
+    Server(Box<FollowedServer>),
 }
 
-impl Mode {
+impl SessionMode {
     pub(super) fn cluster(&self) -> Option<&Cluster> {
         if let Self::Simulation(cluster) = self { Some(cluster) } else { None }
     }
@@ -23,23 +23,23 @@ impl Mode {
         if let Self::Simulation(cluster) = self { Some(cluster) } else { None }
     }
 
-    pub(super) fn server(&self) -> Option<&Followed> {
+    pub(super) fn server(&self) -> Option<&FollowedServer> {
         if let Self::Server(server) = self { Some(server) } else { None }
     }
 
-    pub(super) fn server_mut(&mut self) -> Option<&mut Followed> {
+    pub(super) fn server_mut(&mut self) -> Option<&mut FollowedServer> {
         if let Self::Server(server) = self { Some(server) } else { None }
     }
 
-    pub(super) fn remote(&self) -> Option<&Remote> {
+    pub(super) fn remote(&self) -> Option<&RemoteLog> {
         self.server()?.remote.as_ref()
     }
 
-    pub(super) fn remote_mut(&mut self) -> Option<&mut Remote> {
+    pub(super) fn remote_mut(&mut self) -> Option<&mut RemoteLog> {
         self.server_mut()?.remote.as_mut()
     }
 
-    pub(super) fn take_remote(&mut self) -> Option<Remote> {
+    pub(super) fn take_remote(&mut self) -> Option<RemoteLog> {
         self.server_mut()?.remote.take()
     }
 }

@@ -4,7 +4,7 @@ use everview_core::Engine;
 use everview_protocol::definitions::sources;
 use everview_protocol::session::{Keeping, Noticed, Reply};
 
-use super::{Mode, REFUSED, Session, Unkept};
+use super::{REFUSED, Session, SessionMode, UnsavedPart};
 
 /// The reason why the events cannot be reordered.
 const IN_USE: &str =
@@ -16,7 +16,7 @@ impl Session {
     /// Sorts a file that was just read, if it needs that. If that fails, the notice about its order stays.
     pub(in crate::worker) fn sort_file(&mut self) {
         if self.futures.root().log().disorder().is_some() && self.order_by_time() == Reply::Done {
-            self.mode = Mode::File { was_sorted: true };
+            self.mode = SessionMode::File { was_sorted: true };
         }
     }
 
@@ -24,7 +24,7 @@ impl Session {
     /// order.
     pub(super) fn order_by_time(&mut self) -> Reply {
         let is_free = self.futures.plans().is_empty() && self.building.is_none();
-        if !matches!(self.mode, Mode::File { .. }) || !is_free {
+        if !matches!(self.mode, SessionMode::File { .. }) || !is_free {
             return Reply::Impossible(IN_USE.into());
         }
         if let Err(error) = self.futures.root_mut().order_by_time() {
@@ -32,15 +32,15 @@ impl Session {
         }
         self.turn_aside();
         if self.keeping != Keeping::Never {
-            (self.keeping, self.unkept) = (Keeping::Writing, Unkept::Events);
+            (self.keeping, self.unkept) = (Keeping::Writing, UnsavedPart::Events);
         }
         Reply::Done
     }
 }
 
 /// Returns notices about the events. The refused records are listed separately.
-pub(super) fn noticed(engine: &Engine, mode: &Mode) -> Noticed {
-    let sorted = matches!(mode, Mode::File { was_sorted: true }).then(|| SORTED.to_owned());
+pub(super) fn noticed(engine: &Engine, mode: &SessionMode) -> Noticed {
+    let sorted = matches!(mode, SessionMode::File { was_sorted: true }).then(|| SORTED.to_owned());
     let notices = engine.notices().iter().map(ToString::to_string).chain(sorted);
     let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
     let in_streams = engine.log().out_of_order().map(|found| found.to_string());

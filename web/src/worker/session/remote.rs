@@ -47,7 +47,7 @@ pub(in crate::worker) enum InquiryError {
 }
 
 /// The tab's knowledge of a log that it lacks.
-pub(super) struct Remote {
+pub(super) struct RemoteLog {
     pub(super) head: LogHead,
     /// The playhead, unless it is at the head.
     past: Option<Playhead>,
@@ -62,7 +62,7 @@ pub(super) struct Remote {
     polling: Option<(u64, Timestamp)>,
     due: Timestamp,
     slowest_ms: i64,
-    pending: BTreeMap<u64, Pending>,
+    pending: BTreeMap<u64, PendingInquiry>,
     /// The requests that wait for the log.
     deferred: Vec<(u32, Request)>,
     /// The position of the first of some times for playing, and these times.
@@ -70,22 +70,22 @@ pub(super) struct Remote {
 }
 
 /// A question without an answer yet.
-struct Pending {
+struct PendingInquiry {
     question: Question,
     at: Option<u64>,
-    asker: Asker,
+    asker: InquiryPurpose,
     is_lost: bool,
 }
 
 /// The use of an answer.
-enum Asker {
+enum InquiryPurpose {
     Page(u32, Request),
     /// A move of the playhead, and the reply once it is there.
     Move(Option<(u32, Reply)>),
     Search,
 }
 
-impl Remote {
+impl RemoteLog {
     pub(super) fn new(node: String, mut head: LogHead, now: Timestamp) -> Self {
         Self {
             problem: head.problem.take(),
@@ -166,11 +166,11 @@ impl Session {
         number
     }
 
-    fn ask(&mut self, question: Question, at: Option<u64>, asker: Asker) {
+    fn ask(&mut self, question: Question, at: Option<u64>, asker: InquiryPurpose) {
         let Some(node) = self.mode.remote().map(|remote| remote.node.clone()) else { return };
         let number = self.inquire(node, question.clone(), at);
         if let Some(remote) = self.mode.remote_mut() {
-            remote.pending.insert(number, Pending { question, at, asker, is_lost: false });
+            remote.pending.insert(number, PendingInquiry { question, at, asker, is_lost: false });
         }
     }
 
@@ -205,8 +205,10 @@ impl Session {
         }
         if let Err(InquiryError::Lost(_) | InquiryError::Locked(_)) = found {
             remote.pending.entry(number).and_modify(|pending| pending.is_lost = true);
-        } else if let Some(Pending { question, at, asker, .. }) = remote.pending.remove(&number) {
-            if at.is_none() && matches!(asker, Asker::Page(..)) {
+        } else if let Some(PendingInquiry { question, at, asker, .. }) =
+            remote.pending.remove(&number)
+        {
+            if at.is_none() && matches!(asker, InquiryPurpose::Page(..)) {
                 remote.slowest_ms = remote.slowest_ms.max(took_ms);
             }
             self.use_finding((question, at), asker, found.map_err(|error| error.to_string()));
@@ -232,7 +234,7 @@ impl Session {
         let (wanted, end) = (remote.wanted, remote.end().get());
         // A node that hangs never ends its answers.
         let lost: Vec<_> = remote.pending.extract_if(.., |_, it| is_back || it.is_lost).collect();
-        for (_, Pending { question, at, asker, .. }) in lost {
+        for (_, PendingInquiry { question, at, asker, .. }) in lost {
             self.ask(question, at, asker);
         }
         if is_rewound {
@@ -263,7 +265,7 @@ impl Session {
 
     /// Lets the engine answer from now on, at the same position, and gives it the open requests.
     pub(super) fn take_over(&mut self) {
-        let Some(Remote { wanted, pending, deferred, .. }) = self.mode.take_remote() else {
+        let Some(RemoteLog { wanted, pending, deferred, .. }) = self.mode.take_remote() else {
             return;
         };
         let engine = self.futures.root_mut();
@@ -277,10 +279,10 @@ impl Session {
 
     /// Ends the open requests, since another log was opened.
     pub(super) fn leave_node(&mut self) {
-        if let Some(Remote { pending, deferred, .. }) = self.mode.take_remote() {
+        if let Some(RemoteLog { pending, deferred, .. }) = self.mode.take_remote() {
             let asked = pending.into_values().filter_map(|pending| match pending.asker {
-                Asker::Page(id, _) | Asker::Move(Some((id, _))) => Some(id),
-                Asker::Move(None) | Asker::Search => None,
+                InquiryPurpose::Page(id, _) | InquiryPurpose::Move(Some((id, _))) => Some(id),
+                InquiryPurpose::Move(None) | InquiryPurpose::Search => None,
             });
             for id in asked.chain(deferred.into_iter().map(|(id, _)| id)) {
                 self.reply(id, Reply::Impossible("another log was opened".into()));
@@ -294,12 +296,16 @@ impl Session {
         self.answer_open(BTreeMap::new(), deferred.unwrap_or_default());
     }
 
-    fn answer_open(&mut self, pending: BTreeMap<u64, Pending>, deferred: Vec<(u32, Request)>) {
-        for Pending { asker, .. } in pending.into_values() {
+    fn answer_open(
+        &mut self,
+        pending: BTreeMap<u64, PendingInquiry>,
+        deferred: Vec<(u32, Request)>,
+    ) {
+        for PendingInquiry { asker, .. } in pending.into_values() {
             match asker {
-                Asker::Page(id, request) => self.answer(id, request),
-                Asker::Move(Some((id, reply))) => self.reply(id, reply),
-                Asker::Move(None) | Asker::Search => {}
+                InquiryPurpose::Page(id, request) => self.answer(id, request),
+                InquiryPurpose::Move(Some((id, reply))) => self.reply(id, reply),
+                InquiryPurpose::Move(None) | InquiryPurpose::Search => {}
             }
         }
         for (id, request) in deferred {

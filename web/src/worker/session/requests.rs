@@ -25,7 +25,7 @@ use crate::worker::shell::{
 };
 
 /// A job that needs the browser's files or the network, which only the shell has.
-pub(in crate::worker) type Job = Box<dyn FnOnce(&Rc<Shell>)>;
+pub(in crate::worker) type ShellJob = Box<dyn FnOnce(&Rc<Shell>)>;
 
 impl Session {
     /// Answers a request. Some replies follow later: those to a command or to definitions, and those

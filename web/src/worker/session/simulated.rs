@@ -7,9 +7,9 @@ use everview_protocol::session::{
     Onsets, RegionsRequest, Reply, Source, StepState, StudyQuery, Told, Update,
 };
 
-use super::{Mode, Session};
+use super::{Session, SessionMode};
 use crate::worker::cluster::Cluster;
-use crate::worker::opening::Opened;
+use crate::worker::opening::OpenedLog;
 use crate::worker::proposal::{REGIONS, proposal};
 use crate::worker::shell;
 use crate::worker::study::StudyRun;
@@ -70,7 +70,7 @@ impl Session {
             cluster.define(&parsed);
         }
         cluster.compare(&engine);
-        self.open(Opened {
+        self.open(OpenedLog {
             source,
             engine,
             definitions,
@@ -78,7 +78,7 @@ impl Session {
             forks: Vec::new(),
             is_stored: false,
         });
-        self.mode = Mode::Simulation(cluster.into());
+        self.mode = SessionMode::Simulation(cluster.into());
     }
 
     /// Simulates some milliseconds of the cluster that is the source.

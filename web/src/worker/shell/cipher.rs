@@ -10,7 +10,7 @@ use web_sys::{
     WorkerGlobalScope,
 };
 
-use super::record_store::ShelfError;
+use super::record_store::RecordStoreError;
 
 /// The beginning of an encrypted file, with the version of its format. The nonce follows.
 const MAGIC: &[u8] = b"EVSEALED\x01";
@@ -28,8 +28,8 @@ pub(super) struct Cipher(CryptoKey);
 
 impl Cipher {
     /// Returns the key, which is made when it is first needed.
-    pub(super) async fn open() -> Result<Self, ShelfError> {
-        let request = scope().indexed_db()?.ok_or(ShelfError::Missing)?.open(DATABASE)?;
+    pub(super) async fn open() -> Result<Self, RecordStoreError> {
+        let request = scope().indexed_db()?.ok_or(RecordStoreError::Missing)?.open(DATABASE)?;
         let new = request.clone();
         let create = Closure::<dyn Fn()>::new(move || {
             // Without the store, the first transaction reports the error.
@@ -43,7 +43,7 @@ impl Cipher {
     }
 
     /// Returns the file for a content.
-    pub(super) async fn encrypt(&self, content: &[u8]) -> Result<Vec<u8>, ShelfError> {
+    pub(super) async fn encrypt(&self, content: &[u8]) -> Result<Vec<u8>, RecordStoreError> {
         let nonce: [u8; NONCE_BYTES] = random()?;
         let sealed =
             crypto()?.subtle().encrypt_with_object_and_u8_array(&with(&nonce), &self.0, content)?;
@@ -56,13 +56,15 @@ impl Cipher {
     }
 
     /// Returns the content of a file. Those of the first release are not encrypted.
-    pub(super) async fn decrypt(&self, mut file: Vec<u8>) -> Result<Vec<u8>, ShelfError> {
+    pub(super) async fn decrypt(&self, mut file: Vec<u8>) -> Result<Vec<u8>, RecordStoreError> {
         let Some(rest) = file.strip_prefix(MAGIC) else { return Ok(file) };
-        let (nonce, sealed) = rest.split_at_checked(NONCE_BYTES).ok_or(ShelfError::Unreadable)?;
+        let (nonce, sealed) =
+            rest.split_at_checked(NONCE_BYTES).ok_or(RecordStoreError::Unreadable)?;
         let content =
             crypto()?.subtle().decrypt_with_object_and_u8_array(&with(nonce), &self.0, sealed)?;
-        let content =
-            Uint8Array::new(&JsFuture::from(content).await.map_err(|_| ShelfError::Unreadable)?);
+        let content = Uint8Array::new(
+            &JsFuture::from(content).await.map_err(|_| RecordStoreError::Unreadable)?,
+        );
         // In place, since WebAssembly gives no memory back.
         file.truncate(content.length() as usize);
         content.copy_to(&mut file);

@@ -9,7 +9,7 @@ use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, File, MessageEvent};
 
 /// The things that come beside a request, whose type is public and gets no further fields.
-pub(super) struct Attached {
+pub(super) struct RequestAttachments {
     pub(super) file: Option<File>,
     pub(super) keeps_order: bool,
 }
@@ -30,7 +30,7 @@ impl Port {
     /// `on_page` when the page is left or runs again, until the worker ends.
     pub(super) fn listen(
         &self,
-        hear: impl Fn(Asked, Attached) + 'static,
+        hear: impl Fn(Asked, RequestAttachments) + 'static,
         answer: impl Fn(TileQuestion) -> TileAnswer + 'static,
         on_page: impl Fn(PageChange) + 'static,
     ) {
@@ -52,7 +52,7 @@ impl Port {
             {
                 hear(
                     asked,
-                    Attached {
+                    RequestAttachments {
                         file: parts.get(1).dyn_into().ok(),
                         keeps_order: parts.get(2).is_truthy(),
                     },

@@ -16,7 +16,7 @@ use web_sys::{
 
 use super::cipher::Cipher;
 use super::stream::message;
-use crate::worker::saved_session::{MOST_KEPT, Parcel, TooLarge, is_log};
+use crate::worker::saved_session::{MOST_KEPT, SessionParts, TooLarge, is_log};
 
 /// The folder of all sessions.
 const FOLDER: &str = "sessions";
@@ -31,14 +31,14 @@ const EVENTS: &str = "events";
 const MOST: u32 = 10;
 
 /// The folder in which sessions are kept.
-struct Shelf {
+struct RecordStore {
     folder: FileSystemDirectoryHandle,
     cipher: Cipher,
 }
 
 /// The reason why a session cannot be kept or found.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ShelfError {
+pub(super) enum RecordStoreError {
     /// The browser has no private files.
     #[error("this browser keeps no files here; it does on pages of https and of this computer")]
     Missing,
@@ -62,7 +62,7 @@ pub(super) enum ShelfError {
     Browser(String),
 }
 
-impl From<JsValue> for ShelfError {
+impl From<JsValue> for RecordStoreError {
     fn from(error: JsValue) -> Self {
         let name = Reflect::get(&error, &"name".into()).ok().and_then(|name| name.as_string());
         if name.as_deref() == Some("NotFoundError") {
@@ -73,41 +73,41 @@ impl From<JsValue> for ShelfError {
 }
 
 /// Returns the kept sessions.
-pub(super) async fn list() -> Result<KeptSessions, ShelfError> {
-    Shelf::open().await?.list().await
+pub(super) async fn list() -> Result<KeptSessions, RecordStoreError> {
+    RecordStore::open().await?.list().await
 }
 
 /// Keeps a session, which replaces one of the same name. If there are too many, the least recently
 /// used are deleted.
-pub(super) async fn keep(parcel: &Parcel) -> Result<(), ShelfError> {
-    Shelf::open().await?.keep(parcel).await
+pub(super) async fn keep(parcel: &SessionParts) -> Result<(), RecordStoreError> {
+    RecordStore::open().await?.keep(parcel).await
 }
 
 /// Returns the description of a session's events, and the events.
-pub(super) async fn read(name: &str) -> Result<(Vec<u8>, Vec<u8>), ShelfError> {
+pub(super) async fn read(name: &str) -> Result<(Vec<u8>, Vec<u8>), RecordStoreError> {
     // The log of a server is only for the user whom its node names.
-    if is_log(name) { Err(ShelfError::Unknown) } else { read_log(name).await }
+    if is_log(name) { Err(RecordStoreError::Unknown) } else { read_log(name).await }
 }
 
 /// Does the same for the log of a server.
-pub(super) async fn read_log(name: &str) -> Result<(Vec<u8>, Vec<u8>), ShelfError> {
-    Shelf::open().await?.read(name).await
+pub(super) async fn read_log(name: &str) -> Result<(Vec<u8>, Vec<u8>), RecordStoreError> {
+    RecordStore::open().await?.read(name).await
 }
 
 /// Deletes a session.
-pub(super) async fn forget(name: &str) -> Result<(), ShelfError> {
-    Shelf::open().await?.remove(&folder_name(name)).await
+pub(super) async fn forget(name: &str) -> Result<(), RecordStoreError> {
+    RecordStore::open().await?.remove(&folder_name(name)).await
 }
 
-impl Shelf {
-    async fn open() -> Result<Self, ShelfError> {
+impl RecordStore {
+    async fn open() -> Result<Self, RecordStoreError> {
         Ok(Self {
             folder: folder(&root().await?, FOLDER, true).await?,
             cipher: Cipher::open().await?,
         })
     }
 
-    async fn list(&self) -> Result<KeptSessions, ShelfError> {
+    async fn list(&self) -> Result<KeptSessions, RecordStoreError> {
         let mut sessions = Vec::new();
         for name in names(&self.folder).await? {
             // A session that another window is writing or deleting is left out.
@@ -119,10 +119,10 @@ impl Shelf {
         Ok(KeptSessions { sessions, most: MOST, most_bytes: MOST_KEPT })
     }
 
-    async fn session(&self, folder_name: &str) -> Result<KeptSession, ShelfError> {
+    async fn session(&self, folder_name: &str) -> Result<KeptSession, RecordStoreError> {
         let folder = folder(&self.folder, folder_name, false).await?;
         let (about, events) = (open(&folder, ABOUT).await?, open(&folder, EVENTS).await?);
-        let (name, count) = Parcel::title(&self.cipher.decrypt(bytes(&about).await?).await?)?;
+        let (name, count) = SessionParts::title(&self.cipher.decrypt(bytes(&about).await?).await?)?;
         Ok(KeptSession {
             name,
             events: count,
@@ -131,7 +131,7 @@ impl Shelf {
         })
     }
 
-    async fn keep(&self, parcel: &Parcel) -> Result<(), ShelfError> {
+    async fn keep(&self, parcel: &SessionParts) -> Result<(), RecordStoreError> {
         let name = folder_name(&parcel.name);
         let Some(events) = &parcel.events else {
             let folder = folder(&self.folder, &name, false).await?;
@@ -148,7 +148,7 @@ impl Shelf {
         self.write(&folder, ABOUT, &parcel.about).await
     }
 
-    async fn make_room(&self, name: &str, bytes: u64) -> Result<(), ShelfError> {
+    async fn make_room(&self, name: &str, bytes: u64) -> Result<(), RecordStoreError> {
         TooLarge::check(bytes)?;
         self.clear_away().await?;
         let mut others = self.list().await?.sessions;
@@ -163,7 +163,7 @@ impl Shelf {
             && let Some(oldest) = others.pop()
         {
             if is_log(name) && !is_log(&oldest.name) {
-                return Err(ShelfError::Crowded);
+                return Err(RecordStoreError::Crowded);
             }
             self.remove(&folder_name(&oldest.name)).await?;
         }
@@ -171,14 +171,14 @@ impl Shelf {
     }
 
     /// Deletes damaged and unfinished sessions, which the user could neither open nor see.
-    async fn clear_away(&self) -> Result<(), ShelfError> {
+    async fn clear_away(&self) -> Result<(), RecordStoreError> {
         for name in names(&self.folder).await? {
             use CapsuleError::{Damaged, Foreign};
             let found = self.session(&name).await;
             if let Err(
-                ShelfError::Unknown
-                | ShelfError::Unreadable
-                | ShelfError::Damaged(Damaged { .. } | Foreign),
+                RecordStoreError::Unknown
+                | RecordStoreError::Unreadable
+                | RecordStoreError::Damaged(Damaged { .. } | Foreign),
             ) = found
             {
                 self.remove(&name).await?;
@@ -187,7 +187,7 @@ impl Shelf {
         Ok(())
     }
 
-    async fn read(&self, name: &str) -> Result<(Vec<u8>, Vec<u8>), ShelfError> {
+    async fn read(&self, name: &str) -> Result<(Vec<u8>, Vec<u8>), RecordStoreError> {
         let folder = folder(&self.folder, &folder_name(name), false).await?;
         let (about, events) = (open(&folder, ABOUT).await?, open(&folder, EVENTS).await?);
         let about = self.cipher.decrypt(bytes(&about).await?).await?;
@@ -199,7 +199,7 @@ impl Shelf {
         folder: &FileSystemDirectoryHandle,
         name: &str,
         content: &[u8],
-    ) -> Result<(), ShelfError> {
+    ) -> Result<(), RecordStoreError> {
         let file = self.cipher.encrypt(content).await?;
         let handle = open_to_write(folder, name).await?;
         let written = write_all(&handle, &file);
@@ -208,24 +208,24 @@ impl Shelf {
         written
     }
 
-    async fn remove(&self, folder_name: &str) -> Result<(), ShelfError> {
+    async fn remove(&self, folder_name: &str) -> Result<(), RecordStoreError> {
         let options = FileSystemRemoveOptions::new();
         options.set_recursive(true);
         let removed = self.folder.remove_entry_with_options(folder_name, &options);
-        match JsFuture::from(removed).await.map_err(ShelfError::from) {
-            Ok(_) | Err(ShelfError::Unknown) => Ok(()),
+        match JsFuture::from(removed).await.map_err(RecordStoreError::from) {
+            Ok(_) | Err(RecordStoreError::Unknown) => Ok(()),
             Err(error) => Err(error),
         }
     }
 }
 
 /// Returns the root of the browser's private files for this page.
-pub(super) async fn root() -> Result<FileSystemDirectoryHandle, ShelfError> {
+pub(super) async fn root() -> Result<FileSystemDirectoryHandle, RecordStoreError> {
     let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
     let storage = scope.navigator().storage();
     // This is missing on pages that do not come over a secure connection.
     if !has(&storage, "getDirectory") {
-        return Err(ShelfError::Missing);
+        return Err(RecordStoreError::Missing);
     }
     Ok(JsFuture::from(storage.get_directory()).await?.unchecked_into())
 }
@@ -238,14 +238,16 @@ pub(super) async fn folder(
     parent: &FileSystemDirectoryHandle,
     name: &str,
     may_create: bool,
-) -> Result<FileSystemDirectoryHandle, ShelfError> {
+) -> Result<FileSystemDirectoryHandle, RecordStoreError> {
     let options = FileSystemGetDirectoryOptions::new();
     options.set_create(may_create);
     let folder = parent.get_directory_handle_with_options(name, &options);
     Ok(JsFuture::from(folder).await?.unchecked_into())
 }
 
-pub(super) async fn names(folder: &FileSystemDirectoryHandle) -> Result<Vec<String>, ShelfError> {
+pub(super) async fn names(
+    folder: &FileSystemDirectoryHandle,
+) -> Result<Vec<String>, RecordStoreError> {
     let (keys, mut names) = (folder.keys(), Vec::new());
     loop {
         let next = JsFuture::from(keys.next()?).await?;
@@ -256,13 +258,13 @@ pub(super) async fn names(folder: &FileSystemDirectoryHandle) -> Result<Vec<Stri
     }
 }
 
-async fn open(folder: &FileSystemDirectoryHandle, name: &str) -> Result<File, ShelfError> {
+async fn open(folder: &FileSystemDirectoryHandle, name: &str) -> Result<File, RecordStoreError> {
     let handle: FileSystemFileHandle =
         JsFuture::from(folder.get_file_handle(name)).await?.unchecked_into();
     Ok(JsFuture::from(handle.get_file()).await?.unchecked_into())
 }
 
-async fn bytes(file: &File) -> Result<Vec<u8>, ShelfError> {
+async fn bytes(file: &File) -> Result<Vec<u8>, RecordStoreError> {
     Ok(Uint8Array::new(&JsFuture::from(file.array_buffer()).await?).to_vec())
 }
 
@@ -270,23 +272,23 @@ async fn bytes(file: &File) -> Result<Vec<u8>, ShelfError> {
 pub(super) async fn open_to_write(
     folder: &FileSystemDirectoryHandle,
     name: &str,
-) -> Result<FileSystemSyncAccessHandle, ShelfError> {
+) -> Result<FileSystemSyncAccessHandle, RecordStoreError> {
     let options = FileSystemGetFileOptions::new();
     options.set_create(true);
     let file: FileSystemFileHandle =
         JsFuture::from(folder.get_file_handle_with_options(name, &options)).await?.unchecked_into();
     if !has(&file, "createSyncAccessHandle") {
-        return Err(ShelfError::Missing);
+        return Err(RecordStoreError::Missing);
     }
     Ok(JsFuture::from(file.create_sync_access_handle()).await?.unchecked_into())
 }
 
-fn write_all(handle: &FileSystemSyncAccessHandle, bytes: &[u8]) -> Result<(), ShelfError> {
+fn write_all(handle: &FileSystemSyncAccessHandle, bytes: &[u8]) -> Result<(), RecordStoreError> {
     handle.truncate_with_u32(0)?;
     let written = handle.write_with_u8_array(bytes)?;
     handle.flush()?;
     if whole(written) < bytes.len() as u64 {
-        return Err(ShelfError::Browser("there is no room for it".into()));
+        return Err(RecordStoreError::Browser("there is no room for it".into()));
     }
     Ok(())
 }

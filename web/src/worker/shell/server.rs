@@ -36,7 +36,7 @@ pub(super) struct Connection {
 /// The server cannot be followed.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Refused(String);
+struct ConnectionRefused(String);
 
 /// Opens the log of a server, and follows it. If nothing is open yet, this waits until the server
 /// or one of its other nodes answers, however long that takes.
@@ -102,7 +102,7 @@ async fn probe(shell: Rc<Shell>, connection: Rc<Connection>, index: usize) {
 async fn open(
     shell: Rc<Shell>,
     connection: Rc<Connection>,
-    opened: Result<(String, String), Refused>,
+    opened: Result<(String, String), ConnectionRefused>,
 ) {
     let url = &connection.url;
     let node = connection.driver.client().node().unwrap_or(url).to_owned();
@@ -217,7 +217,7 @@ impl Listener for ShellListener {
                 spawn_local(open(Rc::clone(shell), connection, Ok((definitions, commands))));
             }
             (ClientOutput::Failed(error), Some(connection)) if !connection.is_open.get() => {
-                let refused = Refused(format!("{error}{}", hint(&connection.url)));
+                let refused = ConnectionRefused(format!("{error}{}", hint(&connection.url)));
                 if error.code == "not-allowed" {
                     spawn_local(open(Rc::clone(shell), connection, Err(refused)));
                 } else {

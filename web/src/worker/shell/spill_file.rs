@@ -14,13 +14,13 @@ use wasm_bindgen_futures::JsFuture;
 use web_sys::{FileSystemReadWriteOptions, FileSystemSyncAccessHandle};
 
 use super::cipher::random;
-use super::record_store::{ShelfError, folder, names, open_to_write, root, whole};
+use super::record_store::{RecordStoreError, folder, names, open_to_write, root, whole};
 use super::stream::message;
 
 /// The folder of these files.
 const FOLDER: &str = "spilled";
 
-struct Scratch {
+struct SpillFile {
     handle: FileSystemSyncAccessHandle,
     cipher: Aes256Gcm,
     /// The offset, nonce and tag of each part. The engine reads parts as it wrote them.
@@ -28,7 +28,7 @@ struct Scratch {
 }
 
 /// Opens a new file.
-pub(super) async fn open() -> Result<ColdStorage, ShelfError> {
+pub(super) async fn open() -> Result<ColdStorage, RecordStoreError> {
     let folder = folder(&root().await?, FOLDER, true).await?;
     for name in names(&folder).await? {
         // A file that another worker has open stays.
@@ -36,14 +36,14 @@ pub(super) async fn open() -> Result<ColdStorage, ShelfError> {
     }
     let name = whole(Math::random() * 1e15).to_string();
     let handle = open_to_write(&folder, &name).await?;
-    Ok(ColdStorage::new(Scratch {
+    Ok(ColdStorage::new(SpillFile {
         handle,
         cipher: Aes256Gcm::new(&random::<32>()?.into()),
         parts: Vec::new(),
     }))
 }
 
-impl ColdFile for Scratch {
+impl ColdFile for SpillFile {
     fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
         let (nonce, mut sealed) =
             (random::<12>().map_err(|error| message(&error))?, bytes.to_vec());

@@ -7,7 +7,7 @@ use everview_core::{ColdFile, ColdStorage};
 use everview_protocol::session::{Keeping, MemoryState, Reply, Request, Told, Update};
 
 use super::{file, orders, reply, simulated};
-use crate::worker::opening::{Opening, OpeningError, Step};
+use crate::worker::opening::{FileOpener, OpeningError, OpeningStep};
 use crate::worker::session::Session;
 
 #[derive(Default)]
@@ -83,10 +83,10 @@ fn what_cannot_be_read_back_is_told_once_and_the_engine_stands_still() {
 
 /// Reads a file as far as a session accepts it, and discards the result.
 fn read(session: &mut Session, bytes: &str) -> Result<(), OpeningError> {
-    let mut opening = Opening::new("orders.ndjson".into(), None, None, 0.0);
+    let mut opening = FileOpener::new("orders.ndjson".into(), None, None, 0.0);
     opening.feed(bytes.as_bytes());
     opening.end();
-    while !matches!(session.read_on(&mut opening)?, Step::Done) {}
+    while !matches!(session.read_on(&mut opening)?, OpeningStep::Done) {}
     session.open(opening.finish()?);
     Ok(())
 }
@@ -112,9 +112,9 @@ fn a_file_is_read_within_the_budget_and_as_far_as_there_is_memory() {
 
 #[test]
 fn a_file_that_is_known_to_be_too_long_is_refused_before_it_is_read() {
-    let mut opening = Opening::new("long.ndjson".into(), None, Some(20 << 30), 0.0);
+    let mut opening = FileOpener::new("long.ndjson".into(), None, Some(20 << 30), 0.0);
     let error = opening.step(None).err().map(|error| error.to_string()).unwrap_or_default();
     assert!(error.starts_with("it has 20480 MB, and 16384 MB are the most"), "{error}");
-    let mut opening = Opening::new("packed.gz".into(), None, Some(15 << 30), 0.0);
-    assert!(matches!(opening.step(None), Ok(Step::Hungry)));
+    let mut opening = FileOpener::new("packed.gz".into(), None, Some(15 << 30), 0.0);
+    assert!(matches!(opening.step(None), Ok(OpeningStep::Hungry)));
 }

@@ -5,19 +5,19 @@ use everview_driver::now;
 use everview_sync::client::{Client, ClientError, ClientInput, CommandStage, Phase};
 use tokio::sync::oneshot;
 
-use super::{Session, random};
+use super::{FollowerSession, random};
 use crate::follow::owner::login_fingerprint;
 use crate::follow::panic::catch_panic;
 use crate::follow::queue::CommandResult;
 use crate::follow::store::CommandId;
-use crate::state::State;
+use crate::state::ClientState;
 use crate::{Error, Result};
 
 /// The most bytes of a command's stream and type. A node refuses a longer URL before it reads it, and the
 /// command would wait for ever.
 const MAX_STREAM_BYTES: usize = 10_000;
 
-impl Session {
+impl FollowerSession {
     pub(in crate::follow) fn dispatch(
         &mut self,
         mut command: Command,
@@ -49,7 +49,11 @@ impl Session {
     }
 
     /// Makes the client's commands and the predictions agree with the queue.
-    pub(super) fn submit_commands(&mut self, state: &mut State, client: &mut Client) -> Result<()> {
+    pub(super) fn submit_commands(
+        &mut self,
+        state: &mut ClientState,
+        client: &mut Client,
+    ) -> Result<()> {
         self.sync_queue(client);
         // Later ones go first, or the client would begin to send each of them.
         while let Some(ticket) = self.cancelled.pop() {

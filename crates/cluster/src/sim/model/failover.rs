@@ -38,7 +38,7 @@ use crate::{
     NodeId, PeerMessage, Request, Response, Role, Snapshot, Timing, Verdict,
 };
 use candidate::Candidate;
-use durable::Forgotten;
+use durable::TruncatedEvents;
 use leader::Leader;
 use serve::Clients;
 use standby::{Replica, Standby};
@@ -420,7 +420,7 @@ impl Node {
 
     /// Removes all events that the log with `history` lacks, and puts them aside.
     fn rewind_to_shared(&mut self, ctx: &mut StepContext<'_>, history: &History) {
-        if let Some(Forgotten { rewound, entries }) = self.durable.rewind_to_shared(history) {
+        if let Some(TruncatedEvents { rewound, entries }) = self.durable.rewind_to_shared(history) {
             self.committed = self.committed.min(rewound.to);
             self.snapshot.take_if(|snapshot| rewound.to < snapshot.at.position);
             ctx.out.push(Output::KeepAside(entries));

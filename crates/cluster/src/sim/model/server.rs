@@ -124,11 +124,11 @@ pub struct Server {
 struct OpenCommand {
     command: Command,
     until: Timestamp,
-    stage: Stage,
+    stage: CommandStage,
 }
 
 #[derive(Debug)]
-enum Stage {
+enum CommandStage {
     /// It is decided once the stream has this version, or at this time.
     Waiting { version: u64, until: Timestamp },
     /// The leader was asked. Without an answer, the command is decided again at this time.
@@ -189,7 +189,7 @@ impl Server {
             ServerInput::Tick => {}
             ServerInput::Dispatch { ticket, command } => {
                 let until = now.plus_millis(self.patience_ms);
-                let stage = Stage::Waiting { version: 0, until: now };
+                let stage = CommandStage::Waiting { version: 0, until: now };
                 self.open.insert(ticket, OpenCommand { command, until, stage });
             }
             ServerInput::Response(response) => self.hear(now, response, out),
@@ -277,7 +277,7 @@ impl Server {
             }
             out.push(ServerOutput::Send { to: node, request });
             let until = now.plus_millis(self.patience_ms / 3);
-            open.stage = Stage::Asked { ticket: Ticket(*asked), leader, decided, until };
+            open.stage = CommandStage::Asked { ticket: Ticket(*asked), leader, decided, until };
         }
     }
 
@@ -288,7 +288,7 @@ impl Server {
         reply: Reply,
         out: &mut Vec<ServerOutput>,
     ) {
-        let is_it = |open: &OpenCommand| matches!(open.stage, Stage::Asked { ticket, .. } if ticket == asked);
+        let is_it = |open: &OpenCommand| matches!(open.stage, CommandStage::Asked { ticket, .. } if ticket == asked);
         let Some((&ticket, open)) = self.open.iter_mut().find(|(_, open)| is_it(open)) else {
             return;
         };
@@ -302,8 +302,9 @@ impl Server {
                 (u64::MAX, Some(ServerNote::OtherTerm))
             }
             Reply::Decided(appended) => {
-                let Some(OpenCommand { command, stage: Stage::Asked { decided, .. }, .. }) =
-                    self.open.remove(&ticket)
+                let Some(OpenCommand {
+                    command, stage: CommandStage::Asked { decided, .. }, ..
+                }) = self.open.remove(&ticket)
                 else {
                     return;
                 };
@@ -316,7 +317,7 @@ impl Server {
             }
             Reply::Unknown | Reply::NotLeader(_) | Reply::Busy => (u64::MAX, None),
         };
-        open.stage = Stage::Waiting { version, until: later };
+        open.stage = CommandStage::Waiting { version, until: later };
         out.extend(note.map(ServerOutput::Note));
     }
 }
@@ -350,15 +351,17 @@ impl fmt::Display for ServerNote {
 impl OpenCommand {
     const fn due(&self) -> Timestamp {
         match self.stage {
-            Stage::Waiting { until, .. } | Stage::Asked { until, .. } => until,
+            CommandStage::Waiting { until, .. } | CommandStage::Asked { until, .. } => until,
         }
     }
 
     fn is_due(&self, now: Timestamp, log: &Log, leader: (NodeId, Epoch)) -> bool {
         self.due() <= now
             || match &self.stage {
-                Stage::Waiting { version, .. } => *version <= log.version(&self.command.stream),
-                Stage::Asked { leader: asked, .. } => *asked != leader,
+                CommandStage::Waiting { version, .. } => {
+                    *version <= log.version(&self.command.stream)
+                }
+                CommandStage::Asked { leader: asked, .. } => *asked != leader,
             }
     }
 }

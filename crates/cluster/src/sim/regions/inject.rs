@@ -3,7 +3,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::super::inject::{Remedy, endpoint, is_at, trouble};
+use super::super::inject::{FaultEnd, endpoint, is_at, trouble};
 use super::super::{Endpoint, Fault, Sometimes, Target, TraceEvent, Violation};
 use super::{RegionHappening, Regions, SitePower};
 use crate::NodeId;
@@ -35,19 +35,19 @@ impl Regions {
         Ok(())
     }
 
-    pub(super) fn remedy(&mut self, remedy: Remedy) {
+    pub(super) fn remedy(&mut self, remedy: FaultEnd) {
         match remedy {
-            Remedy::Fault(fault) if self.is_possible(fault) => {
+            FaultEnd::Fault(fault) if self.is_possible(fault) => {
                 self.trace(node(fault), TraceEvent::Fault(fault));
                 self.apply_fault(fault);
             }
-            Remedy::Fault(_) => {}
-            Remedy::Condition(condition, fault) => {
+            FaultEnd::Fault(_) => {}
+            FaultEnd::Condition(condition, fault) => {
                 if self.network.end(condition) {
                     self.trace(node(fault), TraceEvent::Ended(fault));
                 }
             }
-            Remedy::Power(fault) => {
+            FaultEnd::Power(fault) => {
                 self.trace(None, TraceEvent::Ended(fault));
                 for id in self.ids() {
                     if is_at(fault, self.machine(id).place) {
@@ -87,9 +87,9 @@ impl Regions {
         }
     }
 
-    fn apply_fault(&mut self, fault: Fault) -> Option<Remedy> {
+    fn apply_fault(&mut self, fault: Fault) -> Option<FaultEnd> {
         if let Some((which, trouble)) = trouble(fault) {
-            return Some(Remedy::Condition(self.network.begin(which, trouble), fault));
+            return Some(FaultEnd::Condition(self.network.begin(which, trouble), fault));
         }
         if let Some(target @ Target::Node(id)) = fault.target() {
             return self.apply_node_fault(id, target, fault);
@@ -101,7 +101,7 @@ impl Regions {
                         self.crash(id);
                     }
                 }
-                return Some(Remedy::Power(fault));
+                return Some(FaultEnd::Power(fault));
             }
             Fault::Heal => self.network.heal(),
             Fault::Calm => self.network.calm(),
@@ -110,7 +110,7 @@ impl Regions {
                 self.network.calm();
                 for target in self.ids().into_iter().map(Target::Node) {
                     for fault in Fault::mending(target) {
-                        self.remedy(Remedy::Fault(fault));
+                        self.remedy(FaultEnd::Fault(fault));
                     }
                 }
             }
@@ -119,9 +119,9 @@ impl Regions {
         None
     }
 
-    fn apply_node_fault(&mut self, id: NodeId, target: Target, fault: Fault) -> Option<Remedy> {
+    fn apply_node_fault(&mut self, id: NodeId, target: Target, fault: Fault) -> Option<FaultEnd> {
         let now = self.now;
-        let ends_with = |fault| Some(Remedy::Fault(fault));
+        let ends_with = |fault| Some(FaultEnd::Fault(fault));
         match fault {
             Fault::Restart(_) => {
                 self.start(id);

@@ -49,7 +49,7 @@ const MOST_STEPS: usize = 10_000;
 const MOST_RETAINED: u64 = 1_000_000;
 const DAY_MS: i64 = 86_400_000;
 
-type Parsed<T> = Result<T, ScriptProblem>;
+type ParseResult<T> = Result<T, ScriptProblem>;
 
 impl FromStr for Script {
     type Err = ScriptError;
@@ -70,7 +70,7 @@ impl FromStr for Script {
     }
 }
 
-fn parse_line(script: &mut Script, words: &mut Words<'_>) -> Parsed<()> {
+fn parse_line(script: &mut Script, words: &mut Words<'_>) -> ParseResult<()> {
     while let Some(word) = words.take() {
         match word {
             "at" => {
@@ -123,7 +123,7 @@ fn parse_line(script: &mut Script, words: &mut Words<'_>) -> Parsed<()> {
     Ok(())
 }
 
-fn parse_places(words: &mut Words<'_>) -> Parsed<Vec<Place>> {
+fn parse_places(words: &mut Words<'_>) -> ParseResult<Vec<Place>> {
     let mut places = Vec::new();
     while let Some(word) = words.take() {
         if places.len() == MOST_NODES {
@@ -134,7 +134,7 @@ fn parse_places(words: &mut Words<'_>) -> Parsed<Vec<Place>> {
     if places.is_empty() { Err(unexpected("a place such as 1.2", "")) } else { Ok(places) }
 }
 
-fn parse_balance(words: &mut Words<'_>) -> Parsed<Balance> {
+fn parse_balance(words: &mut Words<'_>) -> ParseResult<Balance> {
     let names = Strategy::ALL.map(|one| (one.name(), one));
     let strategy = words.one_of("the name of a strategy, such as `round-robin`", &names)?;
     let mut balance = Balance { strategy, ..Balance::default() };
@@ -147,7 +147,7 @@ fn parse_balance(words: &mut Words<'_>) -> Parsed<Balance> {
     Ok(balance)
 }
 
-fn parse_timing(config: &mut SimConfig, words: &mut Words<'_>) -> Parsed<()> {
+fn parse_timing(config: &mut SimConfig, words: &mut Words<'_>) -> ParseResult<()> {
     while let Some(word) = words.take() {
         // Some of these times are divided by the number of retries, and no part may be 0.
         let (setting, least) = match word {
@@ -163,7 +163,7 @@ fn parse_timing(config: &mut SimConfig, words: &mut Words<'_>) -> Parsed<()> {
     Ok(())
 }
 
-fn parse_detection(words: &mut Words<'_>) -> Parsed<Detection> {
+fn parse_detection(words: &mut Words<'_>) -> ParseResult<Detection> {
     match words.need("`deadline` or `phi`")? {
         "deadline" => Ok(Detection::Deadline),
         "phi" => {
@@ -180,7 +180,7 @@ fn parse_detection(words: &mut Words<'_>) -> Parsed<Detection> {
     }
 }
 
-fn parse_links(network: &mut NetworkConfig, words: &mut Words<'_>) -> Parsed<()> {
+fn parse_links(network: &mut NetworkConfig, words: &mut Words<'_>) -> ParseResult<()> {
     while let Some(word) = words.take() {
         let setting = match word {
             "region" => {
@@ -207,7 +207,7 @@ fn parse_links(network: &mut NetworkConfig, words: &mut Words<'_>) -> Parsed<()>
     Ok(())
 }
 
-fn parse_payments(words: &mut Words<'_>) -> Parsed<Payments> {
+fn parse_payments(words: &mut Words<'_>) -> ParseResult<Payments> {
     words.expect("every", "`every`")?;
     let every_ms = words.within("1 millisecond to a day", 1..=DAY_MS.unsigned_abs())?;
     words.expect("ms", "`ms`")?;
@@ -218,7 +218,7 @@ fn parse_payments(words: &mut Words<'_>) -> Parsed<Payments> {
     Ok(Payments { every_ms, accounts, until: words.seconds()? })
 }
 
-fn parse_edits(words: &mut Words<'_>) -> Parsed<Edits> {
+fn parse_edits(words: &mut Words<'_>) -> ParseResult<Edits> {
     words.expect("every", "`every`")?;
     let every_ms = words.within("1 millisecond to a day", 1..=DAY_MS.unsigned_abs())?;
     words.expect("ms", "`ms`")?;
@@ -229,7 +229,7 @@ fn parse_edits(words: &mut Words<'_>) -> Parsed<Edits> {
     Ok(Edits { every_ms, rows, until: words.seconds()? })
 }
 
-fn parse_orders(words: &mut Words<'_>) -> Parsed<Work> {
+fn parse_orders(words: &mut Words<'_>) -> ParseResult<Work> {
     let pace = words.within("1 to 1000 times", 1..=1_000)?;
     words.expect("times", "`times as fast`")?;
     words.expect("as", "`times as fast`")?;
@@ -267,12 +267,12 @@ impl Step {
     }
 }
 
-fn parse_step(words: &mut Words<'_>) -> Parsed<Step> {
+fn parse_step(words: &mut Words<'_>) -> ParseResult<Step> {
     let at = words.seconds()?;
     parse_happening(at, words)
 }
 
-fn parse_happening(at: Timestamp, words: &mut Words<'_>) -> Parsed<Step> {
+fn parse_happening(at: Timestamp, words: &mut Words<'_>) -> ParseResult<Step> {
     let action = match words.need("what happens")? {
         "pay" => Action::Pay {
             account: words.need("an account")?.to_string(),
@@ -299,7 +299,7 @@ fn parse_happening(at: Timestamp, words: &mut Words<'_>) -> Parsed<Step> {
     Ok(Step { at, action, for_ms })
 }
 
-fn parse_fault(kind: &str, words: &mut Words<'_>) -> Parsed<Fault> {
+fn parse_fault(kind: &str, words: &mut Words<'_>) -> ParseResult<Fault> {
     Ok(match kind {
         "kill" => Fault::Kill(words.target()?),
         "power-loss" => Fault::PowerLoss(words.target()?),
@@ -333,7 +333,7 @@ fn parse_fault(kind: &str, words: &mut Words<'_>) -> Parsed<Fault> {
     })
 }
 
-fn place(word: &str) -> Parsed<Place> {
+fn place(word: &str) -> ParseResult<Place> {
     let parts = word.split_once('.').and_then(|(region, zone)| {
         let (region, zone) = (region.parse().ok()?, zone.parse().ok()?);
         Some(Place::new(region, zone))
@@ -384,18 +384,18 @@ impl<'a> Words<'a> {
         (!word.is_empty()).then_some(word)
     }
 
-    fn need(&mut self, expected: &'static str) -> Parsed<&'a str> {
+    fn need(&mut self, expected: &'static str) -> ParseResult<&'a str> {
         self.take().ok_or_else(|| unexpected(expected, ""))
     }
 
-    fn expect(&mut self, word: &str, expected: &'static str) -> Parsed<()> {
+    fn expect(&mut self, word: &str, expected: &'static str) -> ParseResult<()> {
         match self.need(expected)? {
             found if found == word => Ok(()),
             found => Err(unexpected(expected, found)),
         }
     }
 
-    fn number<T: FromStr>(&mut self, expected: &'static str) -> Parsed<T> {
+    fn number<T: FromStr>(&mut self, expected: &'static str) -> ParseResult<T> {
         let word = self.need(expected)?;
         word.parse().map_err(|_| unexpected(expected, word))
     }
@@ -404,25 +404,25 @@ impl<'a> Words<'a> {
         &mut self,
         expected: &'static str,
         range: RangeInclusive<T>,
-    ) -> Parsed<T> {
+    ) -> ParseResult<T> {
         let word = self.need(expected)?;
         let number = word.parse().ok().filter(|number| range.contains(number));
         number.ok_or_else(|| unexpected(expected, word))
     }
 
-    fn by<T: FromStr>(&mut self) -> Parsed<T> {
+    fn by<T: FromStr>(&mut self) -> ParseResult<T> {
         self.expect("by", "`by`")?;
         self.number("a number")
     }
 
-    fn one_of<T: Copy>(&mut self, expected: &'static str, names: &[(&str, T)]) -> Parsed<T> {
+    fn one_of<T: Copy>(&mut self, expected: &'static str, names: &[(&str, T)]) -> ParseResult<T> {
         let word = self.need(expected)?;
         let found = names.iter().find(|(name, _)| *name == word);
         found.map(|(_, value)| *value).ok_or_else(|| unexpected(expected, word))
     }
 
     /// Parses seconds with up to three digits after the point, followed by `s`.
-    fn seconds(&mut self) -> Parsed<Timestamp> {
+    fn seconds(&mut self) -> ParseResult<Timestamp> {
         let expected = "seconds such as 1.25, and `s`";
         let word = self.need(expected)?;
         let (whole, rest) = word.split_once('.').unwrap_or((word, ""));
@@ -442,24 +442,24 @@ impl<'a> Words<'a> {
         Ok(Timestamp::from_millis(millis))
     }
 
-    fn node(&mut self) -> Parsed<NodeId> {
+    fn node(&mut self) -> ParseResult<NodeId> {
         let word = self.need("a node")?;
         node(word).ok_or_else(|| unexpected("a node", word))
     }
 
-    fn server(&mut self) -> Parsed<ServerId> {
+    fn server(&mut self) -> ParseResult<ServerId> {
         let word = self.need("a server")?;
         server(word).ok_or_else(|| unexpected("a server such as S1", word))
     }
 
-    fn target(&mut self) -> Parsed<Target> {
+    fn target(&mut self) -> ParseResult<Target> {
         let expected = "a node, `leader`, `lease`, a client, `balancer` or a server";
         let word = self.need(expected)?;
         target(word).ok_or_else(|| unexpected(expected, word))
     }
 
     /// Parses nodes up to the end or `for`.
-    fn group(&mut self) -> Parsed<Group> {
+    fn group(&mut self) -> ParseResult<Group> {
         let mut nodes = Vec::new();
         loop {
             let mut ahead = Self(self.0);

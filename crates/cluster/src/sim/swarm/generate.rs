@@ -46,7 +46,7 @@ pub(super) fn script(seed: u64) -> Script {
         add_servers(&mut config, &mut rng);
     }
     config.retain = retain(seed);
-    let mut dice = Dice { rng, config: &config, destroyed: 0 };
+    let mut dice = ScriptRng { rng, config: &config, destroyed: 0 };
     let steps = dice.steps();
     let payments = Payments {
         every_ms: dice.rng.between(60, 200),
@@ -68,7 +68,7 @@ fn regional(seed: u64, rng: &mut Rng) -> Script {
         rows: rng.between(3, 40),
         until: millis(CHAOS_MS + 1_000),
     };
-    let steps = Dice { rng: rng.fork(), config: &config, destroyed: 0 }.steps();
+    let steps = ScriptRng { rng: rng.fork(), config: &config, destroyed: 0 }.steps();
     let until = millis(CHAOS_MS + PEACE_MS);
     Script { about: Vec::new(), work: Work::Regions(Some(edits)), steps, until, config }
 }
@@ -131,13 +131,13 @@ fn three_regions() -> [Place; NODES as usize] {
     [(1, 1), (1, 2), (2, 3), (2, 4), (3, 5)].map(|(region, zone)| Place::new(region, zone))
 }
 
-struct Dice<'a> {
+struct ScriptRng<'a> {
     rng: Rng,
     config: &'a SimConfig,
     destroyed: u8,
 }
 
-impl Dice<'_> {
+impl ScriptRng<'_> {
     /// Returns random faults, followed by one step that mends everything.
     fn steps(&mut self) -> Vec<Step> {
         let mut steps = Vec::new();

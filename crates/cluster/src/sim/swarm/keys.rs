@@ -13,7 +13,7 @@ use crate::Ticket;
 const PATIENCE_MS: i64 = 5_000;
 
 /// A committed payment, the ticket of its repetition, and that of another payment with its key.
-struct Asked {
+struct RetriedPayment {
     key: String,
     position: Position,
     again: Ticket,
@@ -30,7 +30,7 @@ pub(super) fn check(simulation: &mut Simulation) -> Result<(), Violation> {
         let mut send =
             |amount| simulation.submit(bank::pay(account.clone(), amount).with_key(key.clone()));
         let (again, other) = (send(amount), send(amount + 1));
-        Asked { key, position, again, other }
+        RetriedPayment { key, position, again, other }
     };
     let asked: Vec<_> = made.into_iter().map(ask).collect();
     let end = simulation.now().plus_millis(PATIENCE_MS);
@@ -41,7 +41,7 @@ pub(super) fn check(simulation: &mut Simulation) -> Result<(), Violation> {
     while is_open(simulation) && simulation.now() < end {
         simulation.advance(simulation.now().plus_millis(50))?;
     }
-    for Asked { key, position, again, other } in asked {
+    for RetriedPayment { key, position, again, other } in asked {
         let answers = [again, other].map(|ticket| simulation.decided(ticket).cloned());
         let is_right = match &answers {
             [Some(Ok(Outcome::Accepted { positions, .. })), Some(Err(error))] => {

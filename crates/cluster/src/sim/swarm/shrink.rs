@@ -13,7 +13,7 @@ const TRIES: u32 = 1_500;
 /// and an earlier end. A script that breaks none is returned as it is.
 pub fn shrunk(script: &Script, weakness: Option<Weakness>) -> Script {
     let Some(broken) = run(script, weakness).broken else { return script.clone() };
-    let mut search = Search { weakness, violation: broken.violation, left: TRIES };
+    let mut search = Shrinker { weakness, violation: broken.violation, left: TRIES };
     let mut best = script.clone();
     search.cut_end(&mut best, broken.at.millis());
     search.drop_steps(&mut best);
@@ -21,13 +21,13 @@ pub fn shrunk(script: &Script, weakness: Option<Weakness>) -> Script {
     best
 }
 
-struct Search {
+struct Shrinker {
     weakness: Option<Weakness>,
     violation: Violation,
     left: u32,
 }
 
-impl Search {
+impl Shrinker {
     /// Replaces the best script if the candidate breaks the same promise.
     fn accept_if_broken(&mut self, best: &mut Script, candidate: Script) -> bool {
         if self.left == 0 {

@@ -10,12 +10,12 @@ use alloc::vec::Vec;
 use everview_core::{Decimal, TableDefinition, ViewDefinition, sql_name};
 
 use super::{name_stem, sums_by_period, watched_plan};
-use crate::board::calendar::Grain;
-use crate::board::plan::{Term, TilePlan, table};
-use crate::board::reader::Pass;
+use crate::board::calendar::TimeGrain;
+use crate::board::plan::{NamedExpression, TilePlan, table};
+use crate::board::reader::ReadPass;
 use crate::board::{Kind, TileAlert, TileSpec, TileTime};
 
-pub(in crate::board) fn alerts_of(pass: &Pass<'_>, tile: &TileSpec) -> Vec<TileAlert> {
+pub(in crate::board) fn alerts_of(pass: &ReadPass<'_>, tile: &TileSpec) -> Vec<TileAlert> {
     if matches!(tile.kind, Kind::Table | Kind::Query) {
         return Vec::new();
     }
@@ -39,11 +39,11 @@ pub(in crate::board) fn alerts_of(pass: &Pass<'_>, tile: &TileSpec) -> Vec<TileA
 }
 
 /// Returns true if the view with a name and a text computes the figures of a plan.
-fn watches(pass: &Pass<'_>, plan: &TilePlan, name: &str, sql: &str) -> bool {
+fn watches(pass: &ReadPass<'_>, plan: &TilePlan, name: &str, sql: &str) -> bool {
     match plan.dating.as_ref().map(|dating| &dating.time) {
         None => sql.contains(&format!("{}\nHAVING ", plan.select(None))),
         Some(TileTime::Column(time)) => {
-            let any_period = Term { sql: String::new(), name: "period_start".into() };
+            let any_period = NamedExpression { sql: String::new(), name: "period_start".into() };
             let select = plan.select(Some(&any_period)) + ")";
             let found = sql.split_once(select.trim_start_matches("SELECT "));
             let truncated = found
@@ -54,7 +54,7 @@ fn watches(pass: &Pass<'_>, plan: &TilePlan, name: &str, sql: &str) -> bool {
         }
         Some(TileTime::Events) => {
             let defined = table(pass.engine, &format!("{name}_periods")).cloned();
-            let expected = sums_by_period(pass, plan, Grain::Second);
+            let expected = sums_by_period(pass, plan, TimeGrain::Second);
             defined.is_some() && defined.map(without_period) == expected.map(without_period)
         }
     }

@@ -6,7 +6,7 @@ use alloc::string::{String, ToString as _};
 use everview_core::{Decimal, Value, sql_literal};
 
 use crate::board::error::TileError;
-use crate::board::reader::Pass;
+use crate::board::reader::ReadPass;
 use crate::board::{Threshold, Unit};
 
 impl Unit {
@@ -59,7 +59,7 @@ pub(super) struct AlertMessage {
 
 impl AlertMessage {
     pub(super) fn new(
-        pass: &mut Pass<'_>,
+        pass: &mut ReadPass<'_>,
         threshold: &Threshold,
         limit: Decimal,
         unit: Unit,

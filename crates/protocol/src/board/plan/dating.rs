@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, View, sql_name};
 
-use super::{Formula, Term, TilePlan, column, table, view, writes};
-use crate::board::calendar::{Calendar, Grain};
+use super::{MeasureFormula, NamedExpression, TilePlan, column, table, view, writes};
+use crate::board::calendar::{Calendar, TimeGrain};
 use crate::board::error::TileError;
 use crate::board::times::{TimeColumn, TimeForm, time_columns};
 use crate::board::{Reach, TileSpec, TileTime};
@@ -19,7 +19,7 @@ const MOVING: [&str; 5] = ["last", "latest", "updated", "changed", "modified"];
 
 /// The time of a plan.
 #[derive(Debug, Clone)]
-pub(in crate::board) struct Dating {
+pub(in crate::board) struct TimeBasis {
     pub(in crate::board) time: TileTime,
     pub(in crate::board) sql: String,
     form: TimeForm,
@@ -43,7 +43,7 @@ impl TilePlan {
         let (exact, others): (Vec<_>, Vec<_>) =
             names.partition(|name| is_exact_time(engine, view, name));
         let summed = view.columns().iter().find(|name| {
-            matches!(&self.formula, Formula::Sum(sql) | Formula::Ratio(sql, _) if *sql == sql_name(name))
+            matches!(&self.formula, MeasureFormula::Sum(sql) | MeasureFormula::Ratio(sql, _) if *sql == sql_name(name))
         });
         let is_added = table
             .zip(summed)
@@ -60,7 +60,7 @@ impl TilePlan {
 
     /// The changes of old rows would add to a sum, but not to the number of rows by which it is divided.
     fn can_read_changes(&self, view: View<'_>) -> bool {
-        let is_ratio_of_sums = matches!(&self.formula, Formula::Ratio(_, by) if by != "1");
+        let is_ratio_of_sums = matches!(&self.formula, MeasureFormula::Ratio(_, by) if by != "1");
         !view.is_derived() && (self.is_sum() || is_ratio_of_sums)
     }
 
@@ -80,14 +80,14 @@ impl TilePlan {
         let dating = match &chosen {
             TileTime::Events if !self.can_read_changes(view) => return Err(TileError::NoChanges),
             TileTime::Events => {
-                Dating { time: chosen, sql: "change_time".into(), form: TimeForm::Moment }
+                TimeBasis { time: chosen, sql: "change_time".into(), form: TimeForm::Moment }
             }
             TileTime::Column(name) => {
                 let sql = column(view, name)?;
                 let found = time_columns(view, Some(name)).into_iter().find(|it| it.name == *name);
                 let TimeColumn { form, .. } =
                     found.ok_or_else(|| TileError::NotTimes(name.clone()))?;
-                Dating { time: chosen, sql: calendar.moment_sql(&sql, form), form }
+                TimeBasis { time: chosen, sql: calendar.moment_sql(&sql, form), form }
             }
         };
         Ok(Self { dating: Some(dating), ..self })
@@ -97,16 +97,16 @@ impl TilePlan {
     pub(in crate::board) fn period(
         &self,
         calendar: &Calendar,
-        grain: Grain,
-    ) -> Result<Term, TileError> {
+        grain: TimeGrain,
+    ) -> Result<NamedExpression, TileError> {
         match &self.dating {
             None => Err(TileError::NoTime(self.view.clone())),
-            Some(Dating { time: TileTime::Column(name), form: TimeForm::Date, .. })
+            Some(TimeBasis { time: TileTime::Column(name), form: TimeForm::Date, .. })
                 if !grain.has_whole_days() =>
             {
                 Err(TileError::OnlyDates(name.clone()))
             }
-            Some(dating) => Ok(Term {
+            Some(dating) => Ok(NamedExpression {
                 sql: calendar.start_sql(grain, &dating.sql),
                 name: "period_start".into(),
             }),

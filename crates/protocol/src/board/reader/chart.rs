@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use everview_core::{Found, Row, Timestamp, Value, sql_name};
 
-use super::{Pass, Times};
-use crate::board::calendar::{Grain, Span};
+use super::{BoardTimes, ReadPass};
+use crate::board::calendar::{TimeGrain, TimeSpan};
 use crate::board::error::TileError;
 use crate::board::plan::TilePlan;
 use crate::board::times::time_of;
@@ -30,7 +30,7 @@ const MAX_POINTS: usize = 20_000;
 const CLOCK_SKEW_MS: i64 = 60_000;
 
 /// The values of one group, by the starts of their periods.
-type Values = BTreeMap<i64, Option<f64>>;
+type SeriesValues = BTreeMap<i64, Option<f64>>;
 
 /// Returns the number in the last column of a row. The sum of no rows is 0.
 fn value_of(plan: &TilePlan, row: &[Value]) -> Result<Option<f64>, TileError> {
@@ -46,18 +46,19 @@ fn ranking_sql(plan: &TilePlan) -> String {
     plan.select(None) + if plan.group.is_some() { "\nORDER BY 2 DESC" } else { "" }
 }
 
-fn points(values: &Values) -> Vec<Point> {
+fn points(values: &SeriesValues) -> Vec<Point> {
     values.iter().filter_map(|(start, value)| Some((*start, (*value)?))).collect()
 }
 
-impl Pass<'_> {
+impl ReadPass<'_> {
     /// Returns the times that the figures of a tile cover, or its chart. That is none for a total.
-    pub(super) fn span(&self, tile: &TileSpec) -> Result<Option<Span>, TileError> {
+    pub(super) fn span(&self, tile: &TileSpec) -> Result<Option<TimeSpan>, TileError> {
         if !tile.needs_time() {
             return Ok(None);
         }
-        let Times { now, last, range } = self.times()?;
-        let ending = |count, time| self.calendar.ending(Grain::Period(self.period), count, time);
+        let BoardTimes { now, last, range } = self.times()?;
+        let ending =
+            |count, time| self.calendar.ending(TimeGrain::Period(self.period), count, time);
         // A period that has just begun would leave the chart almost empty.
         let is_young = (range.from..range.from + self.period.length_ms() / 4).contains(&now);
         Ok(Some(match (tile.kind, tile.reach) {
@@ -73,7 +74,7 @@ impl Pass<'_> {
     pub(super) fn plan_in(
         &self,
         tile: &TileSpec,
-        span: Option<Span>,
+        span: Option<TimeSpan>,
     ) -> Result<TilePlan, TileError> {
         let plan = self.plan(tile)?;
         let Some(span) = span else { return Ok(plan) };
@@ -95,7 +96,7 @@ impl Pass<'_> {
         value_of(plan, self.ranking(&plan.ungrouped())?.rows.first().map_or(&[], |row| row))
     }
 
-    fn figure(&self, tile: &TileSpec, span: Option<Span>, value: Option<f64>) -> Figure {
+    fn figure(&self, tile: &TileSpec, span: Option<TimeSpan>, value: Option<f64>) -> Figure {
         let playhead = self.engine.position().get();
         let before = |time: i64| {
             let found = self.engine.log().at_time(Timestamp::from_millis(time - 1));
@@ -110,7 +111,7 @@ impl Pass<'_> {
     fn periods_sql(
         &self,
         plan: &TilePlan,
-        grain: Grain,
+        grain: TimeGrain,
         reach: Reach,
     ) -> Result<String, TileError> {
         let each = plan.select(Some(&plan.period(&self.calendar, grain)?));
@@ -131,12 +132,12 @@ impl Pass<'_> {
         &mut self,
         plan: &TilePlan,
         sql: &str,
-    ) -> Result<BTreeMap<Value, Values>, TileError> {
+    ) -> Result<BTreeMap<Value, SeriesValues>, TileError> {
         let found = self.select(sql, MAX_POINTS)?;
         if Some(MAX_POINTS) < found.matching {
             return Err(TileError::Points(MAX_POINTS));
         }
-        let mut groups = BTreeMap::<Value, Values>::new();
+        let mut groups = BTreeMap::<Value, SeriesValues>::new();
         for row in &found.rows {
             let group = if plan.group.is_some() { row[1].clone() } else { Value::Null };
             let start = time_of(&row[0]).ok_or_else(|| TileError::NotTimes(text(&row[0])))?;
@@ -158,13 +159,13 @@ impl Pass<'_> {
         let grain = self.inner_grain();
         let now = self.times()?.now.min(range.to);
         let mut previous = match self.chosen_span {
-            Some(_) => Span { from: self.earlier(range, range.from), to: range.from },
-            None => self.calendar.around(Grain::Period(self.period), range.from - 1),
+            Some(_) => TimeSpan { from: self.earlier(range, range.from), to: range.from },
+            None => self.calendar.around(TimeGrain::Period(self.period), range.from - 1),
         };
         // If the range begins within a step of the curve, that step would mix its rows with earlier ones.
         let has_earlier_curve = self.calendar.start(grain, range.from) == range.from;
         let from = if has_earlier_curve { previous.from } else { range.from };
-        let both = plan.within(Span { from, to: range.to });
+        let both = plan.within(TimeSpan { from, to: range.to });
         if now < range.to {
             // Each new bound starts the SELECT anew, so it moves on by whole minutes or seconds.
             let step = grain.length_ms().min(Period::Minute.length_ms());
@@ -185,7 +186,7 @@ impl Pass<'_> {
         }
         let curve = |span, last| Some(self.curve(&plan, values.as_ref()?, span, last));
         let value = value?;
-        let points = curve(Span { from: range.from, to: now }, value).unwrap_or_default();
+        let points = curve(TimeSpan { from: range.from, to: now }, value).unwrap_or_default();
         let mut before = curve(previous, earlier).filter(|_| has_earlier_curve).unwrap_or_default();
         for (time, _) in &mut before {
             *time = (*time + range.from - previous.from).min(now);
@@ -199,7 +200,13 @@ impl Pass<'_> {
     }
 
     /// Returns the small curve of a number. That of a sum rises to `last`.
-    fn curve(&self, plan: &TilePlan, values: &Values, span: Span, last: Option<f64>) -> Vec<Point> {
+    fn curve(
+        &self,
+        plan: &TilePlan,
+        values: &SeriesValues,
+        span: TimeSpan,
+        last: Option<f64>,
+    ) -> Vec<Point> {
         let starts = self.calendar.starts(self.inner_grain(), span);
         let value = |start| values.get(&start).copied().flatten();
         if !plan.is_sum() {
@@ -227,7 +234,7 @@ impl Pass<'_> {
         }
         let mut groups = self.periods(&plan, &self.periods_sql(&plan, grain, tile.reach)?)?;
         let now = self.times()?.now;
-        let starts = || groups.values().flat_map(Values::keys).copied();
+        let starts = || groups.values().flat_map(SeriesValues::keys).copied();
         if tile.reach != Reach::Period && self.chosen_span.is_none() {
             span.from = starts().min().unwrap_or(self.calendar.start(grain, now)).max(span.from);
             let latest = self.engine.log().time(self.engine.position());
@@ -235,7 +242,8 @@ impl Pass<'_> {
                 self.caveats.push("Some events are dated after the end of this chart.".into());
             }
         }
-        let drawn = Span { from: span.from, to: (starts().fold(now, i64::max) + 1).min(span.to) };
+        let drawn =
+            TimeSpan { from: span.from, to: (starts().fold(now, i64::max) + 1).min(span.to) };
         let starts: Vec<i64> = self.calendar.starts(grain, drawn).collect();
         let whole = self.figure(tile, Some(span), None);
         let line = |row: &Row| {
@@ -265,9 +273,9 @@ impl Pass<'_> {
     }
 
     /// Returns the time that each point, column or figure of a tile covers.
-    pub(in crate::board) fn grain(&self, tile: &TileSpec) -> Grain {
+    pub(in crate::board) fn grain(&self, tile: &TileSpec) -> TimeGrain {
         let is_within = tile.kind == Kind::Lines && tile.reach == Reach::Period;
-        if is_within { self.inner_grain() } else { Grain::Period(self.period) }
+        if is_within { self.inner_grain() } else { TimeGrain::Period(self.period) }
     }
 
     pub(super) fn columns(&mut self, tile: &TileSpec) -> Result<TileContent, TileError> {
@@ -311,7 +319,7 @@ impl Pass<'_> {
 }
 
 /// Returns the values from the first start on, also for the periods without rows.
-fn filled(mut values: Values, starts: &[i64], plan: &TilePlan, reach: Reach) -> Values {
+fn filled(mut values: SeriesValues, starts: &[i64], plan: &TilePlan, reach: Reach) -> SeriesValues {
     for start in starts {
         let running = values.range(..start).next_back().filter(|_| reach == Reach::Total);
         let missing = running.map_or(plan.is_sum().then_some(0.0), |(_, value)| *value);

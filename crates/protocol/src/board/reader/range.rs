@@ -2,8 +2,8 @@
 
 use everview_core::{Position, Timestamp};
 
-use super::{Pass, in_calendar};
-use crate::board::calendar::{Calendar, Grain, Span};
+use super::{ReadPass, in_calendar};
+use crate::board::calendar::{Calendar, TimeGrain, TimeSpan};
 use crate::board::error::TileError;
 use crate::board::plan::{TilePlan, table};
 use crate::board::{BoardSpan, Kind, Period, Reach, TileSpec};
@@ -13,35 +13,39 @@ const HOUR: i64 = Period::Hour.length_ms();
 const DAY: i64 = Period::Day.length_ms();
 
 /// Returns the bounds of a span.
-pub(super) fn bounds(span: &BoardSpan, calendar: &Calendar, now: i64) -> Result<Span, TileError> {
+pub(super) fn bounds(
+    span: &BoardSpan,
+    calendar: &Calendar,
+    now: i64,
+) -> Result<TimeSpan, TileError> {
     let midnight = |date: &str| {
         let time = date.parse().ok().filter(|_| date.len() == "2026-01-31".len());
         time.map(Timestamp::millis).ok_or_else(|| TileError::NotDate(date.into()))
     };
-    let Span { from, to } = match span {
+    let TimeSpan { from, to } = match span {
         BoardSpan::LastHours(0) | BoardSpan::LastDays(0) => return Err(TileError::EmptySpan),
         // Each new bound starts the SELECTs anew, so the bounds move on by whole minutes.
         BoardSpan::LastHours(hours) => {
             let to = now - now.rem_euclid(MINUTE) + MINUTE;
-            Span { from: to - i64::from(*hours) * HOUR, to }
+            TimeSpan { from: to - i64::from(*hours) * HOUR, to }
         }
         BoardSpan::LastDays(days) => {
-            calendar.ending(Grain::Period(Period::Day), (*days).into(), now)
+            calendar.ending(TimeGrain::Period(Period::Day), (*days).into(), now)
         }
         BoardSpan::Dates { first, last } => {
             let first = midnight(first)?;
             let last = midnight(last)?;
-            Span {
+            TimeSpan {
                 from: calendar.first_moment(first.min(last)),
                 to: calendar.first_moment(first.max(last) + DAY),
             }
         }
     };
-    Ok(Span { from: in_calendar(from), to: in_calendar(to) })
+    Ok(TimeSpan { from: in_calendar(from), to: in_calendar(to) })
 }
 
 /// Returns the period into which charts divide a span.
-pub(super) const fn step(span: Span) -> Period {
+pub(super) const fn step(span: TimeSpan) -> Period {
     match days(span) {
         ..2 => Period::Hour,
         2..100 => Period::Day,
@@ -52,23 +56,23 @@ pub(super) const fn step(span: Span) -> Period {
 }
 
 /// Returns the nearest number of days, since a day may have 23 or 25 hours.
-const fn days(span: Span) -> i64 {
+const fn days(span: TimeSpan) -> i64 {
     (span.to - span.from + DAY / 2) / DAY
 }
 
-impl Pass<'_> {
+impl ReadPass<'_> {
     /// Returns the time that each point within the range covers.
-    pub(super) const fn inner_grain(&self) -> Grain {
+    pub(super) const fn inner_grain(&self) -> TimeGrain {
         if self.chosen_span.is_some() {
-            Grain::Period(self.period)
+            TimeGrain::Period(self.period)
         } else {
-            Grain::within(self.period)
+            TimeGrain::within(self.period)
         }
     }
 
     /// Returns the precision that the times of rows need, to be inside or outside of the range.
-    pub(super) const fn bounds_grain(&self) -> Grain {
-        Grain::Period(match self.chosen_span {
+    pub(super) const fn bounds_grain(&self) -> TimeGrain {
+        TimeGrain::Period(match self.chosen_span {
             None => self.period,
             Some(BoardSpan::LastHours(_)) => Period::Minute,
             Some(_) => Period::Day,
@@ -76,7 +80,7 @@ impl Pass<'_> {
     }
 
     /// Returns the same time of the range before this one.
-    pub(super) fn earlier(&self, range: Span, time: i64) -> i64 {
+    pub(super) fn earlier(&self, range: TimeSpan, time: i64) -> i64 {
         match self.chosen_span {
             None => self.calendar.earlier(self.period, time),
             Some(BoardSpan::LastHours(_)) => time - (range.to - range.from),
@@ -85,10 +89,10 @@ impl Pass<'_> {
     }
 
     /// Returns the times that a column covers. A span may cut its first and its last one short.
-    pub(super) fn column_span(&self, start: i64) -> Span {
-        let whole = self.calendar.around(Grain::Period(self.period), start);
+    pub(super) fn column_span(&self, start: i64) -> TimeSpan {
+        let whole = self.calendar.around(TimeGrain::Period(self.period), start);
         let range = self.times.filter(|_| self.chosen_span.is_some()).map_or(whole, |it| it.range);
-        Span { from: whole.from.max(range.from), to: whole.to.min(range.to) }
+        TimeSpan { from: whole.from.max(range.from), to: whole.to.min(range.to) }
     }
 
     /// Returns a tile as it is read: within a span, a total covers only that span if its rows can be dated.

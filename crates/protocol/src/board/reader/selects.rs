@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Found, LiveList, ReadError, Selection};
 
-use super::Pass;
+use super::ReadPass;
 use crate::board::calendar::moment;
 use crate::board::error::TileError;
 
@@ -45,7 +45,7 @@ impl OpenSelects {
     }
 }
 
-impl Pass<'_> {
+impl ReadPass<'_> {
     /// Returns the selection of the first rows of a `SELECT`, with the bounds of the range as its parameters.
     pub(super) fn selection(&self, sql: &str, max_rows: usize) -> Selection {
         let selection =

@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 
 use everview_core::{Found, Row, Selection, Value, sql_enclosed, sql_name, write_csv};
 
-use super::Pass;
+use super::ReadPass;
 use crate::board::error::TileError;
-use crate::board::filter::{Narrowing, Restriction};
+use crate::board::filter::{FilterPushdown, RowRestriction};
 use crate::board::plan::{column, view};
 use crate::board::times::time_of;
 use crate::board::{
@@ -75,15 +75,15 @@ fn table_of(found: &Found) -> TileTable {
     }
 }
 
-impl Pass<'_> {
+impl ReadPass<'_> {
     /// Plans a query, or the rows of a view with the largest values in the column of a tile.
     pub(super) fn table_plan(&self, tile: &TileSpec) -> Result<TablePlan, TileError> {
-        let mut narrowing = Narrowing::new(self.engine, &self.filters);
+        let mut narrowing = FilterPushdown::new(self.engine, &self.filters);
         if self.chosen_span.is_some()
             && !tile.names_range()
             && let Some(times) = self.times
         {
-            narrowing.pending.push(Restriction::Range(&self.calendar, times.range));
+            narrowing.pending.push(RowRestriction::Range(&self.calendar, times.range));
         }
         let name = &tile.measure.view;
         let mut conditions = Vec::new();
@@ -154,7 +154,7 @@ impl Pass<'_> {
     pub(super) fn filter_columns(&self, tile: &TileSpec, table: &TileTable) -> Vec<String> {
         let is_reached = |name: &str| {
             let filters = [BoardFilter::new(name, "")];
-            let mut narrowing = Narrowing::new(self.engine, &filters);
+            let mut narrowing = FilterPushdown::new(self.engine, &filters);
             if tile.kind == Kind::Table {
                 return !narrowing.take_for_view(&tile.measure.view, None).is_empty();
             }

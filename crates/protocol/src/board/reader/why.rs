@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use everview_core::{Position, Selection, Timestamp, Value};
 
 use super::table::{TablePlan, room};
-use super::{Pass, in_calendar};
+use super::{ReadPass, in_calendar};
 use crate::board::error::TileError;
-use crate::board::plan::{Formula, Term, TilePlan};
+use crate::board::plan::{MeasureFormula, NamedExpression, TilePlan};
 use crate::board::{Size, TileAnswer, TileFigure, TileSpec};
 use crate::inquiry::row::contribution;
 use crate::inquiry::rows::text;
@@ -21,7 +21,7 @@ const LISTED: usize = 20;
 /// The events before the last one among which they are looked for. Each takes memory.
 const SEARCHED: i64 = 20_000;
 
-impl Pass<'_> {
+impl ReadPass<'_> {
     pub(in crate::board) fn why(
         &mut self,
         tile: &TileSpec,
@@ -114,15 +114,16 @@ impl Pass<'_> {
         let value = self.cell(plan)?;
         let mut why = self.page(&plan.value_name, &value);
         let mut summed = plan.clone();
-        summed.formula = Formula::Other("MAX(change_position)".into());
+        summed.formula = MeasureFormula::Other("MAX(change_position)".into());
         let Value::Int(last) = self.cell(&summed)? else { return Ok(why) };
-        if let Formula::Sum(sql) | Formula::Ratio(sql, _) = &plan.formula {
-            summed.formula = Formula::Sum(sql.clone());
+        if let MeasureFormula::Sum(sql) | MeasureFormula::Ratio(sql, _) = &plan.formula {
+            summed.formula = MeasureFormula::Sum(sql.clone());
         }
         let mut after = self.cell(&summed)?.as_decimal().unwrap_or_default();
         // In whole steps, since each new bound starts the SELECT anew.
         let since = (last / SEARCHED - 1).max(0) * SEARCHED;
-        let position = Term { sql: "change_position".into(), name: "change_position".into() };
+        let position =
+            NamedExpression { sql: "change_position".into(), name: "change_position".into() };
         let each = summed.and(Some(format!("change_position > {since}"))).select(Some(&position));
         let found = self
             .select(&format!("{each}\nHAVING {} <> 0 ORDER BY 1 DESC", summed.value()), LISTED)?;

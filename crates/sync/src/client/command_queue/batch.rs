@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use everview_core::Command;
 use everview_core::json::{Json, quote};
 
-use super::Queue;
-use crate::client::pending_request::{Purpose, Setback, text_at};
+use super::CommandQueue;
+use crate::client::pending_request::{RequestFailure, RequestPurpose, text_at};
 use crate::client::{Client, ClientError};
 
 /// The fewest commands of a batch. Fewer get a request each, which shows in a browser's tools and a proxy's log.
@@ -18,7 +18,7 @@ const MIN_COMMANDS: usize = 8;
 const MAX_COMMANDS: usize = 250;
 const MAX_BYTES: usize = 64 << 10;
 
-impl Queue {
+impl CommandQueue {
     /// Returns the next commands of one user, if there are enough for a batch.
     fn batch(&self) -> Option<Vec<&Command>> {
         let user = &self.current().filter(|_| !self.sends_singly)?.user;
@@ -57,12 +57,17 @@ impl Client {
         self.queue.batch_bytes = body.len();
         let url = [&self.nodes[node], "/commands"].concat();
         let headers = vec![("content-type", "application/json".into())];
-        self.fetch((Purpose::Batch, node), url, headers, Some(body + "]"));
+        self.fetch((RequestPurpose::Batch, node), url, headers, Some(body + "]"));
         true
     }
 
     /// Handles the end of a batch's request. `setback` applies unless it has responses.
-    pub(in crate::client) fn hear_batch(&mut self, node: usize, json: Json<'_>, setback: Setback) {
+    pub(in crate::client) fn hear_batch(
+        &mut self,
+        node: usize,
+        json: Json<'_>,
+        setback: RequestFailure,
+    ) {
         let first = self.queue.current().map(|it| it.ticket);
         for response in json.get("responses").into_iter().flat_map(Json::elements) {
             let Some(next) = self.queue.current() else { break };
@@ -74,7 +79,7 @@ impl Client {
             let body = response.get("body").unwrap_or(Json::NULL);
             let [code, detail] = ["code", "detail"].map(|it| text_at(body, it).unwrap_or_default());
             let setback =
-                Setback { error: ClientError::new(&code, detail), status, retry_ms: None };
+                RequestFailure { error: ClientError::new(&code, detail), status, retry_ms: None };
             self.hear_decision((next.ticket, node), body, setback);
         }
         if first == self.queue.current().map(|it| it.ticket) {

@@ -1,6 +1,6 @@
 //! Finds the parts that errors name in the text of a file.
 
-use super::{Node, Value};
+use super::{TreeNode, TreeValue};
 
 /// Returns the line and the column of a byte, both from 1.
 pub(crate) fn line_and_column(text: &str, at: usize) -> (usize, usize) {
@@ -9,17 +9,17 @@ pub(crate) fn line_and_column(text: &str, at: usize) -> (usize, usize) {
     (before.matches('\n').count() + 1, before[line_start..].chars().count() + 1)
 }
 
-impl Node<'_> {
+impl TreeNode<'_> {
     /// Returns the part at a path such as `views.orders.on.Paid[1].when`, or the last one on the way
     /// there. Names may have dots.
     pub(crate) fn find(&self, path: &str) -> &Self {
         let path = path.strip_prefix('.').unwrap_or(path);
         let next = match &self.value {
             // The expression of `append` is one level down.
-            Value::Table(_) if path.is_empty() => {
+            TreeValue::Table(_) if path.is_empty() => {
                 self.member("value").filter(|_| self.member("limit").is_some()).map(|it| (it, ""))
             }
-            Value::Table(table) => {
+            TreeValue::Table(table) => {
                 let entries = table.entries.iter();
                 let rests =
                     entries.filter_map(|(name, it)| Some((it, path.strip_prefix(&*name.text)?)));
@@ -27,12 +27,14 @@ impl Node<'_> {
                     rests.filter(|(_, rest)| rest.is_empty() || rest.starts_with(['.', '[']));
                 whole.min_by_key(|(_, rest)| rest.len())
             }
-            Value::List(nodes) => match path.strip_prefix('[').and_then(|it| it.split_once(']')) {
-                Some((index, rest)) => {
-                    index.parse().ok().and_then(|at: usize| nodes.get(at)).map(|it| (it, rest))
+            TreeValue::List(nodes) => {
+                match path.strip_prefix('[').and_then(|it| it.split_once(']')) {
+                    Some((index, rest)) => {
+                        index.parse().ok().and_then(|at: usize| nodes.get(at)).map(|it| (it, rest))
+                    }
+                    None => nodes.first().filter(|_| nodes.len() == 1).map(|it| (it, path)),
                 }
-                None => nodes.first().filter(|_| nodes.len() == 1).map(|it| (it, path)),
-            },
+            }
             _ => None,
         };
         next.map_or(self, |(node, rest)| node.find(rest))
@@ -41,7 +43,7 @@ impl Node<'_> {
     /// Returns the offset in the file of this part, or of a byte of its text. Escapes make the text
     /// shorter than it is written.
     pub(crate) fn source_offset(&self, file: &str, offset: Option<usize>) -> usize {
-        let (Some(mut left), Value::Text(_)) = (offset, &self.value) else { return self.at };
+        let (Some(mut left), TreeValue::Text(_)) = (offset, &self.value) else { return self.at };
         let written = file.get(self.at..).unwrap_or_default();
         let has_escapes = written.starts_with('"');
         let mut rest = match written.strip_prefix("\"\"\"").or(written.strip_prefix("'''")) {

@@ -11,17 +11,17 @@ use toml_parser::lexer::Token;
 use toml_parser::parser::{Event, EventKind, RecursionGuard, ValidateWhitespace, parse_document};
 use toml_parser::{Expected, ParseError, Source};
 
-use super::{Form, Name, Node, Table, Value, Wrong};
+use super::{KeyName, TableForm, TreeNode, TreeTable, TreeValue, UnplacedError};
 
 /// The deepest nesting that is allowed.
 const MAX_DEPTH: u32 = 80;
 
-pub(super) fn read(text: &str) -> Result<Node<'_>, Wrong> {
+pub(super) fn read(text: &str) -> Result<TreeNode<'_>, UnplacedError> {
     let source = Source::new(text);
     let events = events(source)?;
-    let mut root = Table::new(Form::Header);
-    Reader { source, events: events.iter() }.document(&mut root)?;
-    Ok(Node { at: 0, value: Value::Table(root) })
+    let mut root = TreeTable::new(TableForm::Header);
+    TomlReader { source, events: events.iter() }.document(&mut root)?;
+    Ok(TreeNode { at: 0, value: TreeValue::Table(root) })
 }
 
 /// Checks the grammar of a text. Returns the events of the parser without separators, space and
@@ -30,7 +30,7 @@ pub(super) fn read(text: &str) -> Result<Node<'_>, Wrong> {
 /// This and [`tokens`] are not inlined: WebAssembly engines take the loops of a large function for
 /// hot ones, and compile all of it again.
 #[inline(never)]
-fn events(source: Source<'_>) -> Result<Vec<Event>, Wrong> {
+fn events(source: Source<'_>) -> Result<Vec<Event>, UnplacedError> {
     let tokens = tokens(source);
     let mut events = Vec::with_capacity(tokens.len());
     let mut error = None;
@@ -49,7 +49,7 @@ fn tokens(source: Source<'_>) -> Vec<Token> {
     source.lex().into_vec()
 }
 
-fn refuse(error: Option<ParseError>) -> Result<(), Wrong> {
+fn refuse(error: Option<ParseError>) -> Result<(), UnplacedError> {
     let Some(error) = error else { return Ok(()) };
     let mut problem = error.description().to_owned();
     for (place, expected) in error.expected().into_iter().flatten().enumerate() {
@@ -63,17 +63,17 @@ fn refuse(error: Option<ParseError>) -> Result<(), Wrong> {
             _ => problem.push_str("something else"),
         }
     }
-    Err(Wrong::at(error.unexpected().map_or(0, |span| span.start()), problem))
+    Err(UnplacedError::at(error.unexpected().map_or(0, |span| span.start()), problem))
 }
 
 /// Builds the tree from the events of a text with valid grammar.
-struct Reader<'t, 'e> {
+struct TomlReader<'t, 'e> {
     source: Source<'t>,
     events: Iter<'e, Event>,
 }
 
-impl<'t> Reader<'t, '_> {
-    fn document(&mut self, root: &mut Table<'t>) -> Result<(), Wrong> {
+impl<'t> TomlReader<'t, '_> {
+    fn document(&mut self, root: &mut TreeTable<'t>) -> Result<(), UnplacedError> {
         let mut table = &mut *root;
         while let Some(event) = self.events.next() {
             match event.kind() {
@@ -81,7 +81,7 @@ impl<'t> Reader<'t, '_> {
                     let mut path = self.path()?;
                     self.events.next();
                     let Some(last) = path.pop() else { continue };
-                    let parent = descend(root, path, Form::Implicit)?;
+                    let parent = descend(root, path, TableForm::Implicit)?;
                     let is_list = event.kind() == EventKind::ArrayTableOpen;
                     table = open(parent, last, event.span().start(), is_list)?;
                 }
@@ -93,13 +93,13 @@ impl<'t> Reader<'t, '_> {
     }
 
     /// Reads a key, with or without dots, and its value.
-    fn entry(&mut self, first: &Event, table: &mut Table<'t>) -> Result<(), Wrong> {
+    fn entry(&mut self, first: &Event, table: &mut TreeTable<'t>) -> Result<(), UnplacedError> {
         let mut last = self.name(first)?;
         let mut path = Vec::new();
         for next in self.path()? {
             path.push(mem::replace(&mut last, next));
         }
-        let parent = descend(table, path, Form::Dotted)?;
+        let parent = descend(table, path, TableForm::Dotted)?;
         if parent.place(&last).is_some() {
             return Err(duplicate(last.at));
         }
@@ -111,7 +111,7 @@ impl<'t> Reader<'t, '_> {
     }
 
     /// Reads the names that come next.
-    fn path(&mut self) -> Result<Vec<Name<'t>>, Wrong> {
+    fn path(&mut self) -> Result<Vec<KeyName<'t>>, UnplacedError> {
         let mut path = Vec::new();
         while let [event, ..] = self.events.as_slice()
             && event.kind() == EventKind::SimpleKey
@@ -119,23 +119,23 @@ impl<'t> Reader<'t, '_> {
             self.events.next();
             path.push(self.name(event)?);
             if path.len() > MAX_DEPTH as usize {
-                return Err(Wrong::at(event.span().start(), "recursion limit"));
+                return Err(UnplacedError::at(event.span().start(), "recursion limit"));
             }
         }
         Ok(path)
     }
 
     #[inline(never)]
-    fn name(&self, event: &Event) -> Result<Name<'t>, Wrong> {
+    fn name(&self, event: &Event) -> Result<KeyName<'t>, UnplacedError> {
         let (mut text, mut error) = (Cow::Borrowed(""), None);
         if let Some(raw) = self.source.get(event) {
             raw.decode_key(&mut text, &mut error);
         }
         refuse(error)?;
-        Ok(Name { at: event.span().start(), text })
+        Ok(KeyName { at: event.span().start(), text })
     }
 
-    fn value(&mut self, first: &Event) -> Result<Node<'t>, Wrong> {
+    fn value(&mut self, first: &Event) -> Result<TreeNode<'t>, UnplacedError> {
         let value = match first.kind() {
             EventKind::ArrayOpen => {
                 let mut nodes = Vec::new();
@@ -144,43 +144,47 @@ impl<'t> Reader<'t, '_> {
                 {
                     nodes.push(self.value(event)?);
                 }
-                Value::List(nodes)
+                TreeValue::List(nodes)
             }
             EventKind::InlineTableOpen => {
-                let mut table = Table::new(Form::Inline);
+                let mut table = TreeTable::new(TableForm::Inline);
                 while let Some(event) = self.events.next()
                     && event.kind() != EventKind::InlineTableClose
                 {
                     self.entry(event, &mut table)?;
                 }
-                Value::Table(table)
+                TreeValue::Table(table)
             }
             _ => self.scalar(first)?,
         };
-        Ok(Node { at: first.span().start(), value })
+        Ok(TreeNode { at: first.span().start(), value })
     }
 
     #[inline(never)]
-    fn scalar(&self, event: &Event) -> Result<Value<'t>, Wrong> {
+    fn scalar(&self, event: &Event) -> Result<TreeValue<'t>, UnplacedError> {
         let (mut text, mut error) = (Cow::Borrowed(""), None);
-        let Some(raw) = self.source.get(event) else { return Ok(Value::Null) };
+        let Some(raw) = self.source.get(event) else { return Ok(TreeValue::Null) };
         let kind = raw.decode_scalar(&mut text, &mut error);
         refuse(error)?;
         Ok(match kind {
-            ScalarKind::String => Value::Text(text),
-            ScalarKind::Boolean(truth) => Value::Bool(truth),
-            ScalarKind::DateTime => Value::Other("datetime", text),
-            ScalarKind::Float => Value::Other("floating point", text),
+            ScalarKind::String => TreeValue::Text(text),
+            ScalarKind::Boolean(truth) => TreeValue::Bool(truth),
+            ScalarKind::DateTime => TreeValue::Other("datetime", text),
+            ScalarKind::Float => TreeValue::Other("floating point", text),
             ScalarKind::Integer(radix) => i64::from_str_radix(&text, radix.value())
-                .map_or_else(|_| Value::Other("integer", text), Value::Integer),
+                .map_or_else(|_| TreeValue::Other("integer", text), TreeValue::Integer),
         })
     }
 }
 
-impl<'t> Table<'t> {
+impl<'t> TreeTable<'t> {
     /// Returns the value of a name. Adds a table of this form if there is none.
-    fn child(&mut self, name: Name<'t>, form: Form) -> Result<&mut Node<'t>, Wrong> {
-        let empty = Node { at: name.at, value: Value::Table(Table::new(form)) };
+    fn child(
+        &mut self,
+        name: KeyName<'t>,
+        form: TableForm,
+    ) -> Result<&mut TreeNode<'t>, UnplacedError> {
+        let empty = TreeNode { at: name.at, value: TreeValue::Table(TreeTable::new(form)) };
         let place = self.place(&name).map_or_else(|| self.push(name, empty), Ok)?;
         Ok(&mut self.entries[place].1)
     }
@@ -191,21 +195,24 @@ impl<'t> Table<'t> {
 /// whole, and to the last one in a list of headers. A key with dots can only add to tables that
 /// have no header.
 fn descend<'n, 't>(
-    mut table: &'n mut Table<'t>,
-    path: Vec<Name<'t>>,
-    form: Form,
-) -> Result<&'n mut Table<'t>, Wrong> {
+    mut table: &'n mut TreeTable<'t>,
+    path: Vec<KeyName<'t>>,
+    form: TableForm,
+) -> Result<&'n mut TreeTable<'t>, UnplacedError> {
     for name in path {
         let (at, text) = (name.at, name.text.clone());
         let Some(next) = table.child(name, form)?.newest(form) else {
-            return Err(Wrong::at(at, format!("`{text}` is not a table, so it has no parts")));
+            return Err(UnplacedError::at(
+                at,
+                format!("`{text}` is not a table, so it has no parts"),
+            ));
         };
         match (next.form, form) {
-            (Form::Inline, _) => {
-                return Err(Wrong::at(at, format!("`{text}` is a whole table already")));
+            (TableForm::Inline, _) => {
+                return Err(UnplacedError::at(at, format!("`{text}` is a whole table already")));
             }
-            (Form::Header, Form::Dotted) => return Err(duplicate(at)),
-            (Form::Implicit, Form::Dotted) => next.form = form,
+            (TableForm::Header, TableForm::Dotted) => return Err(duplicate(at)),
+            (TableForm::Implicit, TableForm::Dotted) => next.form = form,
             _ => {}
         }
         table = next;
@@ -215,27 +222,27 @@ fn descend<'n, 't>(
 
 /// Returns the table that a header opens.
 fn open<'n, 't>(
-    parent: &'n mut Table<'t>,
-    name: Name<'t>,
+    parent: &'n mut TreeTable<'t>,
+    name: KeyName<'t>,
     at: usize,
     is_list: bool,
-) -> Result<&'n mut Table<'t>, Wrong> {
+) -> Result<&'n mut TreeTable<'t>, UnplacedError> {
     let (is_new, name_at) = (parent.place(&name).is_none(), name.at);
-    let mut node = parent.child(name, Form::Implicit)?;
+    let mut node = parent.child(name, TableForm::Implicit)?;
     if is_list {
         if is_new {
-            *node = Node { at, value: Value::List(Vec::new()) };
+            *node = TreeNode { at, value: TreeValue::List(Vec::new()) };
         }
-        let Value::List(nodes) = &mut node.value else { return Err(duplicate(name_at)) };
-        if !is_new && !nodes.last().is_some_and(Node::has_header) {
+        let TreeValue::List(nodes) = &mut node.value else { return Err(duplicate(name_at)) };
+        if !is_new && !nodes.last().is_some_and(TreeNode::has_header) {
             return Err(duplicate(name_at));
         }
-        let table = Table::new(Form::Implicit);
-        node = nodes.push_mut(Node { at, value: Value::Table(table) });
+        let table = TreeTable::new(TableForm::Implicit);
+        node = nodes.push_mut(TreeNode { at, value: TreeValue::Table(table) });
     }
     match &mut node.value {
-        Value::Table(table) if table.form == Form::Implicit => {
-            table.form = Form::Header;
+        TreeValue::Table(table) if table.form == TableForm::Implicit => {
+            table.form = TableForm::Header;
             node.at = at;
             Ok(table)
         }
@@ -243,12 +250,12 @@ fn open<'n, 't>(
     }
 }
 
-impl<'t> Node<'t> {
+impl<'t> TreeNode<'t> {
     /// Returns this table or, for a header, the last one in a list of headers.
-    fn newest(&mut self, form: Form) -> Option<&mut Table<'t>> {
+    fn newest(&mut self, form: TableForm) -> Option<&mut TreeTable<'t>> {
         match &mut self.value {
-            Value::Table(table) => Some(table),
-            Value::List(nodes) if form == Form::Implicit => {
+            TreeValue::Table(table) => Some(table),
+            TreeValue::List(nodes) if form == TableForm::Implicit => {
                 nodes.last_mut().filter(|node| node.has_header())?.newest(form)
             }
             _ => None,
@@ -256,12 +263,12 @@ impl<'t> Node<'t> {
     }
 
     fn has_header(&self) -> bool {
-        matches!(&self.value, Value::Table(table) if table.form == Form::Header)
+        matches!(&self.value, TreeValue::Table(table) if table.form == TableForm::Header)
     }
 }
 
-fn duplicate(at: usize) -> Wrong {
-    Wrong::at(at, "duplicate key")
+fn duplicate(at: usize) -> UnplacedError {
+    UnplacedError::at(at, "duplicate key")
 }
 
 #[cfg(test)]
@@ -269,18 +276,18 @@ mod tests {
     use proptest::prelude::*;
     use toml::Value as Other;
 
-    use super::super::{Node, Value, read};
+    use super::super::{TreeNode, TreeValue, read};
 
     /// Returns the tree as the `toml` crate would have it, as far as definitions need it.
-    fn same(node: &Node<'_>) -> Other {
+    fn same(node: &TreeNode<'_>) -> Other {
         match &node.value {
-            Value::Null => Other::String(String::new()),
-            Value::Bool(truth) => Other::Boolean(*truth),
-            Value::Integer(number) => Other::Integer(*number),
-            Value::Text(text) => Other::String(text.to_string()),
-            Value::Other(_, written) => Other::String(written.to_string()),
-            Value::List(nodes) => Other::Array(nodes.iter().map(same).collect()),
-            Value::Table(table) => Other::Table(
+            TreeValue::Null => Other::String(String::new()),
+            TreeValue::Bool(truth) => Other::Boolean(*truth),
+            TreeValue::Integer(number) => Other::Integer(*number),
+            TreeValue::Text(text) => Other::String(text.to_string()),
+            TreeValue::Other(_, written) => Other::String(written.to_string()),
+            TreeValue::List(nodes) => Other::Array(nodes.iter().map(same).collect()),
+            TreeValue::Table(table) => Other::Table(
                 table
                     .entries
                     .iter()

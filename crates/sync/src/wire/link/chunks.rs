@@ -8,9 +8,9 @@ use everview_cluster::{FollowerInput, Session};
 use everview_core::json::Json;
 use everview_core::{Position, Timestamp};
 
-use super::{Action, Link};
+use super::{Link, LinkAction};
 use crate::wire::StreamFinder;
-use crate::wire::chunk::Piece;
+use crate::wire::chunk::EventChunk;
 use crate::wire::transaction::is_end;
 
 /// The longest time for which events wait for the end of their piece, in milliseconds. On a line that
@@ -21,8 +21,8 @@ impl Link {
     pub(super) fn hear_piece(
         &mut self,
         now: Timestamp,
-        piece: &Piece,
-        out: &mut Vec<Action>,
+        piece: &EventChunk,
+        out: &mut Vec<LinkAction>,
     ) -> Result<(), String> {
         (self.head, self.held_since) = (piece.head, None);
         if let Some(streams) = self.streams_of_run(piece) {
@@ -38,7 +38,7 @@ impl Link {
 
     /// Returns none unless a piece is whole and has the next events, in order. Then it returns their
     /// streams, if a slice is followed.
-    fn streams_of_run<'p>(&self, piece: &'p Piece) -> Option<Vec<Cow<'p, str>>> {
+    fn streams_of_run<'p>(&self, piece: &'p EventChunk) -> Option<Vec<Cow<'p, str>>> {
         let mut before = self.follower.position();
         let is_next = |position: &Position| {
             let before = core::mem::replace(&mut before, *position);
@@ -58,9 +58,9 @@ impl Link {
     fn hear_run(
         &mut self,
         now: Timestamp,
-        piece: &Piece,
+        piece: &EventChunk,
         streams: &[Cow<'_, str>],
-        out: &mut Vec<Action>,
+        out: &mut Vec<LinkAction>,
     ) -> Result<(), String> {
         let Some(((first, json), lines, (last, last_json))) = piece.split() else { return Ok(()) };
         let epoch = self.entry(piece.lineage, last, last_json.into())?.epoch;
@@ -82,20 +82,20 @@ impl Link {
             open.fold((0, 0), |(count, bytes), it| (count + 1, bytes + it.len() + 1));
         if let Some(whole) = lines.len().checked_sub(bytes) {
             let last = Position::new(end.get() - count as u64);
-            let events = Action::Lines { epoch, last, lines: lines[..whole].into() };
+            let events = LinkAction::Lines { epoch, last, lines: lines[..whole].into() };
             self.deliver(events, piece.positions[1], true, out);
         }
         if 0 < count {
             let lines = lines[lines.len() + 1 - bytes..].into();
             let first = piece.positions[piece.positions.len() - 1 - count];
-            self.deliver(Action::Lines { epoch, last: end, lines }, first, false, out);
+            self.deliver(LinkAction::Lines { epoch, last: end, lines }, first, false, out);
         }
         self.follower.pass_over(last.previous());
         self.hear_event(now, (piece.lineage, last), last_json.into(), out)
     }
 
     /// Takes in the events of an unfinished piece if they have waited long enough.
-    pub(super) fn hear_overdue(&mut self, now: Timestamp, out: &mut Vec<Action>) {
+    pub(super) fn hear_overdue(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
         self.held_since = self.decoder.has_part().then(|| self.held_since.unwrap_or(now));
         if self.held_since.is_some_and(|since| now.millis_since(since) >= HELD_MS) {
             self.hear_unfinished(now, out);
@@ -103,7 +103,7 @@ impl Link {
     }
 
     /// Takes them in now. Otherwise a line that breaks within each piece would never get on.
-    pub(super) fn hear_unfinished(&mut self, now: Timestamp, out: &mut Vec<Action>) {
+    pub(super) fn hear_unfinished(&mut self, now: Timestamp, out: &mut Vec<LinkAction>) {
         let (Some(piece), session) = (self.decoder.take_part(), Session(self.request)) else {
             return;
         };

@@ -15,11 +15,11 @@ use hashbrown::HashMap;
 use crate::wire::SliceSum;
 
 /// The number of events of each stream.
-type Counts = HashMap<Arc<str>, u64, FixedState>;
+type StreamCounts = HashMap<Arc<str>, u64, FixedState>;
 
 /// The events of a part. Their positions in the engine have no gaps.
 #[derive(Debug, Default)]
-pub(super) struct Part {
+pub(super) struct FilteredLog {
     /// The address of the events below that of a node, up to the cursor.
     pub(super) path: String,
     /// The position of each event in the node's log.
@@ -29,29 +29,29 @@ pub(super) struct Part {
     /// The position up to which a node that does not say so has presumably sent all.
     pub(super) presumed: Position,
     /// None for a filter.
-    pub(super) slice: Option<Slice>,
+    pub(super) slice: Option<SliceStreams>,
 }
 
 /// The streams of a slice.
 #[derive(Debug, Default)]
-pub(super) struct Slice {
+pub(super) struct SliceStreams {
     /// The stream of each event in the engine, the number of events of each stream, and their sum.
     streams: Vec<Arc<str>>,
-    counts: Counts,
+    counts: StreamCounts,
     sum: SliceSum,
     /// The events of entering streams and all that came after them, in order. The engine gets them
     /// together, so that it never has a part of a stream.
     waiting: Vec<Entry>,
     /// The sum of the JSON that has come on this connection.
     heard: SliceSum,
-    pub(super) proof: Proof,
+    pub(super) proof: SliceProof,
     /// True if the next request has to list the streams.
     pub(super) must_list: bool,
 }
 
 /// The result of comparing a slice with the node's on the present connection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Proof {
+pub(crate) enum SliceProof {
     /// No sum has come yet.
     #[default]
     Missing,
@@ -61,21 +61,21 @@ pub(crate) enum Proof {
 
 /// A change of the engine's log before its end.
 #[derive(Debug)]
-pub(crate) struct Splice {
+pub(crate) struct LogSplice {
     /// The last position in the engine that stays as it is.
     pub(crate) kept: Position,
     /// The events after it.
-    pub(crate) events: Vec<Spliced>,
+    pub(crate) events: Vec<SplicedEvent>,
 }
 
 #[derive(Debug)]
-pub(crate) enum Spliced {
+pub(crate) enum SplicedEvent {
     /// The event that the engine has at this position.
     Known(Position),
     New(Epoch, String),
 }
 
-impl Slice {
+impl SliceStreams {
     /// Notes an event that has come. Returns it unless it has to wait.
     pub(super) fn hear(&mut self, entry: Entry, cursor: Position) -> Option<Entry> {
         self.note_json(&entry.event.data);
@@ -100,7 +100,7 @@ impl Slice {
     pub(super) fn ask(&mut self, cursor: Position) -> (String, Option<String>) {
         // The past of entering streams is kept, so that it arrives also on a line that often breaks.
         self.waiting.retain(|entry| entry.position <= cursor);
-        (self.heard, self.proof) = (SliceSum::default(), Proof::Missing);
+        (self.heard, self.proof) = (SliceSum::default(), SliceProof::Missing);
         if !core::mem::take(&mut self.must_list) {
             return (format!("&sum={}", self.total()), None);
         }
@@ -136,7 +136,7 @@ impl Slice {
     }
 }
 
-impl Part {
+impl FilteredLog {
     /// Notes the next event, and returns its position in the engine.
     pub(super) fn push(&mut self, position: Position, stream: &str) -> Position {
         if let Some(slice) = &mut self.slice {
@@ -161,9 +161,9 @@ impl Part {
     }
 
     /// Removes the events of streams that have left the slice.
-    pub(super) fn leave(&mut self, streams: &[String]) -> Option<Splice> {
+    pub(super) fn leave(&mut self, streams: &[String]) -> Option<LogSplice> {
         let slice = self.slice.as_mut()?;
-        let mut left = Counts::default();
+        let mut left = StreamCounts::default();
         for stream in streams {
             count(&mut left, stream);
         }
@@ -173,10 +173,10 @@ impl Part {
         for (known, position, stream) in self.take_from(kept) {
             if !left.contains_key(&stream) {
                 self.push(position, &stream);
-                events.push(Spliced::Known(known));
+                events.push(SplicedEvent::Known(known));
             }
         }
-        Some(Splice { kept: in_engine(kept), events })
+        Some(LogSplice { kept: in_engine(kept), events })
     }
 
     /// Compares the slice with the node's sum. If they are equal, returns the change for the waiting
@@ -185,19 +185,19 @@ impl Part {
         &mut self,
         sum: SliceSum,
         cursor: Position,
-    ) -> Option<(Option<Splice>, Vec<Entry>)> {
+    ) -> Option<(Option<LogSplice>, Vec<Entry>)> {
         let slice = self.slice.as_mut()?;
         if slice.total().with(slice.heard) != sum {
-            slice.proof = Proof::Different;
+            slice.proof = SliceProof::Different;
             return None;
         }
-        slice.proof = Proof::Equal;
+        slice.proof = SliceProof::Equal;
         let mut past = core::mem::take(&mut slice.waiting);
         let later = past.split_off(past.partition_point(|entry| entry.position <= cursor));
         Some((self.insert(past), later))
     }
 
-    fn insert(&mut self, past: Vec<Entry>) -> Option<Splice> {
+    fn insert(&mut self, past: Vec<Entry>) -> Option<LogSplice> {
         let first = past.first()?.position;
         let kept = self.positions.partition_point(|one| *one < first);
         let (mut known, mut events) = (self.take_from(kept).into_iter().peekable(), Vec::new());
@@ -207,14 +207,14 @@ impl Part {
                 known.next_if(|(_, position, _)| before.is_none_or(|before| *position < before))
             {
                 self.push(position, &stream);
-                events.push(Spliced::Known(at));
+                events.push(SplicedEvent::Known(at));
             }
             if let Some(Entry { position, epoch, event }) = entry {
                 self.push(position, &event.subject);
-                events.push(Spliced::New(epoch, Arc::unwrap_or_clone(event).data));
+                events.push(SplicedEvent::New(epoch, Arc::unwrap_or_clone(event).data));
             }
         }
-        Some(Splice { kept: in_engine(kept), events })
+        Some(LogSplice { kept: in_engine(kept), events })
     }
 
     /// Takes out the events from an index on. Returns the positions of each in the engine and in the
@@ -231,7 +231,7 @@ impl Part {
 }
 
 /// Counts an event of a stream, and returns the name that all its events share.
-fn count(counts: &mut Counts, stream: &str) -> Arc<str> {
+fn count(counts: &mut StreamCounts, stream: &str) -> Arc<str> {
     if let Some((known, count)) = counts.get_key_value_mut(stream) {
         *count += 1;
         return Arc::clone(known);

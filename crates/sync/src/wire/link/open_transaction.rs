@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 
 use everview_core::Position;
 
-use super::{Action, Link};
+use super::{Link, LinkAction};
 
 /// The changes that the engine must not have yet.
 #[derive(Debug)]
-pub(super) struct Held {
-    actions: Vec<Action>,
+pub(super) struct OpenTransaction {
+    actions: Vec<LinkAction>,
     /// The position in the node's log up to which the engine has all wanted events.
     pub(super) after: Position,
     /// The number of the engine's events, if only a part of the log is followed.
@@ -26,11 +26,11 @@ pub(super) struct Held {
 
 impl Link {
     /// Returns the held changes. If there are none yet, they begin after this position.
-    fn hold_after(&mut self, after: Position) -> &mut Held {
+    fn hold_after(&mut self, after: Position) -> &mut OpenTransaction {
         self.held.get_or_insert_with(|| {
             let positions = self.part.as_ref().map_or(&[][..], |part| &part.positions);
             let count = positions.partition_point(|position| *position <= after);
-            Held { actions: Vec::new(), after, count, is_begun: false, positions: None }
+            OpenTransaction { actions: Vec::new(), after, count, is_begun: false, positions: None }
         })
     }
 
@@ -38,10 +38,10 @@ impl Link {
     /// holds them.
     pub(super) fn deliver(
         &mut self,
-        events: Action,
+        events: LinkAction,
         first: Position,
         is_end: bool,
-        out: &mut Vec<Action>,
+        out: &mut Vec<LinkAction>,
     ) {
         if is_end && self.held.as_ref().is_none_or(|held| !held.is_begun) {
             self.release(out);
@@ -54,9 +54,9 @@ impl Link {
     /// Passes on a rewind. The engine waits for it if it removes only events that are held.
     pub(super) fn deliver_rewind(
         &mut self,
-        rewind: Option<Action>,
+        rewind: Option<LinkAction>,
         last: Position,
-        out: &mut Vec<Action>,
+        out: &mut Vec<LinkAction>,
     ) {
         if let Some(held) = self.held.as_mut().filter(|held| held.after <= last) {
             held.actions.extend(rewind);
@@ -67,7 +67,7 @@ impl Link {
     }
 
     /// Holds all changes until the node tells their end.
-    pub(super) fn hold_all(&mut self) -> &mut Held {
+    pub(super) fn hold_all(&mut self) -> &mut OpenTransaction {
         let held = self.hold_after(self.follower.position());
         held.is_begun = true;
         held
@@ -79,10 +79,10 @@ impl Link {
         let splice = self.part.as_mut().and_then(|part| part.leave(streams));
         let held = self.hold_all();
         held.positions = positions;
-        held.actions.extend(splice.map(Action::Splice));
+        held.actions.extend(splice.map(LinkAction::Splice));
     }
 
-    pub(super) fn release(&mut self, out: &mut Vec<Action>) {
+    pub(super) fn release(&mut self, out: &mut Vec<LinkAction>) {
         if let Some(mut held) = self.held.take() {
             out.append(&mut held.actions);
         }
@@ -90,7 +90,7 @@ impl Link {
 
     /// Passes on the held events if they are all up to a head of the node's log. That may end with an
     /// erased event, or have been cut within a transaction. A slice has its sums instead.
-    pub(super) fn release_at(&mut self, head: Position, out: &mut Vec<Action>) {
+    pub(super) fn release_at(&mut self, head: Position, out: &mut Vec<LinkAction>) {
         let has_all = (self.last_received()..=self.received()).contains(&head);
         if has_all && self.slice().is_none() && self.follower.node().is_some() {
             self.release(out);
@@ -102,7 +102,7 @@ impl Link {
         let Some(part) = &self.part else { return None };
         Some(match &self.held {
             None => part.positions.as_slice(),
-            Some(Held { positions: Some(positions), .. }) => positions.as_slice(),
+            Some(OpenTransaction { positions: Some(positions), .. }) => positions.as_slice(),
             Some(held) => part.positions.as_slice().split_at(held.count).0,
         })
     }

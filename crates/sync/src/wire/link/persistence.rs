@@ -8,7 +8,7 @@ use everview_cluster::Cursor;
 use everview_core::Position;
 use everview_core::json::{Json, quote};
 
-use super::{Action, Link, LinkOutput, event_from};
+use super::{Link, LinkAction, LinkOutput, event_from};
 use crate::wire::decode::{history, number};
 use crate::wire::write_history;
 
@@ -47,7 +47,7 @@ impl Link {
         &mut self,
         head: Json<'_>,
         texts: &[String],
-    ) -> Option<Vec<Action>> {
+    ) -> Option<Vec<LinkAction>> {
         let cursor = cursor_in(head)?;
         let (mut changes, mut last) = (Vec::new(), Position::START);
         for text in texts {
@@ -63,7 +63,7 @@ impl Link {
                     let event = event_from(json, part.slice.is_some())?;
                     (position, json) = (part.push(position, &event.subject), event.data);
                 }
-                changes.push(Action::Link(LinkOutput::Apply { epoch, position, json }));
+                changes.push(LinkAction::Link(LinkOutput::Apply { epoch, position, json }));
             }
         }
         self.follower.resume_from(cursor);

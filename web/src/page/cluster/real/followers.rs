@@ -10,7 +10,7 @@ use crate::component::sentence::sentence;
 use crate::model::format::grouped;
 use crate::model::health::{is_behind, lag_text};
 use crate::model::nodes::affected;
-use crate::model::route::Section;
+use crate::model::route::ClusterSection;
 use crate::reactive::part;
 use crate::store::{Login, Store};
 
@@ -35,7 +35,7 @@ pub(super) fn Followers(status: Memo<StatusReport>, is_whole: bool) -> impl Into
             <div class="call-cap">
                 <h2>"Who is connected"</h2>
                 <small>"furthest behind first"</small>
-                <a href=link(store, Section::Followers)>{all}</a>
+                <a href=link(store, ClusterSection::Followers)>{all}</a>
             </div>
         }
         .into_any()

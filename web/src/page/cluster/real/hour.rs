@@ -4,7 +4,7 @@ use everview_protocol::wire::{HistoryReport, Liveness, StatusReport};
 use leptos::prelude::*;
 
 use crate::model::health::lag_text;
-use crate::model::hour::{Hour, Plot, Stroke, micros_text, per_second, rate_text};
+use crate::model::hour::{HourPlots, Plot, Stroke, micros_text, per_second, rate_text};
 use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
@@ -16,7 +16,7 @@ pub(super) fn LastHour(
     history: RwSignal<HistoryReport>,
 ) -> impl IntoView {
     let (store, zone) = (expect_context::<Store>(), Zone::of_page());
-    let hour = Memo::new(move |_| history.with(Hour::new).unwrap_or_default());
+    let hour = Memo::new(move |_| history.with(HourPlots::new).unwrap_or_default());
     let here = Signal::derive(move || {
         let past =
             store.session.with(|open| open.as_ref().filter(|open| !open.is_following)?.time_ms);
@@ -38,7 +38,7 @@ pub(super) fn LastHour(
         None => caption("Response time", "–".into(), "no recent write".into()),
     };
     let lag = move || status.with(worst_lag);
-    let figure = move |label: &'static str, pick: fn(&Hour) -> &Plot, is_last: bool| {
+    let figure = move |label: &'static str, pick: fn(&HourPlots) -> &Plot, is_last: bool| {
         let drawn = move || hour.with(|hour| plot(hour, pick(hour), is_last.then_some(zone)));
         view! { <div class="call-plot" role="img" aria-label=label style:--moment=here>{part(drawn)}</div> }
     };
@@ -72,7 +72,7 @@ fn worst_lag(status: &StatusReport) -> AnyView {
 }
 
 /// Draws a plot. With a time zone, it has the ticks of the axis.
-fn plot(hour: &Hour, plot: &Plot, zone: Option<Zone>) -> AnyView {
+fn plot(hour: &HourPlots, plot: &Plot, zone: Option<Zone>) -> AnyView {
     let percent = |share: f64| format!("{share:.2}%");
     let level = |(y, label): &(f64, String)| {
         view! { <div class="call-level" style:bottom=percent(*y)><span>{label.clone()}</span></div> }

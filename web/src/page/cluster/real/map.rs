@@ -15,7 +15,7 @@ use crate::model::format::{counted, grouped, host};
 use crate::model::health::{age, is_behind, is_writer, lag_text};
 use crate::model::hour::{per_second, rate_text};
 use crate::model::nodes::{moved_text, store_text};
-use crate::model::route::Section;
+use crate::model::route::ClusterSection;
 use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
@@ -170,7 +170,8 @@ fn card(
     let trouble = node.write_trouble.as_ref().or(node.trouble.as_ref());
     let said = match (node.state, trouble) {
         (Liveness::Down, _) if has_figures => Some(
-            view! { <a href=link(store, Section::Followers)>{moved_text(node)}</a> }.into_any(),
+            view! { <a href=link(store, ClusterSection::Followers)>{moved_text(node)}</a> }
+                .into_any(),
         ),
         (Liveness::Running, Some(trouble)) => Some(format!("It says: {trouble}.").into_any()),
         _ => is_own.then(|| "This page is connected to it.".into_any()),

@@ -8,7 +8,7 @@ use crate::component::badge::Tone;
 use crate::component::health::mark;
 use crate::model::format::{duration, percent};
 use crate::model::real_incident::{bounds_text, outage_length};
-use crate::model::route::{Address, Page, Section};
+use crate::model::route::{ClusterSection, Page, Route};
 use crate::model::uptime::{ALLOWED_MS, Uptime};
 use crate::reactive::part;
 use crate::store::Store;
@@ -79,7 +79,7 @@ fn verdict(month: Uptime) -> AnyView {
 fn caption(month: Uptime, store: Store) -> AnyView {
     view! {
         <div class="call-cap">
-            <h2><a href=super::link(store, Section::Availability)>"Uptime"</a></h2>
+            <h2><a href=super::link(store, ClusterSection::Availability)>"Uptime"</a></h2>
             <small>"of writes, 30 days"</small>
             {verdict(month)}
         </div>
@@ -127,8 +127,9 @@ fn outage(period: &Period, report: &HistoryReport, store: Store, zone: Zone) -> 
     let mut outages = report.incidents.iter().flatten().filter_map(|incident| incident.outage);
     let (cause, length) = match outages.find(|outage| outage.from_ms == period.from_ms) {
         Some(outage) => {
-            let page = store.address.with(|address| address.on(Page::Cluster(Section::Failovers)));
-            let link = Address { incident: Some(outage.from_ms), ..page }.to_string();
+            let page =
+                store.address.with(|address| address.on(Page::Cluster(ClusterSection::Failovers)));
+            let link = Route { incident: Some(outage.from_ms), ..page }.to_string();
             (view! { <a href=link>{period.cause.clone()}</a> }.into_any(), outage_length(outage))
         }
         None => (

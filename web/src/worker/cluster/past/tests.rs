@@ -4,11 +4,11 @@ use proptest::prelude::*;
 use super::*;
 
 /// Returns a cluster that plays a script, and its past from regular observations.
-fn looked_at(script: &str, looks: u32, every_ms: i64) -> (Past, Simulation) {
+fn looked_at(script: &str, looks: u32, every_ms: i64) -> (ClusterPast, Simulation) {
     let script: Script = script.parse().expect("a script");
     let mut simulation = script.simulation(None);
     let mut steps = script.steps.iter().peekable();
-    let mut past = Past::default();
+    let mut past = ClusterPast::default();
     for _ in 0..looks {
         let to = simulation.now().plus_millis(every_ms);
         while let Some(step) = steps.next_if(|step| simulation.after_start(step.at) <= to) {
@@ -16,7 +16,7 @@ fn looked_at(script: &str, looks: u32, every_ms: i64) -> (Past, Simulation) {
             step.happen(&mut simulation).expect("no broken promise");
         }
         simulation.advance(to).expect("no broken promise");
-        past.note(Observed::OneLog(simulation.status()));
+        past.note(ObservedCluster::OneLog(simulation.status()));
         simulation.drain().for_each(drop);
     }
     (past, simulation)
@@ -24,8 +24,8 @@ fn looked_at(script: &str, looks: u32, every_ms: i64) -> (Past, Simulation) {
 
 fn leader(moment: &Moment) -> Option<NodeId> {
     match &moment.observed {
-        Observed::OneLog(status) => status.leader,
-        Observed::PerRegion(_) => None,
+        ObservedCluster::OneLog(status) => status.leader,
+        ObservedCluster::PerRegion(_) => None,
     }
 }
 

@@ -5,9 +5,9 @@ use everview_protocol::client::{Client, Phase, Status};
 use everview_protocol::session::{Absence, Keeping, Source, Told, Update};
 
 use super::{Session, blank_engine};
-use crate::worker::fork_set::Futures;
-use crate::worker::saved_session::{Parcel, TooLarge, log_in};
-use crate::worker::session::remote::Remote;
+use crate::worker::fork_set::ForkSet;
+use crate::worker::saved_session::{SessionParts, TooLarge, log_in};
+use crate::worker::session::remote::RemoteLog;
 use crate::worker::shell;
 
 /// The most events that are loaded at once. With more, the first rows go first; and a tab that is
@@ -26,7 +26,7 @@ pub(super) struct LogCopy {
     /// The number of events that the browser keeps, and the time at which they were taken.
     kept: (u64, Option<Timestamp>),
     /// The events that the browser has yet to keep.
-    parcel: Option<Parcel>,
+    parcel: Option<SessionParts>,
     /// True if the browser has yet to delete what it keeps.
     is_outdated: bool,
     /// The views that only the node can compute, once the tab has the log. With any, the node goes on answering.
@@ -171,7 +171,7 @@ impl Session {
             && server.definitions == self.definitions()
             && shown.forks.is_empty()
         {
-            let remote = Remote::after(shown, &server.state, now);
+            let remote = RemoteLog::after(shown, &server.state, now);
             if let Some(server) = self.mode.server_mut() {
                 server.remote = Some(remote);
             }
@@ -189,7 +189,7 @@ impl Session {
             server.copy.stage = CopyStage::Overflowed;
         }
         client.hold_events(true);
-        self.futures = Futures::new(blank_engine());
+        self.futures = ForkSet::new(blank_engine());
     }
 
     /// Goes on from the log that the browser keeps, if that is this user's, or else from nothing.
@@ -208,7 +208,7 @@ impl Session {
         }
         (server.copy.kept.0, self.keeping) = (engine.head().get(), Keeping::Kept);
         self.budget.begin(&engine);
-        self.futures = Futures::new(engine);
+        self.futures = ForkSet::new(engine);
         // The views are built in slices, so the page is answered meanwhile.
         self.define_as_server(self.definitions.clone());
     }
@@ -235,7 +235,8 @@ impl Session {
         let about = Capsule { name: url.clone(), definitions: cursor, proof, ..Capsule::default() };
         let events = Some(engine.store(Position::START));
         let (name, is_renewal) = (url.clone(), 0 < count);
-        server.copy.parcel = Some(Parcel { name, about: about.to_bytes(), events, is_renewal });
+        server.copy.parcel =
+            Some(SessionParts { name, about: about.to_bytes(), events, is_renewal });
         (server.copy.kept, self.keeping) = ((engine.head().get(), Some(now)), Keeping::Writing);
     }
 
@@ -250,7 +251,7 @@ impl Session {
     }
 
     /// Returns the log that the browser has yet to keep.
-    pub(in crate::worker::session) fn log_parcel(&mut self) -> Option<Parcel> {
+    pub(in crate::worker::session) fn log_parcel(&mut self) -> Option<SessionParts> {
         self.mode.server_mut()?.copy.parcel.take()
     }
 }

@@ -5,7 +5,7 @@ use everview_protocol::session::{
     Absence, DiffQuery, EventPage, Noticed, Onsets, Pace, Reply, Request, Told, Update,
 };
 
-use super::{Asker, Remote, Session};
+use super::{InquiryPurpose, RemoteLog, Session};
 use crate::worker::density::density_by;
 use crate::worker::list::EventList;
 
@@ -16,7 +16,7 @@ const TOO_LARGE: &str = "this needs the log in the tab, and it is too large for 
 const FAILED: &str = "this needs the log in the tab, which could not load it";
 const CLOSED: &str = "this needs the log, and the login opens only the rows of some views";
 
-impl Remote {
+impl RemoteLog {
     /// Returns the position from which the playhead moves on.
     fn origin(&self) -> u64 {
         self.wanted.unwrap_or(self.end().get())
@@ -82,7 +82,7 @@ impl Session {
         if remote.is_limited() && !is_of_rows {
             self.lack_log(id, request);
         } else {
-            self.ask(question, at, Asker::Page(id, request));
+            self.ask(question, at, InquiryPurpose::Page(id, request));
         }
         None
     }
@@ -183,29 +183,36 @@ impl Session {
         if let Some(remote) = self.mode.remote_mut() {
             remote.wanted = Some(position);
         }
-        self.ask(Question::Playhead, Some(position), Asker::Move(then));
+        self.ask(Question::Playhead, Some(position), InquiryPurpose::Move(then));
     }
 
     pub(super) fn search_remotely(&mut self) {
         let Some(remote) = self.mode.remote().filter(|it| !it.is_limited()) else { return };
-        let is_searching = remote.pending.values().any(|it| matches!(it.asker, Asker::Search));
+        let is_searching =
+            remote.pending.values().any(|it| matches!(it.asker, InquiryPurpose::Search));
         if !is_searching && self.list.is_busy(&remote.end()) {
             let (filter, after) = self.list.rest();
-            self.ask(Question::Search { filter: filter.clone(), after }, None, Asker::Search);
+            self.ask(
+                Question::Search { filter: filter.clone(), after },
+                None,
+                InquiryPurpose::Search,
+            );
         }
     }
 
     pub(super) fn use_finding(
         &mut self,
         (question, at): (Question, Option<u64>),
-        asker: Asker,
+        asker: InquiryPurpose,
         found: Result<Finding, String>,
     ) {
         let Some(remote) = self.mode.remote_mut() else { return };
         match (asker, found) {
-            (Asker::Page(id, request), Ok(found)) => self.reply_with(id, request, &question, found),
-            (Asker::Page(id, _), Err(reason)) => self.reply(id, Reply::Impossible(reason)),
-            (Asker::Move(then), found) => {
+            (InquiryPurpose::Page(id, request), Ok(found)) => {
+                self.reply_with(id, request, &question, found)
+            }
+            (InquiryPurpose::Page(id, _), Err(reason)) => self.reply(id, Reply::Impossible(reason)),
+            (InquiryPurpose::Move(then), found) => {
                 match found {
                     _ if remote.wanted != at => {}
                     Ok(Finding::Playhead(playhead)) => remote.past = Some(playhead),
@@ -220,14 +227,14 @@ impl Session {
                     self.reply(id, reply);
                 }
             }
-            (Asker::Search, Ok(Finding::Positions(found))) => {
+            (InquiryPurpose::Search, Ok(Finding::Positions(found))) => {
                 let (filter, after) = self.list.rest();
                 if question == (Question::Search { filter: filter.clone(), after }) {
                     self.list.take(found, remote.end().get());
                 }
                 self.search_remotely();
             }
-            (Asker::Search, _) => self.list.stop(),
+            (InquiryPurpose::Search, _) => self.list.stop(),
         }
     }
 

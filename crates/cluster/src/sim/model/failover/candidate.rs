@@ -27,7 +27,7 @@ pub(super) struct Candidate {
     waits_for_all_until: Timestamp,
     /// The history and head of each node that has promised.
     promises: BTreeMap<NodeId, (History, Position)>,
-    source: Option<Source>,
+    source: Option<CatchUpSource>,
 }
 
 impl HeldLease {
@@ -47,7 +47,7 @@ impl Candidate {
 
 /// The node with the most advanced log of the quorum.
 #[derive(Debug, Clone)]
-struct Source {
+struct CatchUpSource {
     node: NodeId,
     history: History,
     head: Position,
@@ -193,7 +193,7 @@ impl Node {
             return;
         };
         let history = history.clone();
-        let source = Source { node, history: history.clone(), head, fetched: 0 };
+        let source = CatchUpSource { node, history: history.clone(), head, fetched: 0 };
         candidate.source = Some(source);
         self.rewind_to_shared(ctx, &history);
         self.catch_up(ctx);

@@ -44,7 +44,7 @@ pub(super) struct AppendCondition<'a> {
 }
 
 /// The events that a rewind removed from a log.
-pub(super) struct Forgotten {
+pub(super) struct TruncatedEvents {
     pub(super) rewound: Rewound,
     pub(super) entries: Vec<Entry>,
 }
@@ -153,13 +153,13 @@ impl Durable {
     }
 
     /// Removes the events that the log with `history` lacks, so that this one is its beginning.
-    pub(super) fn rewind_to_shared(&mut self, history: &History) -> Option<Forgotten> {
+    pub(super) fn rewind_to_shared(&mut self, history: &History) -> Option<TruncatedEvents> {
         let from = self.log.head();
         let to = self.history.parting(from, history);
         let forgotten = (to < from).then(|| {
             let entries = self.entries(to, from, usize::MAX);
             self.truncate(to);
-            Forgotten { rewound: Rewound { from, to }, entries }
+            TruncatedEvents { rewound: Rewound { from, to }, entries }
         });
         self.history = history.until(to);
         forgotten

@@ -11,13 +11,13 @@ use crate::{NodeId, PeerMessage};
 
 /// The node that is to lead next.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Heir {
+pub(super) struct Successor {
     pub(super) node: NodeId,
     /// When the leader cancels the handover and goes on leading.
     until: Timestamp,
 }
 
-impl Heir {
+impl Successor {
     pub(super) const fn shifted(self, millis: i64) -> Self {
         Self { until: self.until.plus_millis(millis), ..self }
     }
@@ -29,7 +29,7 @@ impl Node {
         if let RoleState::Leader(leader) = &mut self.state
             && self.config.peers.contains(&to)
         {
-            leader.heir = Some(Heir { node: to, until });
+            leader.heir = Some(Successor { node: to, until });
         }
     }
 

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use everview_core::{Epoch, Position, Timestamp};
 
 use super::candidate::HeldLease;
-use super::handover::Heir;
+use super::handover::Successor;
 use super::{Node, Replication, RoleState, StepContext, StepDown};
 use crate::{NodeId, PeerMessage, Term};
 
@@ -19,7 +19,7 @@ pub(super) struct Leader {
     term: Term,
     standbys: BTreeMap<NodeId, StandbyProgress>,
     /// The node that is to lead next, during a handover.
-    pub(super) heir: Option<Heir>,
+    pub(super) heir: Option<Successor>,
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -62,7 +62,7 @@ struct Cluster {
 
 /// A [`Node`] between two steps, without what makes no difference or cannot be shared.
 #[derive(Debug, Clone)]
-struct Still {
+struct NodeSnapshot {
     now: Timestamp,
     promised: Epoch,
     history: History,
@@ -77,7 +77,7 @@ struct Still {
 
 #[derive(Debug, Clone)]
 struct ModelState {
-    nodes: [Arc<(u64, Still)>; 3],
+    nodes: [Arc<(u64, NodeSnapshot)>; 3],
     register: MemoryRegister,
     /// All messages ever sent, by digest.
     messages: BTreeMap<u64, Arc<ModelMessage>>,
@@ -140,15 +140,15 @@ impl ModelState {
         self.nodes.iter().filter(|node| is_such(&node.1.state)).count()
     }
 
-    fn node(&self, id: NodeId) -> &Still {
+    fn node(&self, id: NodeId) -> &NodeSnapshot {
         &self.nodes[usize::from(id.get())].1
     }
 }
 
 /// Hashes the debug output of a value.
-struct Shown(DefaultHasher);
+struct DebugHash(DefaultHasher);
 
-impl core::fmt::Write for Shown {
+impl core::fmt::Write for DebugHash {
     fn write_str(&mut self, text: &str) -> core::fmt::Result {
         self.0.write(text.as_bytes());
         Ok(())
@@ -156,12 +156,12 @@ impl core::fmt::Write for Shown {
 }
 
 fn digest(shown: &impl core::fmt::Debug) -> u64 {
-    let mut hasher = Shown(DefaultHasher::new());
+    let mut hasher = DebugHash(DefaultHasher::new());
     write!(hasher, "{shown:?}").unwrap();
     hasher.0.finish()
 }
 
-impl Still {
+impl NodeSnapshot {
     fn of(node: Node, now: Timestamp) -> Self {
         let entries = node.durable.entries(Position::START, node.durable.log.head(), usize::MAX);
         Self {
@@ -233,7 +233,7 @@ impl Cluster {
         let now = Timestamp::from_millis(0);
         let node = |id| {
             let node = Node::new(self.config(id), Durable::default(), CommandBus::new(), now);
-            Arc::new((0, Still::of(node, now)))
+            Arc::new((0, NodeSnapshot::of(node, now)))
         };
         let mut state = ModelState {
             nodes: Self::NODES.map(node),
@@ -329,7 +329,7 @@ impl Cluster {
         if let RoleState::Leader(leader) = &node.state {
             Self::accept(state, (id, leader.lease.epoch), before, &node);
         }
-        let still = Still::of(node, now);
+        let still = NodeSnapshot::of(node, now);
         state.nodes[index] = Arc::new((still.key(), still));
         for request in asks {
             if self.is_register_near {
@@ -427,7 +427,7 @@ impl Model for Cluster {
                 let (_, still) = &*state.nodes[usize::from(id.get())];
                 let (durable, now) = (still.durable(), still.now);
                 let node = Node::new(self.config(id), durable, CommandBus::new(), now);
-                let still = Still::of(node, now);
+                let still = NodeSnapshot::of(node, now);
                 state.nodes[usize::from(id.get())] = Arc::new((still.key(), still));
             }
         }

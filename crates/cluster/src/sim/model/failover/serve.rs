@@ -15,7 +15,7 @@ use crate::{
 
 #[derive(Debug, Default)]
 pub(super) struct Clients {
-    followers: BTreeMap<ClientId, Following>,
+    followers: BTreeMap<ClientId, ClientSubscription>,
     /// Clients that asked for a leader before one was known.
     held: BTreeMap<ClientId, HeldRequest>,
     /// Replies that wait for a quorum, in the order of the log.
@@ -23,7 +23,7 @@ pub(super) struct Clients {
 }
 
 #[derive(Debug)]
-struct Following {
+struct ClientSubscription {
     session: Session,
     sent: Position,
 }
@@ -173,7 +173,7 @@ impl Node {
                 return Answer::StartFrom { epoch, history, shared: position, snapshot };
             }
         };
-        self.clients.followers.insert(client, Following { session: *session, sent });
+        self.clients.followers.insert(client, ClientSubscription { session: *session, sent });
         if position == after.position {
             Answer::Continue { epoch, history, event_id }
         } else {
