@@ -1,7 +1,7 @@
 //! Dates beside moments, numbers in texts, and aggregates over no rows give right answers, or a
 //! warning.
 
-use everview_core::{Concern, Engine, Epoch, Limits, NewEvent, Position, Read};
+use everview_core::{Engine, Epoch, Limits, NewEvent, Position, Read, WarningKind};
 use everview_protocol::definitions::parse;
 
 const TABLE: &str = r#"
@@ -170,7 +170,7 @@ fn such_a_snapshot_without_events_opens_with_a_warning_that_stays() {
     };
 
     assert_eq!(rows(&mut engine, &Read::new("january")), "1");
-    assert_eq!(told(&engine), [("large".to_owned(), Concern::Outdated)]);
+    assert_eq!(told(&engine), [("large".to_owned(), WarningKind::Outdated)]);
     assert_eq!(told(&resumed(&engine.snapshot())), told(&engine));
     engine.clear().unwrap();
     assert_eq!(told(&resumed(&engine.snapshot())), []);

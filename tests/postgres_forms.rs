@@ -1,6 +1,6 @@
 //! The forms of `PostgreSQL` give its results, or a warning.
 
-use everview_core::{Concern, Engine, Limits, Read};
+use everview_core::{Engine, Limits, Read, WarningKind};
 use everview_protocol::definitions::parse;
 
 use crate::comparisons::{definitions, engine, query, rows, select};
@@ -73,7 +73,7 @@ fn a_day_is_one_group_however_its_times_are_spelt_and_local_ones_among_moments_a
         let data = [r#"{"v":"2026-07-02 10:00"}"#, r#"{"v":"2026-07-02T11:00:00Z"}"#];
         engine(&query("q", &sql), &data).warnings().pop().map(|warning| warning.concern)
     };
-    assert_eq!(told("v::timestamp"), Some(Concern::MixedTimes { column: "day".into() }));
+    assert_eq!(told("v::timestamp"), Some(WarningKind::MixedTimes { column: "day".into() }));
     assert_eq!([told("v"), told("v + INTERVAL '1 hour'")], [None, None]);
 }
 
@@ -188,5 +188,5 @@ fn an_earlier_snapshot_with_ilike_and_local_times_is_folded_again() {
 fn such_a_snapshot_without_events_warns_of_those_views_alone() {
     let engine = resumed(include_bytes!("fixtures/corrected/local/views-only.evsnapshot"));
     let told: Vec<_> = engine.warnings().into_iter().map(|it| (it.view, it.concern)).collect();
-    assert_eq!(told, ["tasks", "found"].map(|view| (view.to_owned(), Concern::Outdated)));
+    assert_eq!(told, ["tasks", "found"].map(|view| (view.to_owned(), WarningKind::Outdated)));
 }

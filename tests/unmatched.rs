@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use everview_core::{Engine, Format, ImageReader, Limits, Mapping, Reader};
+use everview_core::{Engine, Format, Limits, Mapping, Reader, TableDumpReader};
 use everview_protocol::definitions::{parse, sources};
 
 const VIEWS: &str = r#"
@@ -70,7 +70,7 @@ fn a_window_and_its_image_report_what_the_whole_log_does() {
     let views = format!("{VIEWS}[views.wrong]\nkey = 'subject'\non.Paid.set.n = 'data.none'");
     let mut engine = with_events(&views, &(first_events() + &later_events(0..5_000)));
     assert_eq!(names(&engine), ["data.none"]);
-    let mut reader = ImageReader::new(engine.blank_tables(engine.definitions()).unwrap());
+    let mut reader = TableDumpReader::new(engine.blank_tables(engine.definitions()).unwrap());
     let mut image = engine.image().unwrap();
     while let Some(piece) = image.next_piece(&engine) {
         reader.take(&piece).unwrap();

@@ -1,6 +1,6 @@
 //! Snapshots whose rows an earlier release upcast wrongly are not trusted.
 
-use everview_core::{Concern, Engine, Limits, Read, Value};
+use everview_core::{Engine, Limits, Read, Value, WarningKind};
 use everview_protocol::definitions::parse;
 
 /// Resumes a snapshot that `fixtures/corrected/upcasters/make.mjs` made before the correction.
@@ -24,5 +24,5 @@ fn such_a_snapshot_without_events_warns_of_the_views_behind_the_upcaster() {
 
     let warned: Vec<_> = engine.warnings().into_iter().map(|it| (it.view, it.concern)).collect();
 
-    assert_eq!(warned, [("homes".to_owned(), Concern::Outdated)]);
+    assert_eq!(warned, [("homes".to_owned(), WarningKind::Outdated)]);
 }

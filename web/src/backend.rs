@@ -9,7 +9,7 @@ use std::rc::{Rc, Weak};
 
 use everview_driver::{PageChange, PageWatch};
 use everview_protocol::board::{TileAnswer, TileQuestion};
-use everview_protocol::session::{Asked, Reply, Request, Told, Update};
+use everview_protocol::session::{Asked, Reply, Request, Update, WorkerMessage};
 use gloo::events::EventListener;
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
@@ -91,21 +91,21 @@ impl Backend {
         }
     }
 
-    fn hear(&self, told: Told, react: &dyn Fn(Update)) {
+    fn hear(&self, told: WorkerMessage, react: &dyn Fn(Update)) {
         match told {
-            Told::Reply { id, reply } => {
+            WorkerMessage::Reply { id, reply } => {
                 let answer = self.waiting.borrow_mut().remove(&id);
                 if let Some(answer) = answer {
                     answer(reply);
                 }
             }
-            Told::Update(Update::Ready) => {
+            WorkerMessage::Update(Update::Ready) => {
                 let unsent = self.unsent.borrow_mut().take();
                 unsent.into_iter().flatten().for_each(|message| self.post(message));
                 // Any sooner, and the files that are on their way would be downloaded a second time.
                 keep_page();
             }
-            Told::Update(update) => react(update),
+            WorkerMessage::Update(update) => react(update),
         }
     }
 }

@@ -42,7 +42,7 @@ use framing::{ChunkSink, Framer, InputChunk};
 use mapping::CompiledMapping;
 pub use mapping::{EventParser, Mapping, MappingError};
 pub(crate) use notice::note;
-pub use notice::{Notice, Remark};
+pub use notice::{Notice, NoticeKind};
 pub(crate) use refusal::excerpt;
 pub use refusal::{RefuseReason, Refused};
 use sampled::SampleSink;
@@ -276,7 +276,7 @@ impl Reader {
             sink.remark(InputPlace::default(), guess);
         }
         for (field, role, closest) in self.roles.never_found() {
-            sink.remark(InputPlace::default(), Remark::NoField { field, role, closest });
+            sink.remark(InputPlace::default(), NoticeKind::NoField { field, role, closest });
         }
     }
 
@@ -295,7 +295,7 @@ impl Reader {
             }
         };
         if matches!(text, Cow::Owned(_)) {
-            sink.remark(place, Remark::Windows1252);
+            sink.remark(place, NoticeKind::Windows1252);
         }
         if self.format == Format::Csv {
             self.row(place, &text, sink);
@@ -315,7 +315,7 @@ impl Reader {
                 }
                 self.object(place, &object, sink);
             }
-            Ok(CsvLine::HeaderBelow) => sink.remark(place, Remark::Title),
+            Ok(CsvLine::HeaderBelow) => sink.remark(place, NoticeKind::Title),
             Ok(CsvLine::NoRow) => {}
             // A quote that is not closed in its own line has swallowed the lines after it. With any
             // other error, the quotes are closed, so the lines are one record.
@@ -351,7 +351,7 @@ impl Reader {
             Some(_) => embedded_json::split_at_object(json),
         };
         let Some((before, object)) = found else { return self.object(place, json, sink) };
-        sink.remark(place, Remark::TextBefore { text: before.chars().take(100).collect() });
+        sink.remark(place, NoticeKind::TextBefore { text: before.chars().take(100).collect() });
         self.object(place, object, sink);
     }
 
@@ -495,7 +495,7 @@ pub(crate) trait InputSink {
     fn refuse(&mut self, place: InputPlace, reason: RefuseReason, bytes: &[u8]);
 
     /// Takes a remark about the input.
-    fn remark(&mut self, place: InputPlace, remark: Remark);
+    fn remark(&mut self, place: InputPlace, remark: NoticeKind);
 }
 
 /// A reader with the sink for its records.

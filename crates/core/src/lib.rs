@@ -6,6 +6,7 @@ extern crate alloc;
 mod budget;
 mod collections;
 pub mod command;
+mod compat;
 mod dataflow;
 mod definition;
 mod domain;
@@ -42,18 +43,20 @@ pub use definition::{
 pub use domain::Domain;
 pub use encoding::digest::Digest;
 pub use encoding::json;
+#[expect(deprecated, reason = "a release offered it")]
+pub use engine::Doubt;
 #[doc(hidden)]
 pub use engine::RangeScan;
 pub use engine::{
-    Basis, Breakage, Capsule, CapsuleError, Cause, Changeover, Checkpointed, CompareError, Concern,
-    Contribution, Diff, Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks,
-    ImageReader, ImageWriter, InsertError, Inserted, Intake, ListEdit, ListUpdate, LiveList,
-    LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory, Scan,
-    ScanStep, SourceRow, StreamReader, Trial, Unmatched, View, ViewsHalf, Warning, Why, WhyError,
-    Written,
+    Breakage, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Dependencies,
+    Diff, Divergence, Edit, Engine, FoldStage, Fork, ForkError, ForkPlan, Forks, IngestStage,
+    InsertError, Inserted, Intake, ListEdit, ListUpdate, LiveList, LogEnd, Memory, Progress,
+    Quarantined, Rehearsal, RestoreError, RowHistory, Scan, ScanStep, SourceRow, StreamReader,
+    SwapDiff, TableDumpReader, TableDumpWriter, Trial, Unmatched, View, Warning, WarningKind, Why,
+    WhyError, Written,
 };
 pub use input::{
-    EventParser, Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark,
+    EventParser, Format, Mapping, MappingError, Notice, NoticeKind, Reader, RefuseReason, Refused,
     sample, text_of,
 };
 pub use limits::{DUPLICATE_WINDOW, Limits};
@@ -83,3 +86,8 @@ pub use value::time::{
     Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,
 };
 pub use value::{Key, Row, Value};
+
+#[doc(hidden)]
+pub use compat::{
+    Basis, Changeover, Concern, ImageReader, ImageWriter, LogHalf, Remark, ViewsHalf,
+};

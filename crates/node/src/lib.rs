@@ -4,6 +4,7 @@
 pub mod auth;
 #[doc(hidden)]
 pub mod cluster;
+mod compat;
 mod feed;
 mod http;
 pub mod log;

@@ -55,6 +55,9 @@ pub use sqlite::restore;
 pub(crate) use sqlite::{BatchRows, ERASED_SECRET, ErasedStreams, SLOT_BYTES};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
+#[doc(hidden)]
+pub use crate::compat::Remembered;
+
 /// The folder in a data folder that has the copy of the shared log.
 #[doc(hidden)]
 pub const COPY: &str = "copy";
@@ -177,7 +180,7 @@ impl Record {
 
 /// The stored answer to a command. A repeated command gets it again, also if it caused no event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Remembered {
+pub struct IdempotencyRecord {
     /// The idempotency key of the command.
     pub key: String,
     /// The answer in the writer's own format.
@@ -366,7 +369,7 @@ pub trait EventLog: Send + fmt::Debug {
     /// # Errors
     ///
     /// When nothing was written.
-    fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError>;
+    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError>;
 
     /// Checks whether events can be appended, by writing something and removing it again.
     ///

@@ -24,7 +24,7 @@ use bytes::Bytes;
 use everview_cluster::{Lineage, Role};
 use everview_core::{Digest, Position};
 use everview_protocol::wire::digests::{ViewDigests, write_heartbeat};
-use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
+use everview_protocol::wire::{MemberRole, NodeHeartbeat, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
@@ -193,12 +193,12 @@ impl Node {
     }
 
     /// Returns the state of the node, for heartbeats and `/cluster`.
-    pub(crate) fn pulse(&self) -> Pulse {
+    pub(crate) fn pulse(&self) -> NodeHeartbeat {
         let (position, digest) =
             self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).views;
         let history = self.feed.history();
         let members = self.cluster.as_ref().map(|cluster| cluster.members());
-        Pulse {
+        NodeHeartbeat {
             node: members.as_ref().map_or("everview", |members| &members.own.node).into(),
             role: match members.map(|members| members.role()) {
                 Some(MemberRole::Standby | MemberRole::Reader) => Role::Standby,
@@ -259,7 +259,7 @@ impl Node {
     /// Keeps a heartbeat and returns it. `digested` is the lineage in which its digest was read.
     fn keep_heartbeat(
         &self,
-        mut pulse: Pulse,
+        mut pulse: NodeHeartbeat,
         digested: Option<Lineage>,
         mut digests: Option<&ViewDigests>,
     ) -> Bytes {

@@ -39,6 +39,7 @@ pub use question::{
     TileQuestion, TileReading,
 };
 pub use reader::TileReader;
+#[expect(deprecated, reason = "a release offered it")]
 pub use released::{BoardReader, Effort};
 pub use spec::{BoardSpec, SavedSpecs, TileSpec, TileTime};
 pub use unit::Unit;

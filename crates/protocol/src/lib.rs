@@ -6,6 +6,7 @@
 extern crate alloc;
 
 pub mod board;
+mod compat;
 pub mod condition;
 pub mod inquiry;
 pub mod proposal;

@@ -19,6 +19,9 @@ pub use comparison::Comparison;
 pub use mistake::{Mistake, check, check_keeps_rules};
 pub use removal::{HiddenPart, check_keeps_hidden, removed_parts};
 
+#[doc(hidden)]
+pub use crate::compat::Release;
+
 /// The effect that a draft would have on the views. Nothing was changed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -167,9 +170,9 @@ pub struct RefusedEvent {
 
 /// A version of a node's definitions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Release))]
 #[non_exhaustive]
-pub struct Release {
+pub struct DefinitionsVersion {
     /// Its number, from 1. The views that the node proposed have 0.
     pub version: u64,
     /// The name of the key or token that sent it, or the flag of the node that read it.
@@ -195,5 +198,5 @@ pub struct Releases {
     /// The number of the version in use.
     pub in_use: u64,
     /// The versions, the latest first.
-    pub versions: Vec<Release>,
+    pub versions: Vec<DefinitionsVersion>,
 }

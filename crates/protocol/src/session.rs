@@ -69,6 +69,9 @@ pub use view::{
     CellKind, Column, MissingRow, QuarantinedEvent, Sort, ViewPage, ViewQuery, ViewSummary,
 };
 
+#[doc(hidden)]
+pub use crate::compat::Told;
+
 /// A request and the number that its reply will carry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Asked {
@@ -412,7 +415,7 @@ pub enum Reply {
 
 /// A message of the worker to the page.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Told {
+pub enum WorkerMessage {
     /// A reply to a request.
     Reply {
         /// The request's number.

@@ -6,6 +6,7 @@
 extern crate alloc;
 
 pub mod client;
+mod compat;
 pub mod definitions;
 #[cfg(feature = "javascript")]
 pub mod javascript;

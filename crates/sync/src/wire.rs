@@ -55,6 +55,9 @@ pub use status::{
     StoreStatus,
 };
 
+#[doc(hidden)]
+pub use crate::compat::Pulse;
+
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.
 pub const AUDIT_STREAM: &str = "$audit";
 
@@ -92,12 +95,12 @@ pub enum Frame {
         json: String,
     },
     /// The state of the node, which also shows that it is alive.
-    Heartbeat(Pulse),
+    Heartbeat(NodeHeartbeat),
 }
 
 /// The state of a node, as it sends it in heartbeats.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Pulse {
+pub struct NodeHeartbeat {
     /// The node's name.
     pub node: String,
     /// Its role.
@@ -114,7 +117,7 @@ pub struct Pulse {
     pub digest: Digest,
 }
 
-/// What a heartbeat may say besides its [`Pulse`]. Nodes of the first release say none of it.
+/// What a heartbeat may say besides its [`NodeHeartbeat`]. Nodes of the first release say none of it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PulseNotes {
@@ -134,7 +137,7 @@ pub struct PulseNotes {
 
 impl PulseNotes {
     /// Appends a heartbeat with these notes to `out` in the format of server-sent events.
-    pub fn write(&self, pulse: &Pulse, out: &mut String) {
+    pub fn write(&self, pulse: &NodeHeartbeat, out: &mut String) {
         digests::write_heartbeat(pulse, self, None, out);
     }
 
@@ -214,7 +217,7 @@ pub(crate) fn write_line(json: &str, out: &mut String) {
     out.push('\n');
 }
 
-impl Pulse {
+impl NodeHeartbeat {
     /// Appends the state to `out` as JSON.
     pub fn write(&self, out: &mut String) {
         out.push_str("{\"node\":");

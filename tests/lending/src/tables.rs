@@ -128,7 +128,7 @@ fn a_growing_list_takes_memory_in_proportion() {
 fn a_list_takes_no_more_memory_after_a_node_has_copied_its_views() {
     let engine = changed::<Vec<String>>(1, |row, _| row.value.push("x".repeat(1 << 20))).unwrap();
     let mut image = engine.image().unwrap();
-    let mut reader = everview::ImageReader::new(engine.blank().unwrap());
+    let mut reader = everview::TableDumpReader::new(engine.blank().unwrap());
     while let Some(piece) = image.next_piece(&engine) {
         reader.take(&piece).unwrap();
     }

@@ -1,6 +1,6 @@
 //! The history of the cluster, below the line of the log: its leaders and its faults.
 
-use everview_protocol::release::Release;
+use everview_protocol::release::DefinitionsVersion;
 use everview_protocol::session::{FaultState, TermState};
 use leptos::html;
 use leptos::prelude::*;
@@ -160,7 +160,7 @@ pub(crate) fn Versions(
     let releases = expect_context::<Store>().editing().releases;
     part(move || {
         let mut end = u64::MAX;
-        let band = |release: Release| {
+        let band = |release: DefinitionsVersion| {
             let from = release.position.unwrap_or(0).min(end);
             let last = std::mem::replace(&mut end, from);
             let at = move || line.with(|line| line.percent(from));

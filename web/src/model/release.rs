@@ -3,7 +3,7 @@
 use everview_protocol::board::Unit;
 use everview_protocol::inquiry::rows::is_identifier;
 use everview_protocol::release::{
-    ChangedCell, DryRun, Mistake, RefusedEvent, Release, ViewChange, ViewFate,
+    ChangedCell, DefinitionsVersion, DryRun, Mistake, RefusedEvent, ViewChange, ViewFate,
 };
 
 use super::figure::difference;
@@ -269,7 +269,7 @@ pub(crate) fn suggested_reason(run: &DryRun) -> String {
 }
 
 /// Returns who made a version, or else how it came.
-pub(crate) fn author(release: &Release) -> String {
+pub(crate) fn author(release: &DefinitionsVersion) -> String {
     let way = match &*release.via {
         "dashboard" => "the dashboard",
         "http" => "HTTP",
@@ -282,7 +282,7 @@ pub(crate) fn author(release: &Release) -> String {
 }
 
 /// Returns why a version was made.
-pub(crate) fn reason_of(release: &Release) -> String {
+pub(crate) fn reason_of(release: &DefinitionsVersion) -> String {
     match &*release.via {
         _ if !release.reason.is_empty() => release.reason.as_str(),
         "proposal" => "Proposed from the events",

@@ -18,7 +18,7 @@ use everview_protocol::inquiry::playhead::{playhead, types};
 use everview_protocol::inquiry::question::Playhead;
 use everview_protocol::session::{
     BuildingState, Filter, HistoryQuery, IntakeState, Keeping, MemoryState, RefusedRecord, Reply,
-    SearchState, SessionState, SharedPlace, Source, Told, Update, ViewPage, ViewQuery,
+    SearchState, SessionState, SharedPlace, Source, Update, ViewPage, ViewQuery, WorkerMessage,
 };
 
 use super::budget::MemoryBudget;
@@ -84,7 +84,7 @@ pub(super) struct Session {
     told: Option<(SessionState, SearchState)>,
     regions: RegionsPage,
     study: Option<StudyRun>,
-    outbox: Vec<Told>,
+    outbox: Vec<WorkerMessage>,
     jobs: Vec<ShellJob>,
 }
 
@@ -155,7 +155,7 @@ impl Session {
         };
         self.budget.begin(self.futures.root());
         self.keep_budget();
-        self.outbox.push(Told::Update(Update::Opening(None)));
+        self.outbox.push(WorkerMessage::Update(Update::Opening(None)));
     }
 
     /// Reduces the engine to its memory budget, if it can.
@@ -211,7 +211,7 @@ impl Session {
     }
 
     /// Returns the messages for the page since the last call.
-    pub(super) fn drain(&mut self) -> Vec<Told> {
+    pub(super) fn drain(&mut self) -> Vec<WorkerMessage> {
         self.tell_news();
         std::mem::take(&mut self.outbox)
     }
@@ -380,7 +380,7 @@ impl Session {
         }
         if let Some(error) = self.budget.failure().filter(|_| !self.has_failed) {
             let message = format!("{error}; the rows are still those of their position");
-            self.outbox.push(Told::Update(Update::Crashed { message }));
+            self.outbox.push(WorkerMessage::Update(Update::Crashed { message }));
             self.has_failed = true;
         }
         let search = match self.mode.remote() {
@@ -389,10 +389,10 @@ impl Session {
         };
         let now = (self.state(), search);
         if self.told.as_ref().is_none_or(|told| told.1 != now.1) {
-            self.outbox.push(Told::Update(Update::Search(now.1)));
+            self.outbox.push(WorkerMessage::Update(Update::Search(now.1)));
         }
         if self.told.as_ref().is_none_or(|told| told.0 != now.0) {
-            self.outbox.push(Told::Update(Update::Session(now.0.clone())));
+            self.outbox.push(WorkerMessage::Update(Update::Session(now.0.clone())));
         }
         self.told = Some(now);
         self.tell_connection();

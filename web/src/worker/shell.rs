@@ -14,7 +14,7 @@ use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
 use everview_protocol::session::{
-    Asked, Keeping, MappingQuestion, OpeningState, Reply, Told, Update,
+    Asked, Keeping, MappingQuestion, OpeningState, Reply, Update, WorkerMessage,
 };
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
@@ -97,7 +97,7 @@ pub(crate) fn start() {
     );
     let clock = Rc::clone(&shell);
     Interval::new(TICK_MS, move || tick(&clock)).forget();
-    port.tell(&Told::Update(Update::Ready));
+    port.tell(&WorkerMessage::Update(Update::Ready));
     spawn_local(async move {
         // Without a file to spill to, everything stays in memory.
         if let Ok(storage) = spill_file::open().await {
@@ -151,7 +151,7 @@ fn tell_progress(shell: &Shell) {
     if let Some(OpenTask { opening, .. }) = &*shell.arriving.borrow() {
         let session = shell.session.borrow();
         let state = session.progress(&opening.borrow(), js_sys::Date::now());
-        shell.port.tell(&Told::Update(Update::Opening(Some(state))));
+        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
     }
 }
 
@@ -216,7 +216,7 @@ pub(super) fn tell_kept(shell: &Rc<Shell>, id: u32) {
     spawn_local(async move {
         let kept = record_store::list().await;
         let reply = kept.map_or_else(|error| Reply::Impossible(error.to_string()), Reply::Kept);
-        shell.port.tell(&Told::Reply { id, reply });
+        shell.port.tell(&WorkerMessage::Reply { id, reply });
     });
 }
 
@@ -236,7 +236,7 @@ pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
             }
             Err(error) => Reply::Impossible(error.to_string()),
         };
-        shell.port.tell(&Told::Reply { id, reply });
+        shell.port.tell(&WorkerMessage::Reply { id, reply });
     });
 }
 
@@ -249,7 +249,7 @@ pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
     spawn_local(async move {
         let number = begin(&shell);
         let state = OpeningState { name: name.clone(), ..OpeningState::default() };
-        shell.port.tell(&Told::Update(Update::Opening(Some(state))));
+        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
         match record_store::read(&name).await {
             _ if *shell.opening.borrow() != number => {}
             Ok((about, events)) => match saved_session::reopen(&about, &events) {
@@ -285,7 +285,7 @@ pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
         match opened {
             Ok((opened, told)) => {
                 place(&shell, opened);
-                shell.port.tell(&Told::Update(Update::Capsule(told)));
+                shell.port.tell(&WorkerMessage::Update(Update::Capsule(told)));
             }
             Err(error) => fail(&shell, &file, &error),
         }
@@ -325,7 +325,7 @@ pub(super) fn give_up(shell: &Shell) {
     let given_up = [shell.waiting.take(), shell.arriving.take()];
     given_up.iter().flatten().for_each(|task| task.bytes.cancel());
     end_arriving(shell);
-    shell.port.tell(&Told::Update(Update::Opening(None)));
+    shell.port.tell(&WorkerMessage::Update(Update::Opening(None)));
 }
 
 /// Cancels the file that is being opened, and returns the number of the next opening.
@@ -379,7 +379,7 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
         let opening =
             FileOpener::new(name.to_owned(), Some(url.clone()), None, js_sys::Date::now());
         let state = opening.state(js_sys::Date::now(), None);
-        shell.port.tell(&Told::Update(Update::Opening(Some(state))));
+        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
         match ByteStream::of_url(&url).await {
             _ if *shell.opening.borrow() != number => {}
             Ok(bytes) => {
@@ -398,7 +398,7 @@ pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times
     match confirmed {
         Ok(OpeningStep::Asks(question)) => ask(shell, task, *question),
         Ok(OpeningStep::Unreadable(question, problem)) => {
-            shell.port.tell(&Told::Update(Update::Notice(problem)));
+            shell.port.tell(&WorkerMessage::Update(Update::Notice(problem)));
             ask(shell, task, *question);
         }
         Ok(_) => spawn_local(read(Rc::clone(shell), task)),
@@ -442,7 +442,7 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
             }
             Ok(OpeningStep::Unreadable(question, problem)) => {
                 *shell.arriving.borrow_mut() = None;
-                shell.port.tell(&Told::Update(Update::Notice(problem)));
+                shell.port.tell(&WorkerMessage::Update(Update::Notice(problem)));
                 return ask(&shell, task, *question);
             }
             Ok(OpeningStep::Done) => return finish(&shell, &task.opening),
@@ -456,7 +456,7 @@ async fn read(shell: Rc<Shell>, mut task: OpenTask) {
 
 /// Asks the user how to read a file, which waits for the answer.
 fn ask(shell: &Shell, task: OpenTask, question: MappingQuestion) {
-    shell.port.tell(&Told::Update(Update::Mapping(question)));
+    shell.port.tell(&WorkerMessage::Update(Update::Mapping(question)));
     *shell.waiting.borrow_mut() = Some(task);
 }
 
@@ -470,7 +470,7 @@ fn finish(shell: &Rc<Shell>, opening: &RefCell<FileOpener>) {
     if opening.borrow().is_shown() {
         with(shell, |session| session.finish_arriving(&mut opening.borrow_mut()));
         end_arriving(shell);
-        shell.port.tell(&Told::Update(Update::Opening(None)));
+        shell.port.tell(&WorkerMessage::Update(Update::Opening(None)));
     } else {
         end_arriving(shell);
         let opened = opening.borrow_mut().finish();
@@ -501,14 +501,14 @@ fn fail(shell: &Shell, name: &str, error: &dyn Error) {
 
 fn tell_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Error) {
     let (name, reason) = (name.to_owned(), error.to_string());
-    shell.port.tell(&Told::Update(Update::Opening(None)));
-    shell.port.tell(&Told::Update(Update::OpeningFailed { name, reason, is_shown }));
+    shell.port.tell(&WorkerMessage::Update(Update::Opening(None)));
+    shell.port.tell(&WorkerMessage::Update(Update::OpeningFailed { name, reason, is_shown }));
 }
 
 /// Reports panics to the page, since they end the worker.
 fn report_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let message = panic.to_string();
-        Port::of_this_worker().tell(&Told::Update(Update::Crashed { message }));
+        Port::of_this_worker().tell(&WorkerMessage::Update(Update::Crashed { message }));
     }));
 }

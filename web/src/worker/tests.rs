@@ -1,6 +1,6 @@
 use everview_protocol::session::{
     BuildingState, CommandResult, Filter, InputFormat, NodeRole, ObserverCondition, Reply, Request,
-    Sort, Source, Standing, Told, Update, ViewPage, ViewQuery,
+    Sort, Source, Standing, Update, ViewPage, ViewQuery, WorkerMessage,
 };
 
 mod budget;
@@ -57,7 +57,7 @@ fn reply(session: &mut Session, request: Request) -> Reply {
     session.answer(7, request);
     let told = session.drain();
     let mut replies = told.into_iter().filter_map(|told| match told {
-        Told::Reply { id: 7, reply } => Some(reply),
+        WorkerMessage::Reply { id: 7, reply } => Some(reply),
         _ => None,
     });
     replies.next_back().expect("every request is answered")
@@ -179,7 +179,7 @@ fn a_study_is_run_in_pieces_and_can_be_given_up() {
 fn studies(session: &mut Session) -> Vec<everview_protocol::session::StudyState> {
     let told = session.drain().into_iter();
     told.filter_map(|told| match told {
-        Told::Update(Update::Study(study)) => Some(study),
+        WorkerMessage::Update(Update::Study(study)) => Some(study),
         _ => None,
     })
     .collect()
@@ -229,7 +229,7 @@ fn rows_are_sorted_and_filtered() {
 /// definitions.
 fn told(session: &mut Session) -> (Option<BuildingState>, bool) {
     let told = session.drain().into_iter().rev().find_map(|told| match told {
-        Told::Update(Update::Session(state)) => Some((state.building, state.can_go_back)),
+        WorkerMessage::Update(Update::Session(state)) => Some((state.building, state.can_go_back)),
         _ => None,
     });
     told.expect("something changed")
@@ -297,7 +297,7 @@ fn a_search_is_told_with_what_it_found() {
     assert!(!session.work(&mut || false));
     let told = session.drain();
     let search = told.iter().rev().find_map(|told| match told {
-        Told::Update(Update::Search(search)) => Some(*search),
+        WorkerMessage::Update(Update::Search(search)) => Some(*search),
         _ => None,
     });
     assert_eq!(search.map(|search| (search.found, search.scanned)), Some((10, 20)));
@@ -417,7 +417,7 @@ fn events_that_are_newest_first_are_told_and_put_in_order() {
 fn cluster(session: &mut Session) -> everview_protocol::session::ClusterState {
     session.advance(100);
     let mut states = session.drain().into_iter().filter_map(|told| match told {
-        Told::Update(Update::Cluster(state)) => Some(state),
+        WorkerMessage::Update(Update::Cluster(state)) => Some(state),
         _ => None,
     });
     *states.next_back().expect("a simulation tells of its cluster with every step")
@@ -434,7 +434,7 @@ fn dispatch(session: &mut Session, key: &str, command_type: &str, data: &str) ->
     for _ in 0..200 {
         session.advance(100);
         for told in session.drain() {
-            if let Told::Reply { id: 9, reply: Reply::Command(outcome) } = told {
+            if let WorkerMessage::Reply { id: 9, reply: Reply::Command(outcome) } = told {
                 return outcome.result;
             }
         }

@@ -16,7 +16,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::define::nested_columns::nested;
-use super::{Changeover, Engine, ViewSet, ViewState};
+use super::{Engine, SwapDiff, ViewSet, ViewState};
 use crate::dataflow::SourceShape;
 use crate::query::{ReadSource, Subscription, aggregate, bind_aggregates, find};
 use crate::table::Slot;
@@ -459,7 +459,7 @@ impl Subscriptions {
     }
 
     /// Detaches the subscriptions to the views whose changes are known.
-    pub(super) fn carry_over(&mut self, views: &mut ViewSet, changeover: &Changeover) {
+    pub(super) fn carry_over(&mut self, views: &mut ViewSet, changeover: &SwapDiff) {
         for followed in self.each() {
             if let Some((view, _)) = followed.at
                 && let Some(deltas) = changeover.deltas(followed.selection.view())

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use super::csv::CsvHeader;
 use super::csv_columns::CsvColumns;
-use super::{RefuseReason, Remark};
+use super::{NoticeKind, RefuseReason};
 
 /// The number of lines in which the header is looked for.
 const ABOVE: u32 = 5;
@@ -65,10 +65,10 @@ impl CsvTable {
 
     /// Returns the problem with a file that has a header and no rows. A single word is not a
     /// header, but an error message that was downloaded in place of the file.
-    pub(super) fn only_header(&self) -> Option<Result<Remark, RefuseReason>> {
+    pub(super) fn only_header(&self) -> Option<Result<NoticeKind, RefuseReason>> {
         let header = self.header.as_ref()?;
         Some(if header.filled() > 1 {
-            Ok(Remark::NoRows)
+            Ok(NoticeKind::NoRows)
         } else {
             let (found, instead) = ("a line of text", "the address or the file may be another one");
             Err(RefuseReason::Foreign { found, instead })
@@ -82,7 +82,7 @@ impl CsvTable {
 
     /// Returns the new remarks: those about the columns, which are made once, and those about odd
     /// values in the last row.
-    pub(super) fn remarks(&mut self) -> impl Iterator<Item = Remark> {
+    pub(super) fn remarks(&mut self) -> impl Iterator<Item = NoticeKind> {
         let odd = self.columns.take_odd();
         let unclear = self.columns.take_unclear();
         let respelled = self.columns.take_respelled();
@@ -91,15 +91,15 @@ impl CsvTable {
         let repeated = header.filter(|_| is_first).and_then(CsvHeader::repeated_name);
         let name = move |column| header.and_then(|header| header.name(column)).map(String::from);
         let odd = odd.into_iter().filter_map(move |(column, value)| {
-            Some(Remark::OddValue { value, column: name(column)? })
+            Some(NoticeKind::OddValue { value, column: name(column)? })
         });
         let unclear = unclear.into_iter().filter_map(move |(column, value)| {
-            Some(Remark::UnclearNumber { value, column: name(column)? })
+            Some(NoticeKind::UnclearNumber { value, column: name(column)? })
         });
         let respelled = respelled.into_iter().filter_map(move |(column, value)| {
-            Some(Remark::TrailingZeros { value, column: name(column)? })
+            Some(NoticeKind::TrailingZeros { value, column: name(column)? })
         });
-        let repeated = repeated.map(|column| Remark::SameColumn { column });
+        let repeated = repeated.map(|column| NoticeKind::SameColumn { column });
         repeated.into_iter().chain(unclear).chain(odd).chain(respelled)
     }
 }

@@ -116,7 +116,7 @@ mod tests {
     use alloc::string::{String, ToString};
     use alloc::vec::Vec;
 
-    use crate::{Engine, Format, Limits, Mapping, Position, Reader, Remark};
+    use crate::{Engine, Format, Limits, Mapping, NoticeKind, Position, Reader};
 
     fn reader(format: Format) -> Reader {
         let mapping = Mapping {
@@ -156,7 +156,7 @@ mod tests {
         ] {
             let engine = read(Format::Csv, &format!("type,at\nA,{one}\nA,{other}\n"));
             let told = engine.notices().iter().find_map(|notice| match notice.remark {
-                Remark::UnclearYear { is_first } => Some(is_first),
+                NoticeKind::UnclearYear { is_first } => Some(is_first),
                 _ => None,
             });
             assert_eq!(told, guess, "{one}");

@@ -14,13 +14,13 @@ pub struct Notice {
     /// The number of times that it occurred.
     pub count: u64,
     /// The remark.
-    pub remark: Remark,
+    pub remark: NoticeKind,
 }
 
 /// The content of a notice, with the first example.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Remark {
+pub enum NoticeKind {
     /// Events that the log already has. They were dropped.
     Repeated {
         /// The id of the first.
@@ -107,10 +107,10 @@ impl Notice {
     fn write_place(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { input, line, remark, .. } = self;
         match remark {
-            Remark::NoRows
-            | Remark::UnclearYear { .. }
-            | Remark::NoField { .. }
-            | Remark::NoSubject { .. } => write!(f, "{input}: "),
+            NoticeKind::NoRows
+            | NoticeKind::UnclearYear { .. }
+            | NoticeKind::NoField { .. }
+            | NoticeKind::NoSubject { .. } => write!(f, "{input}: "),
             _ => write!(f, "{input}, line {line}: "),
         }
     }
@@ -122,64 +122,64 @@ impl fmt::Display for Notice {
         let Self { count, remark, .. } = self;
         let events = if *count == 1 { "event" } else { "events" };
         match remark {
-            Remark::Repeated { id } => {
+            NoticeKind::Repeated { id } => {
                 write!(f, "{count} {events} dropped that the log has already, such as `{id}`")
             }
-            Remark::OtherContent { id } => write!(
+            NoticeKind::OtherContent { id } => write!(
                 f,
                 "{count} {events} dropped with the source and id of another one but not the same content, \
                  such as `{id}`"
             ),
-            Remark::SameId { id, given } => write!(
+            NoticeKind::SameId { id, given } => write!(
                 f,
                 "{count} {events} with the same id as another one but not the same content, such as \
                  `{id}`: each is an event of its own, with an id such as `{given}`"
             ),
-            Remark::Windows1252 => {
+            NoticeKind::Windows1252 => {
                 let records = if *count == 1 { "record that is" } else { "records that are" };
                 write!(f, "{count} {records} not UTF-8, read as Windows-1252")
             }
-            Remark::TextBefore { text } => {
+            NoticeKind::TextBefore { text } => {
                 let lines = if *count == 1 { "line" } else { "lines" };
                 write!(f, "left out the text before the JSON of {count} {lines}, such as `{text}`")
             }
-            Remark::OddValue { value, column } => {
+            NoticeKind::OddValue { value, column } => {
                 let values = if *count == 1 { "value" } else { "values" };
                 write!(
                     f,
                     "{count} {values} read as text in a column of numbers, such as `{value}` in `{column}`"
                 )
             }
-            Remark::UnclearNumber { value, column } => write!(
+            NoticeKind::UnclearNumber { value, column } => write!(
                 f,
                 "`{value}` in `{column}` is read as a number with a fraction, not with thousands: nothing else in \
                  the file tells"
             ),
-            Remark::TrailingZeros { value, column } => write!(
+            NoticeKind::TrailingZeros { value, column } => write!(
                 f,
                 "`{value}` in `{column}` is read as a number, and equals an earlier one with other zeros at its \
                  end; if these are codes, name the column `{column}_code`"
             ),
-            Remark::SameColumn { column } => {
+            NoticeKind::SameColumn { column } => {
                 write!(f, "more than one column is called `{column}`, of which the last one is read")
             }
-            Remark::UnclearYear { is_first: false } => f.write_str(
+            NoticeKind::UnclearYear { is_first: false } => f.write_str(
                 "the dates are read with the year last; if it is first, set the time format `year-first`",
             ),
-            Remark::UnclearYear { is_first: true } => f.write_str(
+            NoticeKind::UnclearYear { is_first: true } => f.write_str(
                 "the dates are read with the year first; if it is last, set the time format `day-first` or \
                  `month-first`",
             ),
-            Remark::Title => f.write_str("the header is here; what stands above it is a title"),
-            Remark::NoRows => f.write_str("there is a header and no row below it"),
-            Remark::NoField { field, role, closest } => {
+            NoticeKind::Title => f.write_str("the header is here; what stands above it is a title"),
+            NoticeKind::NoRows => f.write_str("there is a header and no row below it"),
+            NoticeKind::NoField { field, role, closest } => {
                 write!(f, "no record has `{field}`, which is to be the event's {role}")?;
                 match closest {
                     Some(closest) => write!(f, "; there is `{closest}`"),
                     None => Ok(()),
                 }
             }
-            Remark::NoSubject { field, stream } => {
+            NoticeKind::NoSubject { field, stream } => {
                 write!(f, "{count} {events} without `{field}` are in the stream `{stream}`")
             }
         }
@@ -193,7 +193,7 @@ pub(crate) fn note(notices: &mut Vec<Notice>, notice: Notice, kept: usize) {
     let is_same_kind = |other: &&mut Notice| {
         other.input == notice.input
             && core::mem::discriminant(&other.remark) == kind
-            && !matches!(other.remark, Remark::NoField { .. })
+            && !matches!(other.remark, NoticeKind::NoField { .. })
     };
     if let Some(known) = notices.iter_mut().find(is_same_kind) {
         known.count += notice.count;

@@ -4,7 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::batch::table_in;
-use super::{Format, InputPlace, InputSink, Mapping, Reader, RefuseReason, Remark};
+use super::{Format, InputPlace, InputSink, Mapping, NoticeKind, Reader, RefuseReason};
 use crate::Limits;
 use crate::encoding::json::Json;
 use crate::log::ParsedRecord;
@@ -63,5 +63,5 @@ impl InputSink for SampleSink {
 
     fn refuse(&mut self, _: InputPlace, _: RefuseReason, _: &[u8]) {}
 
-    fn remark(&mut self, _: InputPlace, _: Remark) {}
+    fn remark(&mut self, _: InputPlace, _: NoticeKind) {}
 }

@@ -5,7 +5,7 @@ use core::cmp::Ordering;
 
 use super::csv_columns::is_missing;
 use super::suggest_mapping::words;
-use super::{RefuseReason, Remark};
+use super::{NoticeKind, RefuseReason};
 use crate::encoding::json::Json;
 use crate::value::time::{
     DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, number_in, parse, whole,
@@ -34,9 +34,9 @@ impl TimeDetector {
     }
 
     /// Returns the remark for a format that the times do not prove.
-    pub(super) fn guess(self) -> Option<Remark> {
+    pub(super) fn guess(self) -> Option<NoticeKind> {
         let is_first = self.format.order == Some(DateOrder::Year);
-        self.is_year_guessed.then_some(Remark::UnclearYear { is_first })
+        self.is_year_guessed.then_some(NoticeKind::UnclearYear { is_first })
     }
 
     /// Returns the format of a time that stands alone.

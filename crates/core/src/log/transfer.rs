@@ -18,8 +18,8 @@ use crate::collections::hash_index::HashIndex;
 /// events or go back in time.
 const ALWAYS_KEPT: usize = 16;
 
-/// Consecutive events on their way from a [`LogHalf`](crate::LogHalf) to its
-/// [`ViewsHalf`](crate::ViewsHalf).
+/// Consecutive events on their way from a [`IngestStage`](crate::IngestStage) to its
+/// [`FoldStage`](crate::FoldStage).
 #[derive(Debug)]
 pub struct Stretch {
     first: usize,

@@ -26,7 +26,7 @@ use super::store::{AppendOutcome, StoreAddress};
 use super::{Cluster, SharedLog, check_has_no_own_log};
 use crate::feed::{CommitPublisher, TransactionHold};
 use crate::log::{
-    COPY, Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SECRETS, SqliteLog,
+    COPY, Draft, ErasedStreams, EventLog, IdempotencyRecord, LogError, LogKeys, SECRETS, SqliteLog,
     new_term,
 };
 use crate::platform::tls::Certificate;
@@ -279,7 +279,7 @@ impl Replica {
     /// Returns a group that follows the head of the copy as a change.
     pub(crate) fn group(
         &mut self,
-        content: (&[Draft], &[Remembered]),
+        content: (&[Draft], &[IdempotencyRecord]),
     ) -> Result<EntryChange, LogError> {
         let mut next = self.mark.slots;
         self.copy

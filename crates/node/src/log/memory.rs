@@ -7,7 +7,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use everview_cluster::{History, Term};
 use everview_core::Position;
 
-use super::{Draft, EventLog, LogError, LogReader, PAGE_BYTES, Record, Remembered, new_term};
+use super::{
+    Draft, EventLog, IdempotencyRecord, LogError, LogReader, PAGE_BYTES, Record, new_term,
+};
 
 /// A log in memory. It leaves checking versions and ids to the writer, of which there is only one.
 #[derive(Debug, Clone, Default)]
@@ -46,7 +48,7 @@ impl EventLog for MemoryLog {
         Ok(term)
     }
 
-    fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError> {
+    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
         let (epoch, mut content) = (self.history.epoch(), self.content());
         for Draft { event, json, version } in events.iter().cloned() {
             let index = content.records.len();

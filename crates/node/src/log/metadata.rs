@@ -4,7 +4,7 @@
 //! the log, and never change. Unlike events they have no position, and reach no view or follower.
 
 use everview_protocol::definitions::{NO_APP, app_of};
-use everview_protocol::release::Release;
+use everview_protocol::release::DefinitionsVersion;
 
 use super::LogError;
 
@@ -94,7 +94,7 @@ pub(crate) fn module_of(definitions: &str) -> Option<String> {
 }
 
 /// Reads one of the [`VERSIONS`].
-pub(crate) fn read_release(memo: &str) -> Result<Release, LogError> {
+pub(crate) fn read_release(memo: &str) -> Result<DefinitionsVersion, LogError> {
     let corrupt = |error| LogError::Corrupt {
         detail: format!("a version of the definitions cannot be read: {error}"),
     };
@@ -102,7 +102,9 @@ pub(crate) fn read_release(memo: &str) -> Result<Release, LogError> {
 }
 
 /// Returns the last version of the definitions that is recorded.
-pub(crate) fn last_release(memo: &mut MetadataReader<'_>) -> Result<Option<Release>, LogError> {
+pub(crate) fn last_release(
+    memo: &mut MetadataReader<'_>,
+) -> Result<Option<DefinitionsVersion>, LogError> {
     VERSIONS.last(memo)?.map(|(_, text)| read_release(&text)).transpose()
 }
 

@@ -70,7 +70,7 @@ use self::point_in_time::MetadataSource;
 use self::reader::{SharedReadState, SqliteReader};
 use self::terms::LogTail;
 use self::watermark::Watermark;
-use super::{Draft, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
+use super::{Draft, Erasure, EventLog, IdempotencyRecord, LogError, LogReader, new_term};
 use crate::platform::os::{FileLock, create_folder_for_owner};
 pub use backup::{RestoreOptions, Restored, restore};
 pub use definitions_mismatch::DefinitionsMismatch;
@@ -462,7 +462,7 @@ impl EventLog for SqliteLog {
         Ok(self.history.last().unwrap_or(term))
     }
 
-    fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError> {
+    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
         self.write(|log, connection| {
             log.rows(connection, events, answers, &mut |keys| keys.subjects.allot())
         })

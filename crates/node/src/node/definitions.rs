@@ -12,7 +12,9 @@ use everview_protocol::definitions::{
     self, ANY_STREAM, DefinitionsError, reactions, sources, to_toml,
 };
 use everview_protocol::proposal::propose;
-use everview_protocol::release::{HiddenPart, Release, check_keeps_hidden, removed_parts};
+use everview_protocol::release::{
+    DefinitionsVersion, HiddenPart, check_keeps_hidden, removed_parts,
+};
 
 use super::{AuditAction, Node, Publication};
 use crate::cluster::Cluster;
@@ -54,7 +56,7 @@ pub(crate) enum ReplaceError {
     App(#[from] RulesError),
     /// Another version is in use than the request expects.
     #[error("version {} is in use", .0.version)]
-    Stale(Box<Release>),
+    Stale(Box<DefinitionsVersion>),
     #[error("other definitions are being built")]
     Overtaken,
 }

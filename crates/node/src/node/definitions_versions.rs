@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use everview_core::Position;
 use everview_protocol::definitions::DefinitionsError;
-use everview_protocol::release::{Release, Releases, check_keeps_hidden, removed_parts};
+use everview_protocol::release::{DefinitionsVersion, Releases, check_keeps_hidden, removed_parts};
 
 use super::{DefinitionsText, Node, ReplaceError};
 use crate::log::metadata::{VERSIONS, last_release, read_release, text_memo};
@@ -31,7 +31,7 @@ const NUMBER_PATIENCE: Duration = Duration::from_millis(500);
 #[derive(Debug, Clone)]
 pub(crate) struct Publication {
     pub(crate) by: Option<String>,
-    /// One of the words of [`Release::via`].
+    /// One of the words of [`DefinitionsVersion::via`].
     pub(crate) via: &'static str,
     pub(crate) reason: String,
     pub(crate) expected: Option<VersionSet>,
@@ -87,8 +87,8 @@ fn hash_of(text: &str) -> String {
 }
 
 /// Returns a version of which only the text is known.
-fn anonymous(version: u64, text: &str) -> Release {
-    let mut release = Release::default();
+fn anonymous(version: u64, text: &str) -> DefinitionsVersion {
+    let mut release = DefinitionsVersion::default();
     release.via = if version == 0 { "proposal" } else { "unknown" }.into();
     (release.version, release.hash) = (version, hash_of(text));
     release
@@ -222,7 +222,7 @@ impl Node {
 
     /// Stores a version and its text. A full disk must not keep definitions from being replaced, so a
     /// failure is only printed.
-    async fn add_release(&self, release: Release, text: &str) {
+    async fn add_release(&self, release: DefinitionsVersion, text: &str) {
         let memo = serde_json::to_string(&release).unwrap_or_default();
         let memo = (VERSIONS.name(release.version), memo);
         let text = (text.len() <= KEPT_BYTES).then(|| (text_memo(&release.hash), text.to_owned()));
@@ -239,7 +239,7 @@ impl Node {
         }
     }
 
-    async fn release(&self, version: u64) -> Result<Option<Release>, WriteError> {
+    async fn release(&self, version: u64) -> Result<Option<DefinitionsVersion>, WriteError> {
         let memo = self.writer.memos(vec![VERSIONS.name(version)]).await?.pop().flatten();
         Ok(memo.as_deref().map(read_release).transpose()?)
     }

@@ -26,7 +26,7 @@ use crate::services::Services;
 use crate::services::reactions::{ReactionFunctions, WorkerHandle};
 use crate::writer::ClusterJob;
 
-use everview_protocol::wire::Pulse;
+use everview_protocol::wire::NodeHeartbeat;
 
 /// The most connections at once, and the number of files that the log and the rest need.
 const CONNECTIONS: usize = 15_000;
@@ -315,7 +315,7 @@ impl Running {
 
     /// Returns the head and the epoch of the node, as its heartbeats have them.
     #[doc(hidden)]
-    pub fn pulse(&self) -> Pulse {
+    pub fn pulse(&self) -> NodeHeartbeat {
         self.everview.node().pulse()
     }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use everview_core::{Concern, Warning};
+use everview_core::{Warning, WarningKind};
 use everview_protocol::release::{check_keeps_hidden, check_keeps_rules};
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
@@ -100,7 +100,7 @@ impl ViewsFile {
     /// budget, the node goes back to the others, and this returns none.
     async fn unless_failed(self, node: &Node) -> Option<Self> {
         let Some(replaced) = self.replaced.clone() else { return Some(self) };
-        let has_failed = |warning: &Warning| matches!(warning.concern, Concern::Failed(_));
+        let has_failed = |warning: &Warning| matches!(warning.concern, WarningKind::Failed(_));
         let failed =
             node.views.run_on_latest(move |engine| engine.warnings().into_iter().find(has_failed));
         let Some(warning) = failed.await.ok()? else { return Some(self) };

@@ -8,7 +8,7 @@ mod pressure;
 
 use std::time::{Duration, Instant};
 
-use everview_core::{Changeover, Engine, Position};
+use everview_core::{Engine, Position, SwapDiff};
 
 use super::admission::TrialFork;
 use super::replay_engine::ReplayEngine;
@@ -117,7 +117,7 @@ impl BoundedEngine {
     }
 
     /// Goes on as one that has folded other events, and drops the present engine.
-    pub(super) fn change_over(&mut self, mut next: Self, changeover: Changeover) {
+    pub(super) fn change_over(&mut self, mut next: Self, changeover: SwapDiff) {
         let mut engine = std::mem::take(&mut self.folded.engine);
         engine.change_over(next.folded.engine, changeover);
         next.folded.engine = engine;

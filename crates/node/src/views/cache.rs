@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use everview_cluster::History;
-use everview_core::{Digest, ImageWriter, Position};
+use everview_core::{Digest, Position, TableDumpWriter};
 
 use crate::feed::cursor_at;
 use crate::log::LogKeys;
@@ -30,7 +30,7 @@ impl CacheFolder {
     fn name(&self, label: &str, position: Position) -> String {
         let (cursor, is_encrypted) = (cursor_at(&self.history, position), self.keys.is_some());
         // `lower` and its like go by the tables of the compiler.
-        let folding = format!("{} {:?}", ImageWriter::FOLDING_VERSION, char::UNICODE_VERSION);
+        let folding = format!("{} {:?}", TableDumpWriter::FOLDING_VERSION, char::UNICODE_VERSION);
         let hash = blake3::hash(format!("{cursor} {is_encrypted} {folding}\n{label}").as_bytes());
         format!("{}-{}", position.get(), &hash.to_hex()[..32])
     }

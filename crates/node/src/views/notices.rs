@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Concern, Engine, View, Warning};
+use everview_core::{Engine, View, Warning, WarningKind};
 use everview_protocol::definitions::{slices, sources};
 use tokio::sync::watch;
 
@@ -51,11 +51,12 @@ impl ViewsNotice {
         let name = format!("{} {:?}", warning.view, std::mem::discriminant(&warning.concern));
         let text = warning.to_string();
         match &mut warning.concern {
-            Concern::FarAhead { id, .. } => *id = None,
-            Concern::NumberAsText { example, .. } | Concern::TextBesideNumber { example, .. } => {
+            WarningKind::FarAhead { id, .. } => *id = None,
+            WarningKind::NumberAsText { example, .. }
+            | WarningKind::TextBesideNumber { example, .. } => {
                 *example = "…".into();
             }
-            Concern::OtherMeaning { .. } | Concern::OtherMeaningInUpcaster { .. } => {
+            WarningKind::OtherMeaning { .. } | WarningKind::OtherMeaningInUpcaster { .. } => {
                 return Self::plain(text.clone(), text);
             }
             _ => {}

@@ -3,7 +3,7 @@
 //! It gets its table views from a snapshot, from the other engine or from nothing, folds the log
 //! into them, and computes its derived views last.
 
-use everview_core::{Definitions, Engine, ImageReader, ImageWriter, Position};
+use everview_core::{Definitions, Engine, Position, TableDumpReader, TableDumpWriter};
 
 use super::ViewArchive;
 use super::bounded_engine::BoundedEngine;
@@ -44,7 +44,7 @@ pub(super) struct ReplayEngine {
 }
 
 enum SecondStage {
-    Copying(Box<(ImageWriter, ImageReader)>),
+    Copying(Box<(TableDumpWriter, TableDumpReader)>),
     Loading(Box<SnapshotReader>),
     Folding(Box<BoundedEngine>),
 }
@@ -53,7 +53,7 @@ impl ReplayEngine {
     /// Begins a copy of the rows of an engine. Returns none if it is not at its head.
     pub(super) fn renewing(engine: &Engine) -> Option<Self> {
         let definitions = engine.definitions().clone();
-        let reader = ImageReader::new(engine.blank_tables(&definitions).ok()?);
+        let reader = TableDumpReader::new(engine.blank_tables(&definitions).ok()?);
         let stage = SecondStage::Copying((engine.image()?, reader).into());
         Some(Self {
             definitions,

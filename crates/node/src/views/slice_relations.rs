@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use everview_core::{Changeover, Definitions, Delta, Engine, Log, Position, Read, Row};
+use everview_core::{Definitions, Delta, Engine, Log, Position, Read, Row, SwapDiff};
 use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
 use crate::platform::logging;
@@ -71,7 +71,7 @@ impl SliceRelations {
     pub(crate) fn gained_right(
         &self,
         plan: &ErasurePlan,
-        changeover: &Changeover,
+        changeover: &SwapDiff,
         closed: &ClosedPermissions,
     ) -> Option<GainedRight> {
         let [streams, members, readers, everyone]: [Vec<_>; 4] =

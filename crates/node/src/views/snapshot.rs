@@ -6,7 +6,7 @@
 use std::sync::LazyLock;
 use std::{env, fs, io, process, time};
 
-use everview_core::{Definitions, Engine, ImageReader, ImageWriter, Position};
+use everview_core::{Definitions, Engine, Position, TableDumpReader, TableDumpWriter};
 use everview_protocol::definitions::to_toml;
 
 use super::cache::{CacheFolder, FrameReader, FrameWriter};
@@ -36,7 +36,7 @@ pub(super) fn nearest(folder: &CacheFolder, label: &str, position: Position) -> 
 /// A snapshot that is being written.
 #[derive(Debug)]
 pub(super) struct SnapshotWriter {
-    image: ImageWriter,
+    image: TableDumpWriter,
     file: Option<FrameWriter>,
     label: String,
 }
@@ -86,7 +86,7 @@ pub(super) struct SnapshotReader {
     label: String,
     /// The position of the snapshot that is tried.
     pub(super) position: Position,
-    open: Option<(FrameReader, ImageReader)>,
+    open: Option<(FrameReader, TableDumpReader)>,
 }
 
 impl SnapshotReader {
@@ -113,7 +113,7 @@ impl SnapshotReader {
         let (mut file, mut image) = match self.open.take() {
             Some(open) => open,
             None => {
-                (folder.open(&self.label, self.position)?, ImageReader::new(self.blank.clone()))
+                (folder.open(&self.label, self.position)?, TableDumpReader::new(self.blank.clone()))
             }
         };
         let Some(piece) = file.read()? else {

@@ -10,7 +10,7 @@ use hashbrown::HashTable;
 
 use super::trial::UntriedWrite;
 use super::{MAX_GROUP_BYTES, MAX_GROUP_EVENTS, ReplySender, WriteError, WriterJob, check_length};
-use crate::log::{Draft, EventLog, LogError, Remembered};
+use crate::log::{Draft, EventLog, IdempotencyRecord, LogError};
 use crate::platform::traces::Spans;
 
 /// The events and answers to write, and the requests that wait for them.
@@ -18,7 +18,7 @@ pub(super) struct CommitBatch {
     /// The last event of the log.
     pub(super) after: Position,
     pub(super) drafts: Vec<Draft>,
-    answers: Vec<Remembered>,
+    answers: Vec<IdempotencyRecord>,
     /// The bytes of the events' JSON, maybe also of some that were taken back.
     bytes: usize,
     /// The index of each draft with the hash of its source and id.
@@ -116,7 +116,7 @@ impl CommitBatch {
     }
 
     /// Returns the events and the answers to write.
-    pub(super) fn content(&self) -> (&[Draft], &[Remembered]) {
+    pub(super) fn content(&self) -> (&[Draft], &[IdempotencyRecord]) {
         (&self.drafts, &self.answers)
     }
 
@@ -222,7 +222,7 @@ impl CommitBatch {
 
     /// Adds an answer to store for an idempotency key.
     pub(super) fn remember(&mut self, key: String, answer: String) {
-        self.answers.push(Remembered { key, answer });
+        self.answers.push(IdempotencyRecord { key, answer });
     }
 
     /// Sends a result when the group is written. A refusal waits too, because it may depend on

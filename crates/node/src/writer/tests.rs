@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::feed::LogChange;
-use crate::log::{Draft, Remembered, SqliteLog};
+use crate::log::{Draft, IdempotencyRecord, SqliteLog};
 use crate::views::{MemoryBudget, ViewArchive};
 
 /// The state of a simulated disk.
@@ -57,7 +57,7 @@ impl EventLog for FaultyLog {
         self.log.lead()
     }
 
-    fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError> {
+    fn append(&mut self, events: &[Draft], answers: &[IdempotencyRecord]) -> Result<(), LogError> {
         self.apply_fault()?;
         self.log.append(events, answers)
     }

@@ -1,5 +1,7 @@
 //! Answers the earlier form of questions, [`Question`], with a [`TileReader`].
 
+#![expect(deprecated, reason = "a release offered it")]
+
 use alloc::format;
 use alloc::string::ToString as _;
 use core::ops::Range;
@@ -32,6 +34,7 @@ pub enum Effort {
 
 /// Answers a [`Question`]. A [`TileReader`] also knows filters, medians, time zones and the clock.
 #[derive(Debug, Default)]
+#[deprecated(note = "use `TileReader`")]
 pub struct BoardReader {
     reader: TileReader,
     /// The last question, if its answer was incomplete.

@@ -1,3 +1,5 @@
+#![expect(deprecated, reason = "a release offered it")]
+
 mod specs;
 
 use everview_core::orders::{OrderStream, VIEWS};

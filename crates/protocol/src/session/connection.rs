@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::DigestCheck;
-use crate::wire::Pulse;
+use crate::wire::NodeHeartbeat;
 
 /// The state of the connection to a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -134,7 +134,7 @@ pub struct NodeReport {
 
 impl NodeReport {
     /// Returns the report in a heartbeat.
-    pub fn of(pulse: &Pulse) -> Self {
+    pub fn of(pulse: &NodeHeartbeat) -> Self {
         Self {
             name: pulse.node.clone(),
             role: pulse.role.to_string(),

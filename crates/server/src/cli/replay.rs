@@ -7,9 +7,9 @@ use std::sync::mpsc::sync_channel;
 use std::{panic, thread};
 
 use everview_core::{
-    AppendError, DefineError, DefineProblem, Definitions, Engine, Format, Limits, LogHalf,
-    MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem, TimeFormat,
-    ViewsHalf,
+    AppendError, DefineError, DefineProblem, Definitions, Engine, FoldStage, Format, IngestStage,
+    Limits, MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem,
+    TimeFormat,
 };
 use everview_node::log::{CHOSEN, SqliteLog};
 use everview_node::views::{LogEngine, NotInLog, PointInTime};
@@ -294,11 +294,11 @@ impl ReplaySources {
     ) -> Result<Engine, ReplayError> {
         let (limits, (sender, stretches)) = (engine.limits(), sync_channel(STRETCHES));
         let read = move || {
-            let mut log = LogHalf::new(limits);
+            let mut log = IngestStage::new(limits);
             if drops {
                 log.drop_events();
             }
-            let mut hand_on = |name: &str, log: &mut LogHalf| {
+            let mut hand_on = |name: &str, log: &mut IngestStage| {
                 if log.misses_events() {
                     return Err(ReplayError::Dropped);
                 }
@@ -321,7 +321,7 @@ impl ReplaySources {
                 .map(|()| log.end())
         };
         thread::scope(|scope| {
-            let (reading, mut views) = (scope.spawn(read), ViewsHalf::new(engine));
+            let (reading, mut views) = (scope.spawn(read), FoldStage::new(engine));
             for stretch in stretches {
                 views.fold(stretch);
             }
@@ -374,8 +374,8 @@ fn may_be_attribute(error: &DefineError) -> bool {
 fn read_events(
     path: &Path,
     options: &ReplaySources,
-    log: &mut LogHalf,
-    hand_on: &mut dyn FnMut(&str, &mut LogHalf) -> Result<(), ReplayError>,
+    log: &mut IngestStage,
+    hand_on: &mut dyn FnMut(&str, &mut IngestStage) -> Result<(), ReplayError>,
 ) -> Result<(), ReplayError> {
     let mut input = InputFile::open(path)?;
     let name = input.name().to_owned();

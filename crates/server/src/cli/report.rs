@@ -1,6 +1,6 @@
 //! Reports on standard error what a replay refused, and how many events it read.
 
-use everview_core::{Concern, Engine, OverBudget, RefuseReason, Value};
+use everview_core::{Engine, OverBudget, RefuseReason, Value, WarningKind};
 use everview_node::platform::logging::{eprint_line, printable};
 
 use super::progress::{ProgressDisplay, counted};
@@ -70,8 +70,7 @@ impl ReplayReport {
             self.print(&unmatched.to_string());
         }
         for warning in engine.warnings() {
-            let is_budget =
-                matches!(warning.concern, Concern::Failed(reason) if reason != OverBudget::Source);
+            let is_budget = matches!(warning.concern, WarningKind::Failed(reason) if reason != OverBudget::Source);
             self.print(&format!(
                 "{warning}{}",
                 if is_budget { ": --view-budget allows more" } else { "" }

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Digest, Engine, Position, View};
 
-use crate::wire::Pulse;
+use crate::wire::NodeHeartbeat;
 use crate::wire::digests::ViewDigests;
 
 /// The most positions whose digests are remembered.
@@ -56,7 +56,7 @@ impl DigestHistory {
     pub(super) fn compare(
         &self,
         engine: &Engine,
-        pulse: &Pulse,
+        pulse: &NodeHeartbeat,
         theirs: Option<&ViewDigests>,
     ) -> Option<RowComparison> {
         let (_, digests) = self.positions.iter().rfind(|(at, _)| *at == pulse.position)?;

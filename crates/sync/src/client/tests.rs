@@ -14,7 +14,7 @@ use everview_core::{Command, Digest, Epoch, Outcome};
 
 use super::*;
 use crate::definitions::{self, ANY_STREAM};
-use crate::wire::{Frame, Pulse, PulseNotes};
+use crate::wire::{Frame, NodeHeartbeat, PulseNotes};
 
 const STREAM: &str = "content-type: text/event-stream";
 
@@ -201,7 +201,10 @@ fn event(position: u64) -> String {
 fn heartbeat(head: u64, digest: Digest, notes: PulseNotes) -> String {
     let (head, lineage, mut text) = (Position::new(head), Lineage::new(7), String::new());
     let (node, role, epoch) = ("A".into(), Role::Leader, Epoch::new(1));
-    notes.write(&Pulse { node, role, epoch, lineage, head, position: head, digest }, &mut text);
+    notes.write(
+        &NodeHeartbeat { node, role, epoch, lineage, head, position: head, digest },
+        &mut text,
+    );
     text
 }
 

@@ -9,7 +9,7 @@ use everview_core::{Digest, Epoch, Position};
 
 use super::chunk::EventChunk;
 use super::digests::ViewDigests;
-use super::{Frame, Pulse, PulseNotes, SliceSum};
+use super::{Frame, NodeHeartbeat, PulseNotes, SliceSum};
 
 /// The longest line that is accepted. A record of a log has at most 16 MiB.
 const LONGEST_LINE: usize = 17 << 20;
@@ -309,10 +309,10 @@ pub(super) fn history(json: Json<'_>) -> Option<History> {
     json.get("history")?.elements().map(term).collect()
 }
 
-fn pulse(json: Json<'_>) -> Option<Pulse> {
+fn pulse(json: Json<'_>) -> Option<NodeHeartbeat> {
     let role = json.get("role")?.as_str()?;
     let views = json.get("views")?;
-    Some(Pulse {
+    Some(NodeHeartbeat {
         node: json.get("node")?.as_str()?.into(),
         role: [Role::Leader, Role::Candidate, Role::Standby]
             .into_iter()

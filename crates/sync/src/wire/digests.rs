@@ -10,7 +10,7 @@ use core::fmt::Write as _;
 use everview_core::json::{Json, quote};
 use everview_core::{Digest, Engine, View};
 
-use super::{Pulse, PulseNotes, bits};
+use super::{NodeHeartbeat, PulseNotes, bits};
 
 /// The digest of each view by its name: the member `digests` of a heartbeat.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl ViewDigests {
 
 /// Appends a heartbeat to `out` in the format of server-sent events.
 pub fn write_heartbeat(
-    pulse: &Pulse,
+    pulse: &NodeHeartbeat,
     notes: &PulseNotes,
     digests: Option<&ViewDigests>,
     out: &mut String,

@@ -22,7 +22,7 @@ use everview_core::json::Json;
 use everview_core::{Epoch, NewEvent, Position, Timestamp};
 
 use super::decode::NodeMessage;
-use super::{Decoder, Frame, Pulse, PulseNotes, Resume, transaction};
+use super::{Decoder, Frame, NodeHeartbeat, PulseNotes, Resume, transaction};
 pub(crate) use filtered_log::SliceProof;
 use filtered_log::{FilteredLog, SliceStreams};
 pub(super) use filtered_log::{LogSplice, SplicedEvent};
@@ -105,7 +105,7 @@ pub struct Link {
     request: u64,
     /// The history of the followed log.
     history: History,
-    pulse: Option<Pulse>,
+    pulse: Option<NodeHeartbeat>,
     /// The time of the next step, if there is no input before.
     until: Timestamp,
     /// The error in the latest connection, if it was closed because of its content.
@@ -264,7 +264,7 @@ impl Link {
     }
 
     /// Returns the last state that the node sent.
-    pub const fn pulse(&self) -> Option<&Pulse> {
+    pub const fn pulse(&self) -> Option<&NodeHeartbeat> {
         self.pulse.as_ref()
     }
 
@@ -463,7 +463,7 @@ impl Link {
     fn hear_heartbeat(
         &mut self,
         now: Timestamp,
-        (pulse, notes): (Pulse, PulseNotes),
+        (pulse, notes): (NodeHeartbeat, PulseNotes),
         out: &mut Vec<LinkAction>,
     ) {
         if let Some(part) = &mut self.part

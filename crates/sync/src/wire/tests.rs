@@ -2,7 +2,7 @@ use everview_cluster::{Cursor, History, Lineage, Role, Term};
 use everview_core::{Digest, Engine, Epoch, NewEvent, Position, Timestamp};
 
 use super::{
-    Decoder, Frame, Link, LinkInput, LinkOutput, Mirror, Mirrored, Pulse, Request, Resume,
+    Decoder, Frame, Link, LinkInput, LinkOutput, Mirror, Mirrored, NodeHeartbeat, Request, Resume,
 };
 
 /// Returns a history. Each pair is the number of a lineage, which is also its epoch, and its first
@@ -37,7 +37,7 @@ fn frames_are_read_from_chunks_of_any_size() {
         },
         Frame::Rewind { epoch: Epoch::new(2), history, position: Position::new(49) },
         Frame::Event { lineage, position: Position::new(50), json: "{\"id\": \"ä\"}".into() },
-        Frame::Heartbeat(Pulse {
+        Frame::Heartbeat(NodeHeartbeat {
             node: "shop".into(),
             role: Role::Leader,
             epoch: Epoch::new(2),

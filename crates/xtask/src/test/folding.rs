@@ -47,7 +47,7 @@ fn the_code_that_snapshots_depend_on_has_not_changed_unnoticed() {
     assert!(
         project::read(JUDGED).unwrap().trim() == found,
         "the code that folds table views has changed. If any events may now give other rows, or \
-         snapshots or outlines have another layout, raise ImageWriter::FOLDING_VERSION. In any case, \
+         snapshots or outlines have another layout, raise TableDumpWriter::FOLDING_VERSION. In any case, \
          write the new digest into {JUDGED}: {found}"
     );
 }

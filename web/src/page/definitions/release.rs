@@ -1,7 +1,7 @@
 //! Publishing or applying the draft, and the versions that can be rolled back to.
 
 use everview_core::Timestamp;
-use everview_protocol::release::Release;
+use everview_protocol::release::DefinitionsVersion;
 use everview_protocol::session::Request;
 use leptos::prelude::*;
 
@@ -192,7 +192,7 @@ pub(super) fn versions(drafting: DraftEditor) -> AnyView {
         let releases = store.editing().releases.get().filter(|all| !all.versions.is_empty())?;
         let (count, may) = (releases.versions.len(), store.may_operate());
         let current = releases.versions.iter().find(|it| it.version == releases.in_use);
-        let row = |release: &Release| {
+        let row = |release: &DefinitionsVersion| {
             let version = release.version;
             let action = if version == releases.in_use {
                 badge(Tone::Ok, "In use".into())

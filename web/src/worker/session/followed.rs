@@ -12,9 +12,9 @@ use everview_protocol::definitions::{self, DefinitionsError};
 use everview_protocol::inquiry::question::LogHead;
 use everview_protocol::session::{
     CaughtUp, CommandOutcome, CommandResult, Condition, ConnectionState, DigestCheck, KnownCommand,
-    KnownField, NodeReport, Reply, Source, Told, Update,
+    KnownField, NodeReport, Reply, Source, Update, WorkerMessage,
 };
-use everview_protocol::wire::{Link, Pulse};
+use everview_protocol::wire::{Link, NodeHeartbeat};
 
 use super::Session;
 use super::mode::SessionMode;
@@ -241,7 +241,8 @@ impl Session {
     pub(super) fn tell_connection(&mut self) {
         let Some(server) = self.mode.server_mut() else { return };
         if server.told.as_ref() != Some(&server.state) {
-            self.outbox.push(Told::Update(Update::Connection(Box::new(server.state.clone()))));
+            self.outbox
+                .push(WorkerMessage::Update(Update::Connection(Box::new(server.state.clone()))));
             server.told = Some(server.state.clone());
         }
     }
@@ -407,7 +408,7 @@ fn known_fields(schema: Option<Json<'_>>) -> Vec<KnownField> {
     fields.collect()
 }
 
-fn report(pulse: &Pulse, is_slice: bool) -> NodeReport {
+fn report(pulse: &NodeHeartbeat, is_slice: bool) -> NodeReport {
     let report = NodeReport::of(pulse);
     if is_slice { NodeReport { digest: String::new(), ..report } } else { report }
 }

@@ -6,7 +6,7 @@ use everview_core::Command;
 use everview_protocol::condition::advice;
 use everview_protocol::inquiry::query::Query;
 use everview_protocol::proposal::fields;
-use everview_protocol::session::{Reply, Request, StudyQuery, Told};
+use everview_protocol::session::{Reply, Request, StudyQuery, WorkerMessage};
 
 use super::Session;
 use super::notices::{misspelt, noticed};
@@ -134,7 +134,7 @@ impl Session {
     /// to it arrives.
     pub(super) fn reply(&mut self, id: u32, reply: Reply) {
         self.tell_news();
-        self.outbox.push(Told::Reply { id, reply });
+        self.outbox.push(WorkerMessage::Reply { id, reply });
     }
 
     /// Leaves a job to the shell.

@@ -4,7 +4,7 @@ use everview_cluster::sim::Script;
 use everview_core::{Engine, Limits};
 use everview_protocol::definitions;
 use everview_protocol::session::{
-    Onsets, RegionsRequest, Reply, Source, StepState, StudyQuery, Told, Update,
+    Onsets, RegionsRequest, Reply, Source, StepState, StudyQuery, Update, WorkerMessage,
 };
 
 use super::{Session, SessionMode};
@@ -93,11 +93,11 @@ impl Session {
         let Some(cluster) = self.mode.cluster_mut() else { return };
         cluster.compare(self.futures.root());
         let decided = cluster.decided();
-        self.outbox.push(Told::Update(Update::Cluster(Box::new(cluster.state()))));
+        self.outbox.push(WorkerMessage::Update(Update::Cluster(Box::new(cluster.state()))));
         self.outbox.extend(
             decided
                 .into_iter()
-                .map(|(id, outcome)| Told::Reply { id, reply: Reply::Command(outcome) }),
+                .map(|(id, outcome)| WorkerMessage::Reply { id, reply: Reply::Command(outcome) }),
         );
     }
 
@@ -157,7 +157,7 @@ impl Session {
     pub(super) fn tell_regions(&mut self) {
         let is_source = self.is_regional();
         let conflicts = self.regions_shown().conflicts(is_source);
-        self.outbox.push(Told::Update(Update::Regions(conflicts)));
+        self.outbox.push(WorkerMessage::Update(Update::Regions(conflicts)));
     }
 
     pub(super) fn inject(&mut self, text: &str) -> Reply {
@@ -167,7 +167,7 @@ impl Session {
         if let Err(problem) = cluster.inject(text) {
             return Reply::Invalid(problem);
         }
-        self.outbox.push(Told::Update(Update::Cluster(Box::new(cluster.state()))));
+        self.outbox.push(WorkerMessage::Update(Update::Cluster(Box::new(cluster.state()))));
         Reply::Done
     }
 
@@ -193,7 +193,7 @@ impl Session {
             study.step();
         }
         if let Some(news) = study.news() {
-            self.outbox.push(Told::Update(Update::Study(news)));
+            self.outbox.push(WorkerMessage::Update(Update::Study(news)));
         }
         study.is_running()
     }

@@ -2,7 +2,7 @@
 
 use everview_driver::PageChange;
 use everview_protocol::board::{TileAnswer, TileQuestion};
-use everview_protocol::session::{Asked, Told};
+use everview_protocol::session::{Asked, WorkerMessage};
 use gloo::events::EventListener;
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
@@ -63,7 +63,7 @@ impl Port {
     }
 
     /// Sends a message to the page.
-    pub(super) fn tell(&self, told: &Told) {
+    pub(super) fn tell(&self, told: &WorkerMessage) {
         if let Ok(bytes) = postcard::to_allocvec(told) {
             // This fails only for data that cannot be copied, which messages never contain.
             let _ = self.scope.post_message(&Uint8Array::from(&*bytes));

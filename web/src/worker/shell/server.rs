@@ -7,7 +7,7 @@ use everview_core::Command;
 use everview_driver::{Driver, Listener, PageChange, Token, date, now};
 use everview_protocol::client::{Client, ClientInput, ClientOutput, Phase, Target};
 use everview_protocol::inquiry::question::{Finding, Question};
-use everview_protocol::session::{OpeningState, Told, Update, Waiting};
+use everview_protocol::session::{OpeningState, Update, Waiting, WorkerMessage};
 use gloo::timers::future::TimeoutFuture;
 use js_sys::{Math, Reflect};
 use wasm_bindgen_futures::spawn_local;
@@ -207,7 +207,7 @@ impl Listener for ShellListener {
         }
         let waiting = problem.map(|it| Waiting { problem: format!("{it}{}", hint(url)), others });
         let state = OpeningState { name: url.clone(), waiting, ..OpeningState::default() };
-        shell.port.tell(&Told::Update(Update::Opening(Some(state))));
+        shell.port.tell(&WorkerMessage::Update(Update::Opening(Some(state))));
     }
 
     fn carry_out(&self, _: &mut Client, output: ClientOutput) {

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use everview_core::{ColdFile, ColdStorage};
-use everview_protocol::session::{Keeping, MemoryState, Reply, Request, Told, Update};
+use everview_protocol::session::{Keeping, MemoryState, Reply, Request, Update, WorkerMessage};
 
 use super::{file, orders, reply, simulated};
 use crate::worker::opening::{FileOpener, OpeningError, OpeningStep};
@@ -70,7 +70,7 @@ fn what_cannot_be_read_back_is_told_once_and_the_engine_stands_still() {
     session.answer(2, Request::Seek { position: 9 });
 
     let crashes = session.drain().into_iter().filter_map(|told| match told {
-        Told::Update(Update::Crashed { message }) => Some(message),
+        WorkerMessage::Update(Update::Crashed { message }) => Some(message),
         _ => None,
     });
     let crashes: Vec<_> = crashes.collect();

@@ -1,7 +1,7 @@
 //! Definitions that are wrong.
 
 use everview_protocol::inquiry::rows::ALL_ROWS;
-use everview_protocol::session::{DraftRequest, Reply, Request, Told};
+use everview_protocol::session::{DraftRequest, Reply, Request, WorkerMessage};
 
 use super::{file, opened, orders, page, reply};
 use crate::worker::session::Session;
@@ -53,7 +53,11 @@ fn a_view_that_outgrows_its_budget_is_not_applied_or_says_that_it_failed() {
     session.answer(1, Request::Define { text: text.clone() });
     assert!(!session.work(&mut || false));
     let reason = "view `a`, sql: it needs more memory than its budget of 4 MiB";
-    assert!(session.drain().contains(&Told::Reply { id: 1, reply: Reply::Invalid(reason.into()) }));
+    assert!(
+        session
+            .drain()
+            .contains(&WorkerMessage::Reply { id: 1, reply: Reply::Invalid(reason.into()) })
+    );
     assert_eq!(reply(&mut session, Request::Definitions), before);
 
     let mut grown = limited();
@@ -86,8 +90,8 @@ fn a_dry_run_replays_the_whole_log_and_leaves_the_views_and_the_playhead() {
 
     let told = session.drain();
     let [
-        Told::Reply { id: 1, reply: Reply::Done },
-        Told::Reply { reply: Reply::DryRun(Ok(run)), .. },
+        WorkerMessage::Reply { id: 1, reply: Reply::Done },
+        WorkerMessage::Reply { reply: Reply::DryRun(Ok(run)), .. },
     ] = &told[..]
     else {
         panic!("{told:?}")
@@ -113,7 +117,7 @@ fn a_dry_run_lists_a_removed_reaction_with_or_without_a_replay() {
         session.answer(1, Request::Draft(request));
         session.work(&mut || false);
         let told = session.drain();
-        let [Told::Reply { reply: Reply::DryRun(Ok(run)), .. }] = &told[..] else {
+        let [WorkerMessage::Reply { reply: Reply::DryRun(Ok(run)), .. }] = &told[..] else {
             panic!("{told:?}")
         };
         assert_eq!(run.removed, ["reactions.r"]);

@@ -5,7 +5,7 @@ use everview_core::{Digest, Epoch, Position, Timestamp};
 use everview_protocol::client::{AnswerHead, Client, ClientInput, ClientOutput, Fetch, Target};
 use everview_protocol::definitions::ANY_STREAM;
 use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
-use everview_protocol::wire::{Frame, Pulse};
+use everview_protocol::wire::{Frame, NodeHeartbeat};
 
 use super::*;
 
@@ -33,7 +33,7 @@ fn answer(after: u32, head: u32) -> String {
         Frame::Event { lineage: lineage(), position, json: order_event(number) }.write(&mut text);
     }
     let head = Position::new(u64::from(head));
-    Frame::Heartbeat(Pulse {
+    Frame::Heartbeat(NodeHeartbeat {
         node: "shop".into(),
         role: Role::Leader,
         epoch,
@@ -49,7 +49,7 @@ fn answer(after: u32, head: u32) -> String {
 /// Returns the last state of the connection that was sent.
 fn connection(session: &mut Session) -> Option<ConnectionState> {
     let mut told = session.drain().into_iter().filter_map(|told| match told {
-        Told::Update(Update::Connection(connection)) => Some(*connection),
+        WorkerMessage::Update(Update::Connection(connection)) => Some(*connection),
         _ => None,
     });
     told.next_back()

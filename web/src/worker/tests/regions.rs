@@ -1,6 +1,6 @@
 use everview_protocol::session::{
-    ClusterState, ConflictsState, RegionRow, RegionsRequest, RegionsState, Reply, Request, Told,
-    Update,
+    ClusterState, ConflictsState, RegionRow, RegionsRequest, RegionsState, Reply, Request, Update,
+    WorkerMessage,
 };
 
 use super::super::session::Session;
@@ -10,7 +10,7 @@ use super::{cluster, page, reply};
 fn conflicts(session: &mut Session) -> ConflictsState {
     session.advance(100);
     let mut told = session.drain().into_iter().filter_map(|told| match told {
-        Told::Update(Update::Regions(regions)) => Some(regions),
+        WorkerMessage::Update(Update::Regions(regions)) => Some(regions),
         _ => None,
     });
     told.next_back().expect("news of the regions")
@@ -56,7 +56,7 @@ fn regions_that_are_parted_have_conflicts_whose_losers_can_be_restored() {
     session.drain();
     session.advance(1_000);
     let news = session.drain();
-    assert!(!news.iter().any(|told| matches!(told, Told::Update(Update::Regions(_)))));
+    assert!(!news.iter().any(|told| matches!(told, WorkerMessage::Update(Update::Regions(_)))));
 }
 
 const PARTED: &str = "# Parted\nseed 7\nplaces 1.1 2.2 3.3\nedits every 300 ms in 4 rows until 60 s\nat 2 s partition A for 4 s\nat 2.5 s edit A account-7 note red\nat 3 s edit B account-7 note blue\nuntil 20 s\n";

@@ -12,15 +12,15 @@ use crate::{DefineError, Epoch, EvaluateError, Event, Key, Log, Position, Upcast
 
 /// Some views and all that they read, directly or through other views and nested SELECTs.
 #[derive(Debug, Clone)]
-pub struct Basis<'a> {
+pub struct Dependencies<'a> {
     engine: &'a Engine,
     is_in: Vec<bool>,
 }
 
 impl Engine {
     /// Returns the views with these names and all that they read. Unknown names are left out.
-    pub fn basis(&self, views: &[&str]) -> Basis<'_> {
-        Basis { engine: self, is_in: self.views.basis_of(views) }
+    pub fn basis(&self, views: &[&str]) -> Dependencies<'_> {
+        Dependencies { engine: self, is_in: self.views.basis_of(views) }
     }
 
     /// Returns an engine with the same views, also those written in Rust, and no events.
@@ -84,7 +84,7 @@ impl ViewSet {
     }
 }
 
-impl<'a> Basis<'a> {
+impl<'a> Dependencies<'a> {
     fn views(&self) -> impl Iterator<Item = &'a ViewState> {
         self.engine
             .views
@@ -148,7 +148,7 @@ impl<'a> Basis<'a> {
         if self.engine.views.deferred.is_some() {
             let mut whole = self.engine.clone();
             whole.build_past(usize::MAX);
-            let basis = Basis { engine: &whole, is_in: self.is_in.clone() };
+            let basis = Dependencies { engine: &whole, is_in: self.is_in.clone() };
             return whole.failure().is_none().then(|| basis.streams_of(key))?;
         }
         let mut streams = Vec::new();

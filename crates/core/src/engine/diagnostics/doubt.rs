@@ -4,6 +4,8 @@
 //! doubtful rows. So an update takes time for the changes since the last one, however many rows are
 //! in doubt, and the engine's views, histories and subscriptions are never touched.
 
+#![expect(deprecated, reason = "a release offered it")]
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
@@ -22,6 +24,7 @@ use crate::{Key, OverBudget, Row};
 /// events are set aside had a row, as in a list of exclusions. [`Engine::stale_rows`] needs no list of
 /// doubtful rows, and is what nodes use.
 #[derive(Debug)]
+#[deprecated(note = "`Engine::stale_rows` tells which rows may be wrong")]
 pub struct Doubt {
     views: Vec<String>,
     /// The doubtful keys, each after the name of its table view.

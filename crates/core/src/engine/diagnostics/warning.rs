@@ -23,13 +23,13 @@ pub struct Warning {
     /// The name of the view.
     pub view: String,
     /// The fault, or the suspicion of one.
-    pub concern: Concern,
+    pub concern: WarningKind,
 }
 
 /// The content of a [`Warning`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Concern {
+pub enum WarningKind {
     /// The view has outgrown its budget.
     Failed(OverBudget),
     /// An event that is dated far ahead has moved the clock of `retain`.
@@ -85,8 +85,8 @@ impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let view = &self.view;
         match &self.concern {
-            Concern::Failed(reason) => write!(f, "the view `{view}` has failed: {reason}"),
-            Concern::FarAhead { position, id, time } => {
+            WarningKind::Failed(reason) => write!(f, "the view `{view}` has failed: {reason}"),
+            WarningKind::FarAhead { position, id, time } => {
                 write!(f, "view `{view}`, retain: the event at {position}")?;
                 if let Some(id) = id {
                     write!(f, " (id `{id}`)")?;
@@ -97,31 +97,31 @@ impl fmt::Display for Warning {
                      leaves by time until events are later than that"
                 )
             }
-            Concern::NumberAsText { column, example } => write!(
+            WarningKind::NumberAsText { column, example } => write!(
                 f,
                 "view `{view}`: `{column}` has numbers as texts, such as '{example}', and they are compared as \
                  texts; write CAST(… AS DECIMAL) around the value"
             ),
-            Concern::TextBesideNumber { column, example } => write!(
+            WarningKind::TextBesideNumber { column, example } => write!(
                 f,
                 "view `{view}`: `{column}` is compared with a number, but has texts such as '{example}', which \
                  count as greater than every number; CAST(… AS DECIMAL) refuses them"
             ),
-            Concern::Outdated => write!(
+            WarningKind::Outdated => write!(
                 f,
                 "view `{view}`: its rows come from a snapshot of a release that had wrong results for some \
                  comparisons, for ILIKE, for local times or for upcasters; read the events again to be sure"
             ),
-            Concern::MixedTimes { column } => write!(
+            WarningKind::MixedTimes { column } => write!(
                 f,
                 "view `{view}`: `{column}` has times with and without an offset, which are never one group; \
                  write ::TIMESTAMPTZ after the value if all are in UTC"
             ),
-            Concern::RustType { problem } => write!(f, "view `{view}`: {problem}"),
-            Concern::OtherMeaning { advice } => {
+            WarningKind::RustType { problem } => write!(f, "view `{view}`: {problem}"),
+            WarningKind::OtherMeaning { advice } => {
                 write!(f, "view `{view}`: unlike in PostgreSQL, {advice}")
             }
-            Concern::OtherMeaningInUpcaster { from, advice } => {
+            WarningKind::OtherMeaningInUpcaster { from, advice } => {
                 write!(f, "upcaster `{from}`: unlike in PostgreSQL, {advice}")
             }
         }
@@ -139,9 +139,9 @@ impl Engine {
     pub fn warnings(&self) -> Vec<Warning> {
         let mut warnings = Vec::new();
         for view in self.views.all.iter().filter(|view| view.outer_view.is_none()) {
-            let concerns = (view.failure.map(Concern::Failed).into_iter())
+            let concerns = (view.failure.map(WarningKind::Failed).into_iter())
                 .chain(self.far_ahead(view))
-                .chain(view.is_outdated.then_some(Concern::Outdated))
+                .chain(view.is_outdated.then_some(WarningKind::Outdated))
                 .chain(self.text_numbers(view))
                 .chain(self.mixed_times(view))
                 .chain(self.other_meanings(view))
@@ -190,7 +190,7 @@ impl Engine {
         rows.map(move |row| self.views.dictionary.value(row[column]))
     }
 
-    fn mixed_times(&self, view: &ViewState) -> Option<Concern> {
+    fn mixed_times(&self, view: &ViewState) -> Option<WarningKind> {
         let is_moment = |value: Value| match &value {
             Value::Text(text) => text.strip_suffix('Z').is_some_and(|it| is_local(&it.into())),
             _ => false,
@@ -202,18 +202,18 @@ impl Engine {
         let columns = &view.table.columns;
         let column =
             self.has_node(view, may_be_local).then(|| (0..columns.len()).find(is_mixed))??;
-        Some(Concern::MixedTimes { column: columns[column].clone() })
+        Some(WarningKind::MixedTimes { column: columns[column].clone() })
     }
 
-    fn far_ahead(&self, view: &ViewState) -> Option<Concern> {
+    fn far_ahead(&self, view: &ViewState) -> Option<WarningKind> {
         let micros = view.table.retention.as_ref()?.limits().0?;
         let (position, time) = self.views.retaining.far_ahead(micros, &self.log)?;
         let id = self.log.get(position).map(|event| event.id.into_owned());
-        Some(Concern::FarAhead { position, id, time })
+        Some(WarningKind::FarAhead { position, id, time })
     }
 }
 
-fn rust_types(view: &ViewState) -> Vec<Concern> {
+fn rust_types(view: &ViewState) -> Vec<WarningKind> {
     let FoldStrategy::Projector(projector) = &view.fold else { return Vec::new() };
-    projector.notices().into_iter().map(|problem| Concern::RustType { problem }).collect()
+    projector.notices().into_iter().map(|problem| WarningKind::RustType { problem }).collect()
 }

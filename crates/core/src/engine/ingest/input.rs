@@ -14,7 +14,7 @@ use crate::input::{InputPlace, InputSink, Reader, Refused, excerpt, note};
 use crate::log::{
     EnvelopeRole, Gap, GeneratedId, IngestOutcome, KindCode, ParsedRecord, RecordOrigin,
 };
-use crate::{AppendError, Epoch, Event, Log, Notice, Position, RefuseReason, Remark};
+use crate::{AppendError, Epoch, Event, Log, Notice, NoticeKind, Position, RefuseReason};
 
 impl Engine {
     /// Reads a chunk of an input. If the playhead is at the head, it follows.
@@ -67,7 +67,7 @@ impl Engine {
         let streams = self.log.sequences().map(|(source, _)| (source, self.log.version(source)));
         let Some((stream, count)) = { streams }.find(|(_, count)| *count > 0) else { return };
         let (input, stream) = (reader.name().to_string(), stream.to_string());
-        let remark = Remark::NoSubject { field, stream };
+        let remark = NoticeKind::NoSubject { field, stream };
         note(&mut self.notices, Notice { input, line: 1, count, remark }, self.limits.kept);
     }
 
@@ -126,7 +126,7 @@ impl RecordSink<'_> {
         let known = known.and_then(|position| self.log.get(position));
         if known.is_none_or(|known| is_same(&known, record)) {
             self.intake.duplicates += 1;
-            return self.remark(place, Remark::Repeated { id });
+            return self.remark(place, NoticeKind::Repeated { id });
         }
         let (paths, _) = self.log.read_by(self.kind);
         let standard = [
@@ -137,7 +137,7 @@ impl RecordSink<'_> {
         let is_standard = |(role, name): (EnvelopeRole, &str)| matches!(&paths[role as usize], Some(path) if *path == [name]);
         if standard.into_iter().all(is_standard) {
             self.intake.duplicates += 1;
-            return self.remark(place, Remark::OtherContent { id });
+            return self.remark(place, NoticeKind::OtherContent { id });
         }
         // The new id depends on the content, so that events of the same file are recognised when it
         // is read again.
@@ -148,11 +148,11 @@ impl RecordSink<'_> {
         match self.log.append_record(self.log.epoch(), kind, &renamed) {
             Err(AppendError::Duplicate { .. }) => {
                 self.intake.duplicates += 1;
-                self.remark(place, Remark::Repeated { id });
+                self.remark(place, NoticeKind::Repeated { id });
             }
             result => {
                 if result.is_ok() && is_named {
-                    self.remark(place, Remark::SameId { id, given });
+                    self.remark(place, NoticeKind::SameId { id, given });
                 }
                 self.note(place, result, record.raw.as_bytes());
             }
@@ -197,7 +197,7 @@ impl InputSink for RecordSink<'_> {
         let is_same = known.is_some_and(|known| known.raw.as_bytes() == record);
         if is_same {
             self.intake.duplicates += 1;
-            self.remark(place, Remark::Repeated { id });
+            self.remark(place, NoticeKind::Repeated { id });
         }
         is_same
     }
@@ -221,7 +221,7 @@ impl InputSink for RecordSink<'_> {
     }
 
     #[cold]
-    fn remark(&mut self, place: InputPlace, remark: Remark) {
+    fn remark(&mut self, place: InputPlace, remark: NoticeKind) {
         let input = self.log.read_by(self.kind).1.to_string();
         note(self.notices, Notice { input, line: place.line, count: 1, remark }, self.kept);
     }

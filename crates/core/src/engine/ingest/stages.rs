@@ -11,15 +11,15 @@ use crate::{Limits, Notice, Position, Reader};
 /// again costs them nothing.
 const SETTLED_TOGETHER: u64 = if cfg!(test) { 40 } else { 1 << 18 };
 
-/// The half of an engine that reads inputs. [`ViewsHalf`] has an example.
+/// The half of an engine that reads inputs. [`FoldStage`] has an example.
 #[derive(Debug)]
-pub struct LogHalf {
+pub struct IngestStage {
     engine: Engine,
     sent: TransferProgress,
     drops: bool,
 }
 
-/// The complete log of a [`LogHalf`], on its way to [`ViewsHalf::join`].
+/// The complete log of a [`IngestStage`], on its way to [`FoldStage::join`].
 #[derive(Debug)]
 pub struct LogEnd {
     log: LogRemains,
@@ -30,37 +30,37 @@ pub struct LogEnd {
 /// The half of an engine that folds events.
 ///
 /// ```
-/// use everview_core::{Engine, Format, Limits, LogHalf, Mapping, Reader, ViewsHalf};
+/// use everview_core::{Engine, Format, Limits, IngestStage, Mapping, Reader, FoldStage};
 ///
 /// let (sender, stretches) = std::sync::mpsc::sync_channel(16);
 /// let reading = std::thread::spawn(move || {
 ///     let limits = Limits::default();
-///     let mut log = LogHalf::new(limits);
+///     let mut log = IngestStage::new(limits);
 ///     let mut reader = Reader::new(Format::Ndjson, &Mapping::default(), "in", limits).unwrap();
 ///     log.receive(&mut reader, b"{\"cents\":900}\n");
 ///     log.stretches().for_each(|stretch| sender.send(stretch).unwrap());
 ///     log.finish(&mut reader);
 ///     log.end()
 /// });
-/// let mut views = ViewsHalf::new(Engine::default());
+/// let mut views = FoldStage::new(Engine::default());
 /// stretches.iter().for_each(|stretch| views.fold(stretch));
 /// let engine = views.join(reading.join().unwrap());
 /// assert_eq!(engine.position().get(), 1);
 /// ```
 #[derive(Debug)]
-pub struct ViewsHalf {
+pub struct FoldStage {
     engine: Engine,
     settled: Position,
 }
 
-impl LogHalf {
+impl IngestStage {
     /// Creates the half for an engine with these limits.
     pub fn new(limits: Limits) -> Self {
         Self { engine: Engine::new(limits), sent: TransferProgress::default(), drops: false }
     }
 
     /// Drops events once they are handed on, for a program that reads only the last rows of views. It
-    /// must begin anew without this if [`LogHalf::misses_events`].
+    /// must begin anew without this if [`IngestStage::misses_events`].
     #[doc(hidden)]
     pub const fn drop_events(&mut self) {
         self.drops = true;
@@ -110,7 +110,7 @@ impl LogHalf {
     }
 }
 
-impl ViewsHalf {
+impl FoldStage {
     /// Creates the half from an engine with its views.
     ///
     /// # Panics
@@ -140,7 +140,7 @@ impl ViewsHalf {
     ///
     /// # Panics
     ///
-    /// Panics if a stretch that [`LogHalf::stretches`] returned was not folded.
+    /// Panics if a stretch that [`IngestStage::stretches`] returned was not folded.
     pub fn join(mut self, mut end: LogEnd) -> Engine {
         for stretch in end.log.stretches() {
             self.fold(stretch);
@@ -201,8 +201,8 @@ mod tests {
         for seed in 0..60 {
             let mut rng = Rng::new(seed);
             let (first, second) = (input(&mut rng), input(&mut rng));
-            let (mut whole, mut views) = (defined(limits), ViewsHalf::new(defined(limits)));
-            let (mut log, mut readers) = (LogHalf::new(limits), [reader(), reader()]);
+            let (mut whole, mut views) = (defined(limits), FoldStage::new(defined(limits)));
+            let (mut log, mut readers) = (IngestStage::new(limits), [reader(), reader()]);
             for chunk in first.as_bytes().chunks(3_001) {
                 whole.read(&mut readers[0], chunk);
                 log.receive(&mut readers[1], chunk);

@@ -14,7 +14,7 @@ use crate::{Delta, Key, Row, Value};
 /// The changes that the subscribers of an engine will see when another one takes its place. Both
 /// engines may go on folding between the steps.
 #[derive(Debug, Default)]
-pub struct Changeover {
+pub struct SwapDiff {
     views: BTreeMap<String, ComparedView>,
     /// True if views without subscribers are compared too.
     compares_all: bool,
@@ -56,7 +56,7 @@ impl<'a> ViewRows<'a> {
     }
 }
 
-impl Changeover {
+impl SwapDiff {
     /// Creates a changeover that also compares the views without subscribers.
     pub fn of_all_views() -> Self {
         Self { compares_all: true, ..Self::default() }
@@ -169,7 +169,7 @@ impl Engine {
 
     /// Goes on as another engine like [`Engine::hand_over`], without reading the views that a
     /// changeover has compared.
-    pub fn change_over(&mut self, next: Self, mut changeover: Changeover) -> Self {
+    pub fn change_over(&mut self, next: Self, mut changeover: SwapDiff) -> Self {
         changeover.step(self, &next, 0);
         self.subscriptions.carry_over(&mut self.views, &changeover);
         self.hand_over(next)

@@ -52,7 +52,7 @@ impl Engine {
     }
 
     /// Returns the views that use `ILIKE` or local times, each with what it uses. Releases before
-    /// these were [corrected](crate::Concern::Outdated) may compute other rows for them.
+    /// these were [corrected](crate::WarningKind::Outdated) may compute other rows for them.
     pub fn corrected_views(&self) -> Vec<(&str, &'static str)> {
         let used = |view: &ViewState| {
             if self.has_node(view, |node| matches!(node, Expr::Call(Function::LikeInAnyCase, _))) {

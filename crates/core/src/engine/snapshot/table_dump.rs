@@ -1,7 +1,7 @@
 //! Images: the table views of an engine, in pieces that are quick to write and to read.
 //!
 //! An image is a cache. Unlike a snapshot it has no streams and no checksum, and only a program with
-//! the same [`ImageWriter::FOLDING_VERSION`] may read it.
+//! the same [`TableDumpWriter::FOLDING_VERSION`] may read it.
 //! The first piece describes the log and the views. Each later one has
 //! some rows of one view, after the texts that they are the first to use.
 
@@ -37,7 +37,7 @@ type DumpChunk<'a> = BlobReader<'a, RestoreError>;
 
 /// Writes the table views as they were at [`Engine::image`], while the engine goes on.
 #[derive(Debug)]
-pub struct ImageWriter {
+pub struct TableDumpWriter {
     first: Option<Vec<u8>>,
     tables: VecDeque<FrozenTable>,
     /// For each text of the dictionary, its number in the image plus 1, or 0.
@@ -58,7 +58,7 @@ struct FrozenTable {
 
 /// Makes an engine from the pieces of an image.
 #[derive(Debug)]
-pub struct ImageReader {
+pub struct TableDumpReader {
     engine: Engine,
     /// The number of rows that are still to come, and the digest of each view that has one.
     expected: Option<(u64, Vec<(usize, Digest)>)>,
@@ -67,7 +67,7 @@ pub struct ImageReader {
 
 impl Engine {
     /// Begins an image of the table views. Returns none unless the playhead is at the head.
-    pub fn image(&self) -> Option<ImageWriter> {
+    pub fn image(&self) -> Option<TableDumpWriter> {
         if self.position() != self.head() || self.failure().is_some() {
             return None;
         }
@@ -90,7 +90,7 @@ impl Engine {
             line: table.retention.as_ref().map(|retention| retention.waiting().collect()),
             next: 0,
         };
-        Some(ImageWriter {
+        Some(TableDumpWriter {
             first: Some(out.finish()),
             tables: tables().filter(|view| view.table.len() > 0).map(freeze).collect(),
             numbers: vec![0; self.views.dictionary.texts()],
@@ -126,7 +126,7 @@ impl Engine {
     }
 }
 
-impl ImageWriter {
+impl TableDumpWriter {
     /// A number that grows whenever the same events and declared table views may give another image:
     /// by other rows, or by another layout.
     pub const FOLDING_VERSION: u32 = 3;
@@ -192,7 +192,7 @@ fn plain_or_null(cell: Cell) -> Cell {
     if cell.is_plain() { cell } else { Cell::NULL }
 }
 
-impl ImageReader {
+impl TableDumpReader {
     /// Creates a reader that fills an engine from [`Engine::blank_tables`]. Views of the image
     /// that the engine lacks are left out.
     pub const fn new(engine: Engine) -> Self {

@@ -5,7 +5,7 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use super::{definitions, query, rows, table};
-use crate::{Definitions, Engine, Epoch, ImageReader, Limits, NewEvent, Position, Rng};
+use crate::{Definitions, Engine, Epoch, Limits, NewEvent, Position, Rng, TableDumpReader};
 
 fn views() -> Definitions {
     let set: &[&str] = &["set n = data.n", "set version = stream_version", "add sum = data.n"];
@@ -21,7 +21,7 @@ fn pieces(engine: &Engine) -> Vec<Vec<u8>> {
 }
 
 fn read(engine: &Engine, pieces: &[Vec<u8>]) -> Option<Engine> {
-    let mut reader = ImageReader::new(engine.blank_tables(&views()).unwrap());
+    let mut reader = TableDumpReader::new(engine.blank_tables(&views()).unwrap());
     pieces.iter().try_for_each(|piece| reader.take(piece)).ok()?;
     let mut engine = reader.finish()?;
     engine.begin_derive(&views()).unwrap();

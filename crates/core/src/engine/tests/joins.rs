@@ -1,5 +1,7 @@
 //! Joins and subqueries cost what a change changes, and give the rows of a comparison of all pairs.
 
+#![expect(deprecated, reason = "a release offered it")]
+
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;

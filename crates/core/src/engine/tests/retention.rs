@@ -8,8 +8,8 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use crate::{
-    Concern, Definitions, Engine, Epoch, Limits, NewEvent, Position, Retain, Timestamp,
-    ViewDefinition,
+    Definitions, Engine, Epoch, Limits, NewEvent, Position, Retain, Timestamp, ViewDefinition,
+    WarningKind,
 };
 
 fn seen(retain: Retain) -> Definitions {
@@ -129,7 +129,7 @@ fn an_event_that_is_dated_far_ahead_is_named_and_a_pause_is_not() {
         engine(retain, &events)
     };
     let named = |engine: &Engine| match &engine.warnings().first()?.concern {
-        Concern::FarAhead { position, id, .. } => Some(format!("{position} {}", id.as_ref()?)),
+        WarningKind::FarAhead { position, id, .. } => Some(format!("{position} {}", id.as_ref()?)),
         other => panic!("{other:?}"),
     };
 

@@ -1,7 +1,7 @@
 use alloc::format;
 
 use super::{engine, feed, query, shop};
-use crate::{Changeover, Engine, Read, Rng};
+use crate::{Engine, Read, Rng, SwapDiff};
 
 /// Gives both engines an event, which is sometimes not the same.
 fn feed_both(present: &mut Engine, next: &mut Engine, rng: &mut Rng) {
@@ -29,7 +29,7 @@ fn subscribers_see_the_same_changes_as_after_a_plain_hand_over() {
         let mut present = engine(&views, &[]);
         let mut next = present.blank().unwrap();
         let numbers = reads.each_ref().map(|read| present.subscribe(read).unwrap());
-        let mut changeover = Changeover::default();
+        let mut changeover = SwapDiff::default();
         for round in 0..40 + rng.below(40) {
             feed_both(&mut present, &mut next, &mut rng);
             next.warm_up_like(&present);

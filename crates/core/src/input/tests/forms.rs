@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::super::{Format, Mapping, Reader, Remark, sample};
+use super::super::{Format, Mapping, NoticeKind, Reader, sample};
 use super::{event, ndjson, read, read_in};
 use crate::{Engine, Limits};
 
@@ -22,7 +22,7 @@ fn table(input: impl AsRef<[u8]>) -> Vec<String> {
 }
 
 /// Returns the remarks about an input.
-fn remarks(mapping: &Mapping, input: &[u8]) -> Vec<Remark> {
+fn remarks(mapping: &Mapping, input: &[u8]) -> Vec<NoticeKind> {
     let mut engine = Engine::default();
     let mut reader = Reader::new(Format::detect(input), mapping, "/in", Limits::default()).unwrap();
     engine.read(&mut reader, input);
@@ -98,7 +98,7 @@ fn json_after_other_text_is_read() {
         assert_eq!(ndjson(&input), BOTH, "{input}");
     }
     let input = format!("web-1 | {one}\nweb-1 | {two}\n");
-    let text = Remark::TextBefore { text: "web-1 |".into() };
+    let text = NoticeKind::TextBefore { text: "web-1 |".into() };
     assert_eq!(remarks(&Mapping::cloud_events(), input.as_bytes()), [text]);
 }
 
@@ -143,14 +143,14 @@ fn a_quote_does_not_affect_other_lines() {
 fn a_table_in_windows_1252_is_read_with_a_remark() {
     let input = b"what,who,note\nOpened,K\xf6ln,\x80\n";
     assert_eq!(table(input), ["/file 1 Opened Köln \"€\""]);
-    assert_eq!(remarks(&Mapping::default(), input), [Remark::Windows1252]);
+    assert_eq!(remarks(&Mapping::default(), input), [NoticeKind::Windows1252]);
 }
 
 #[test]
 fn repeated_columns_and_unclear_numbers_are_noted() {
-    let twice = Remark::SameColumn { column: "a".into() };
+    let twice = NoticeKind::SameColumn { column: "a".into() };
     assert_eq!(remarks(&Mapping::default(), b"a,b,a\n1,2,3\n4,5,6\n"), [twice]);
-    let either = Remark::UnclearNumber { value: "1.234".into(), column: "b".into() };
+    let either = NoticeKind::UnclearNumber { value: "1.234".into(), column: "b".into() };
     assert_eq!(remarks(&Mapping::default(), b"a;b\nx;1.234\ny;2.500\n"), [either]);
 }
 
@@ -200,7 +200,7 @@ fn a_file_without_events_is_recognised_and_not_read() {
 #[test]
 fn a_missing_field_is_noted_with_a_similar_one() {
     let mapping = Mapping { subject: Some("custmer".into()), ..Mapping::default() };
-    let expected = Remark::NoField {
+    let expected = NoticeKind::NoField {
         field: "custmer".into(),
         role: "stream",
         closest: Some("customer".to_string()),

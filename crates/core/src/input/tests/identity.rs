@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::super::{Format, Mapping, Reader};
-use crate::{Engine, Limits, Position, Remark};
+use crate::{Engine, Limits, NoticeKind, Position};
 
 fn read_all(mapping: &Mapping, inputs: &[(&str, &str)]) -> Engine {
     let mut engine = Engine::default();
@@ -51,7 +51,7 @@ fn records_with_the_same_id_are_different_events() {
     let same: u64 = engine
         .notices()
         .iter()
-        .filter(|notice| matches!(notice.remark, Remark::SameId { .. }))
+        .filter(|notice| matches!(notice.remark, NoticeKind::SameId { .. }))
         .map(|notice| notice.count)
         .sum();
     assert_eq!(same, 36);
@@ -73,12 +73,12 @@ fn cloudevents_with_the_same_source_and_id_are_the_same_event() {
     let input = [event(1), spaced, event(2)].concat();
     let engine = read_all(&Mapping::cloud_events(), &[("in", &input)]);
     assert_eq!(counts(&engine), (1, 2));
-    let told: Vec<(u64, &Remark)> =
+    let told: Vec<(u64, &NoticeKind)> =
         engine.notices().iter().map(|notice| (notice.line, &notice.remark)).collect();
     let id = String::from("1");
     assert_eq!(
         told,
-        [(2, &Remark::Repeated { id: id.clone() }), (3, &Remark::OtherContent { id })]
+        [(2, &NoticeKind::Repeated { id: id.clone() }), (3, &NoticeKind::OtherContent { id })]
     );
 }
 

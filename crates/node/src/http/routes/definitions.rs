@@ -7,7 +7,7 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
-use everview_protocol::release::{Mistake, Release, removed_parts};
+use everview_protocol::release::{DefinitionsVersion, Mistake, removed_parts};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::{IntoParams, ToSchema};
@@ -266,8 +266,8 @@ impl From<Mistake> for Problem {
 }
 
 impl Problem {
-    fn of_stale(found: &Release) -> Self {
-        let Release { version, by, reason, .. } = found;
+    fn of_stale(found: &DefinitionsVersion) -> Self {
+        let DefinitionsVersion { version, by, reason, .. } = found;
         let by = by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
         let reason = if reason.is_empty() { String::new() } else { format!(" (\"{reason}\")") };
         let detail = format!(

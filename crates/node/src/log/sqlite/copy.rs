@@ -13,7 +13,7 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::rows::AllocateSlot;
 use super::{BatchRows, Indexer, LogKeys, LogTail, SqliteLog, erased, file};
-use crate::log::{Draft, LogError, Remembered};
+use crate::log::{Draft, IdempotencyRecord, LogError};
 
 /// The name of a note, and its content.
 type CopyNote<'a> = (&'a str, &'a [u8]);
@@ -33,7 +33,7 @@ impl SqliteLog {
     /// Returns the rows of a group that follows the head, without writing them.
     pub(crate) fn prepare(
         &mut self,
-        (drafts, answers): (&[Draft], &[Remembered]),
+        (drafts, answers): (&[Draft], &[IdempotencyRecord]),
         allot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
         self.with_connection(|log, connection| {

@@ -8,7 +8,7 @@ use std::{fmt, fs};
 
 use everview_core::text_of;
 use everview_protocol::definitions;
-use everview_protocol::release::Release;
+use everview_protocol::release::DefinitionsVersion;
 
 use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
 use super::{LogKeys, RestorePoint, file, receipts};
@@ -42,7 +42,7 @@ impl DefinitionsMismatch {
             return Ok(None);
         }
         let mut memo = |name: &str| receipts::find(&connection, &memo_key(name), keys);
-        let Some(Release { version, hash, via, .. }) = last_release(&mut memo)? else {
+        let Some(DefinitionsVersion { version, hash, via, .. }) = last_release(&mut memo)? else {
             return Ok(None);
         };
         let stored = StoredDefinitions::in_folder(folder)?.filter(|it| it.are_chosen);

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use everview_core::{Position, Timestamp};
 use everview_protocol::definitions::ANY_STREAM;
-use everview_protocol::release::Release;
+use everview_protocol::release::DefinitionsVersion;
 use rusqlite::Connection;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -160,7 +160,7 @@ impl RestoreRewind {
 
         let mut names = BTreeSet::new();
         for save in &versions[..version] {
-            let release: Release = memos.parse(&save.memo)?.unwrap_or_default();
+            let release: DefinitionsVersion = memos.parse(&save.memo)?.unwrap_or_default();
             let text = memos.text(&text_memo(&release.hash))?.unwrap_or_default();
             names.extend(memos.needed_by(&text)?);
             names.insert(save.memo.clone());
@@ -186,7 +186,7 @@ fn definitions_of(
     latest: Option<StoredDefinitions>,
 ) -> Result<Option<StoredDefinitions>, LogError> {
     let latest_text = latest.as_ref().map(|latest| latest.text(memos.keys).unwrap_or_default());
-    if let Some(release) = memos.parse::<Release>(&VERSIONS.name(version))? {
+    if let Some(release) = memos.parse::<DefinitionsVersion>(&VERSIONS.name(version))? {
         let is_latest = match &latest_text {
             Some(text) => blake3::hash(text.as_bytes()).to_string() == release.hash,
             // A program that has not stored them gives them again at each start.

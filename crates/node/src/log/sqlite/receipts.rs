@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::encryption::LogKeys;
 use super::fingerprint::{Fingerprint, FingerprintKind};
 use super::reader::PAGE;
-use crate::log::{LogError, Remembered};
+use crate::log::{IdempotencyRecord, LogError};
 
 /// A row of the table.
 #[derive(Debug)]
@@ -49,7 +49,7 @@ impl EncodedReceipt {
     /// Creates the row of an answer, encrypted if there are keys. `position` is the last event of
     /// the log.
     pub(super) fn new(
-        remembered: &Remembered,
+        remembered: &IdempotencyRecord,
         position: Position,
         keys: Option<&LogKeys>,
     ) -> Result<Self, LogError> {

@@ -14,7 +14,7 @@ use super::index::IndexColumn;
 use super::indexer::SweepStep;
 use super::receipts::{EncodedReceipt, ReceiptRow};
 use super::{LogTail, SqliteLog, StreamEnd, terms};
-use crate::log::{Draft, LogError, Record, Remembered};
+use crate::log::{Draft, IdempotencyRecord, LogError, Record};
 
 /// A group as it is stored. This is part of the format of the shared log.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -84,7 +84,7 @@ impl SqliteLog {
         &self,
         connection: &Connection,
         drafts: &[Draft],
-        answers: &[Remembered],
+        answers: &[IdempotencyRecord],
         allot: AllocateSlot<'_>,
     ) -> Result<BatchRows, LogError> {
         let (mut position, keys) = (self.end.position, self.shared.keys.as_deref());

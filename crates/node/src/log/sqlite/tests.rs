@@ -13,7 +13,7 @@ use everview_core::{NewEvent, Position};
 use tempfile::TempDir;
 
 use super::{LogKeys, RestoreOptions, SqliteLog};
-use crate::log::{Draft, EventLog as _, LogError, Remembered};
+use crate::log::{Draft, EventLog as _, IdempotencyRecord, LogError};
 
 /// Returns an event of a stream. Its id is made of its stream and version.
 fn draft(stream: &str, version: u64) -> Draft {
@@ -53,7 +53,7 @@ fn append(log: &mut SqliteLog, events: u64) {
 #[test]
 fn events_and_answers_are_there_after_a_restart() {
     let (folder, mut log) = filled(25);
-    let answer = Remembered { key: "k".into(), answer: "no".into() };
+    let answer = IdempotencyRecord { key: "k".into(), answer: "no".into() };
     log.append(&[draft("order", 1)], &[answer]).unwrap();
     drop(log);
 
@@ -89,7 +89,7 @@ fn only_one_process_can_write_to_a_log() {
 #[test]
 fn a_group_is_refused_as_a_whole() {
     let (_folder, mut log) = filled(10);
-    let answer = Remembered { key: "k".into(), answer: "no".into() };
+    let answer = IdempotencyRecord { key: "k".into(), answer: "no".into() };
     let mut refused =
         |second: Draft| log.append(&[draft("cart", 11), second], std::slice::from_ref(&answer));
 
@@ -170,7 +170,7 @@ fn the_file_is_opened_again_after_the_disk_failed() {
 #[test]
 fn a_group_that_was_reported_as_failed_is_deleted() {
     let (folder, mut log) = filled(10);
-    let answer = Remembered { key: "k".into(), answer: "no".into() };
+    let answer = IdempotencyRecord { key: "k".into(), answer: "no".into() };
     let group = [draft("cart", 11), draft("cart", 12)];
     let failed = log.with_connection(|log, connection| -> Result<(), _> {
         log.commit(connection, |log, file| log.rows(file, &group, &[answer], &mut |_| Ok(0)))?;
@@ -248,7 +248,7 @@ fn an_encrypted_log_shows_nothing_of_its_events_and_its_keys_can_change() {
         };
         Draft { json: event.to_json(), event, version: number }
     };
-    let answer = Remembered { key: "marker-key".into(), answer: "a marker".into() };
+    let answer = IdempotencyRecord { key: "marker-key".into(), answer: "a marker".into() };
     let mut log = SqliteLog::open_with(&data, keys()).unwrap();
     log.lead().unwrap();
     log.append(&[marked(1)], std::slice::from_ref(&answer)).unwrap();
@@ -283,7 +283,7 @@ fn an_encrypted_log_shows_nothing_of_its_events_and_its_keys_can_change() {
 #[test]
 fn a_log_is_encrypted_when_it_is_restored_with_keys() {
     let (folder, mut log) = filled(3);
-    let answer = Remembered { key: "k".into(), answer: "done".into() };
+    let answer = IdempotencyRecord { key: "k".into(), answer: "done".into() };
     log.append(&[], std::slice::from_ref(&answer)).unwrap();
     let records = log.reader().unwrap().read(Position::START, 9).unwrap();
     let (backup, keys) = (folder.path().join("backup"), folder.path().join("keys"));

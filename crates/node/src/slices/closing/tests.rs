@@ -1,4 +1,4 @@
-use everview_core::{ImageReader, NewEvent, Rng};
+use everview_core::{NewEvent, Rng, TableDumpReader};
 use everview_protocol::definitions;
 
 use super::*;
@@ -137,7 +137,7 @@ fn a_right_that_cannot_be_computed_is_missing_until_it_is_mended() {
 /// Returns a window with the same rows and no events.
 fn window_of(engine: &Engine) -> Engine {
     let (mut writer, definitions) = (engine.image().unwrap(), engine.definitions());
-    let mut reader = ImageReader::new(engine.blank_tables(definitions).unwrap());
+    let mut reader = TableDumpReader::new(engine.blank_tables(definitions).unwrap());
     while let Some(piece) = writer.next_piece(engine) {
         reader.take(&piece).unwrap();
     }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use everview_core::{Changeover, Delta, Engine, Value, View};
+use everview_core::{Delta, Engine, SwapDiff, Value, View};
 use everview_protocol::definitions::slices;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -30,7 +30,7 @@ pub(crate) struct ErasureEffect {
 /// Returns the effects on the views of an engine, which the changeover has compared to their ends.
 pub(in crate::views) fn effects(
     engine: &Engine,
-    changeover: &Changeover,
+    changeover: &SwapDiff,
     plan: &ErasurePlan,
 ) -> Vec<ErasureEffect> {
     let mut slots = plan.slots.clone();

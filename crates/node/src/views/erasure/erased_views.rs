@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use everview_core::{Changeover, DefineError, Engine, EventParser, Position};
+use everview_core::{DefineError, Engine, EventParser, Position, SwapDiff};
 
 use super::ErasurePlan;
 use super::effects::{ErasureEffect, effects};
@@ -30,7 +30,7 @@ pub(in crate::views) enum PrepareError {
 pub(in crate::views) struct ErasedViews {
     pub(in crate::views) windowed: BoundedEngine,
     pub(in crate::views) archive: ViewArchive,
-    pub(in crate::views) changeover: Changeover,
+    pub(in crate::views) changeover: SwapDiff,
     /// The rights that were closed when it last reached the head.
     pub(in crate::views) closed: ClosedPermissions,
 }
@@ -44,7 +44,7 @@ impl ErasedViews {
             windowed: BoundedEngine::new(original.blank()?, Some(CATCHING_UP))
                 .expecting(original.views_bytes()),
             archive,
-            changeover: Changeover::of_all_views(),
+            changeover: SwapDiff::of_all_views(),
             closed: ClosedPermissions::default(),
         })
     }

@@ -44,7 +44,7 @@ fn follower(projector: Option<i64>, events: &str) -> Driver {
 
 /// Plays a node with the views of an engine for 20 s, or until the client loads the log anew.
 fn serve(driver: &mut Driver, node: &Engine) {
-    let pulse = Pulse {
+    let pulse = NodeHeartbeat {
         node: "A".into(),
         role: Role::Leader,
         epoch: Epoch::new(1),

@@ -2,7 +2,7 @@
 
 use everview_core::{Capsule, Digest, Position, Timestamp};
 use everview_protocol::client::{Client, Phase, Status};
-use everview_protocol::session::{Absence, Keeping, Source, Told, Update};
+use everview_protocol::session::{Absence, Keeping, Source, Update, WorkerMessage};
 
 use super::{Session, blank_engine};
 use crate::worker::fork_set::ForkSet;
@@ -144,7 +144,7 @@ impl Session {
                 "This leaves out the views that need the node’s Rust code: {}.",
                 views.join(", ")
             );
-            self.outbox.push(Told::Update(Update::Notice(text)));
+            self.outbox.push(WorkerMessage::Update(Update::Notice(text)));
         }
     }
 

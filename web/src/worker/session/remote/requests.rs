@@ -2,7 +2,7 @@
 
 use everview_protocol::inquiry::question::{Finding, MOST_ASKED, Question, SHORT_VIEW};
 use everview_protocol::session::{
-    Absence, DiffQuery, EventPage, Noticed, Onsets, Pace, Reply, Request, Told, Update,
+    Absence, DiffQuery, EventPage, Noticed, Onsets, Pace, Reply, Request, Update, WorkerMessage,
 };
 
 use super::{InquiryPurpose, RemoteLog, Session};
@@ -220,7 +220,7 @@ impl Session {
                         remote.wanted = remote.past.as_ref().map(|past| past.position);
                         let reason = other.err().unwrap_or_default();
                         let text = format!("The node cannot go there: {reason}.");
-                        self.outbox.push(Told::Update(Update::Notice(text)));
+                        self.outbox.push(WorkerMessage::Update(Update::Notice(text)));
                     }
                 }
                 if let Some((id, reply)) = then {

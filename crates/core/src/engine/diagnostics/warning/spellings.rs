@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::Concern;
+use super::WarningKind;
 use super::operands::{OperandKind, OperandSampler};
 use super::operators::{BOOLEAN_AS_TEXT, JSON_ORDER};
 use crate::engine::define::expressions::{
@@ -26,30 +26,32 @@ const PRECISION_IS_IGNORED: &str =
 
 impl Engine {
     /// Returns a concern for each kind of such spellings in a view.
-    pub(super) fn other_meanings(&self, view: &ViewState) -> Vec<Concern> {
+    pub(super) fn other_meanings(&self, view: &ViewState) -> Vec<WarningKind> {
         let views = self.read_by(view);
         let mut concerns = Vec::new();
         self.for_each_own_node(&view.name, &mut |node, text| {
             let concern =
-                self.advice(&views, node, text).map(|advice| Concern::OtherMeaning { advice });
+                self.advice(&views, node, text).map(|advice| WarningKind::OtherMeaning { advice });
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
         });
         if let Some(ViewDefinition::Query(sql)) = self.definitions.view(&view.name) {
             let concern =
-                self.order_advice(&views, sql).map(|advice| Concern::OtherMeaning { advice });
+                self.order_advice(&views, sql).map(|advice| WarningKind::OtherMeaning { advice });
             concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
         }
         concerns
     }
 
     /// Returns a concern for each kind of such spellings in each upcaster.
-    pub(super) fn other_meanings_in_upcasters(&self) -> Vec<Concern> {
+    pub(super) fn other_meanings_in_upcasters(&self) -> Vec<WarningKind> {
         let mut concerns = Vec::new();
         for (from, upcaster) in &self.definitions.upcasters {
             for_each_in_upcaster(upcaster, &mut |node, text| {
                 let advice = self.advice(&[], node, text);
-                let concern = advice
-                    .map(|advice| Concern::OtherMeaningInUpcaster { from: from.clone(), advice });
+                let concern = advice.map(|advice| WarningKind::OtherMeaningInUpcaster {
+                    from: from.clone(),
+                    advice,
+                });
                 concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
             });
         }

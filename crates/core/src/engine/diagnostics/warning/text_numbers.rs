@@ -6,7 +6,7 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::Concern;
+use super::WarningKind;
 use crate::engine::{Engine, ViewState};
 use crate::sql::{Aggregation, Expr, Function, Leaf, PathStep, parse_select};
 use crate::value::{amount_of, number_of};
@@ -25,7 +25,7 @@ enum ColumnUse {
 
 impl Engine {
     /// Returns a concern for each such column of a view.
-    pub(super) fn text_numbers(&self, view: &ViewState) -> Vec<Concern> {
+    pub(super) fn text_numbers(&self, view: &ViewState) -> Vec<WarningKind> {
         let uses = match self.definitions.view(&view.name) {
             Some(ViewDefinition::Query(sql)) => uses_in_select(sql),
             Some(ViewDefinition::Table(table)) => {
@@ -48,7 +48,7 @@ impl Engine {
     }
 }
 
-fn concern(column: &str, usage: ColumnUse, texts: &[String]) -> Option<Concern> {
+fn concern(column: &str, usage: ColumnUse, texts: &[String]) -> Option<WarningKind> {
     let is_amount = |text: &&String| amount_of(text).is_some();
     let example = match usage {
         ColumnUse::Sorted | ColumnUse::Extreme if !texts.iter().all(|text| is_amount(&text)) => {
@@ -66,9 +66,9 @@ fn concern(column: &str, usage: ColumnUse, texts: &[String]) -> Option<Concern> 
     };
     let (column, example) = (column.to_string(), example?.chars().take(60).collect());
     Some(if usage == ColumnUse::OrderedWithNumber {
-        Concern::TextBesideNumber { column, example }
+        WarningKind::TextBesideNumber { column, example }
     } else {
-        Concern::NumberAsText { column, example }
+        WarningKind::NumberAsText { column, example }
     })
 }
 

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::{append, filled, open};
 use crate::log::sqlite::{RestoreOptions, SqliteLog, receipts};
-use crate::log::{EventLog as _, LogError, Remembered};
+use crate::log::{EventLog as _, IdempotencyRecord, LogError};
 
 const FILE: &str = "log/log.sqlite";
 const WAL: &str = "log/log.sqlite-wal";
@@ -45,8 +45,8 @@ fn assert_refused(folder: &TempDir, words: &str) {
     assert!(before == files(), "the files were changed");
 }
 
-fn answer(number: u32) -> Remembered {
-    Remembered { key: number.to_string(), answer: "no".into() }
+fn answer(number: u32) -> IdempotencyRecord {
+    IdempotencyRecord { key: number.to_string(), answer: "no".into() }
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn a_damaged_key_hides_no_answer() {
 
         let damaged = Connection::open(copy.path().join(FILE)).unwrap();
 
-        for Remembered { key, .. } in &answers {
+        for IdempotencyRecord { key, .. } in &answers {
             assert!(matches!(
                 receipts::find(&damaged, key, None),
                 Ok(Some(_)) | Err(LogError::Corrupt { .. })

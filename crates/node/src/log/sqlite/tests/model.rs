@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::{draft, open};
 use crate::log::sqlite::{RestoreOptions, SqliteLog};
-use crate::log::{Draft, EventLog as _, LogError, Remembered};
+use crate::log::{Draft, EventLog as _, IdempotencyRecord, LogError};
 
 const STREAMS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
@@ -53,7 +53,7 @@ impl ModelledLog {
         }
         let key = format!("key-{}", rng.below(40));
         let answer =
-            Remembered { key: key.clone(), answer: format!("after {}", self.events.len()) };
+            IdempotencyRecord { key: key.clone(), answer: format!("after {}", self.events.len()) };
         let answers = [answer];
         let answers = &answers[..usize::from(rng.chance(500_000))];
         self.log().append(&group, answers).unwrap();

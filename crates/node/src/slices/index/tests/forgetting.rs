@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Engine, ImageReader, NewEvent, Position, Rng};
+use everview_core::{Engine, NewEvent, Position, Rng, TableDumpReader};
 use everview_protocol::definitions;
 use tempfile::TempDir;
 
@@ -154,7 +154,7 @@ impl Node {
     fn forget_events(&mut self) {
         let engine = &mut self.views.engine;
         let definitions = engine.definitions().clone();
-        let mut reader = ImageReader::new(engine.blank_tables(&definitions).unwrap());
+        let mut reader = TableDumpReader::new(engine.blank_tables(&definitions).unwrap());
         let mut writer = engine.image().unwrap();
         while let Some(chunk) = writer.next_piece(engine) {
             reader.take(&chunk).unwrap();
