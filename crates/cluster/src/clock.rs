@@ -74,7 +74,7 @@ impl fmt::Display for HybridTime {
 #[derive(Debug, Clone)]
 pub struct HybridClock {
     latest: HybridTime,
-    most_ahead_ms: i64,
+    max_ahead_ms: i64,
 }
 
 impl Default for HybridClock {
@@ -96,10 +96,10 @@ pub struct AheadError {
 }
 
 impl HybridClock {
-    /// Creates a clock that continues after `latest`, and refuses times more than `most_ahead_ms`
+    /// Creates a clock that continues after `latest`, and refuses times more than `max_ahead_ms`
     /// ahead of the machine's clock.
-    pub const fn new(most_ahead_ms: i64, latest: HybridTime) -> Self {
-        Self { latest, most_ahead_ms }
+    pub const fn new(max_ahead_ms: i64, latest: HybridTime) -> Self {
+        Self { latest, max_ahead_ms }
     }
 
     /// Returns the last time it gave.
@@ -120,7 +120,7 @@ impl HybridClock {
     ///
     /// Returns an error if the received time is too far ahead of `now`.
     pub fn hear(&mut self, now: Timestamp, heard: HybridTime) -> Result<HybridTime, AheadError> {
-        let latest = now.plus_millis(self.most_ahead_ms);
+        let latest = now.plus_millis(self.max_ahead_ms);
         if latest < heard.wall {
             return Err(AheadError { latest, found: heard.wall });
         }

@@ -494,8 +494,8 @@ impl Follower {
                     // It waits for a leader too, and answers when there is one. But another node
                     // may hear a leader that this one does not.
                     let Timing { heartbeat_ms, lease_ms, .. } = self.config.timing;
-                    let patience = since.plus_millis(lease_ms);
-                    *until = ctx.now.plus_millis(2 * heartbeat_ms).min(patience);
+                    let timeout = since.plus_millis(lease_ms);
+                    *until = ctx.now.plus_millis(2 * heartbeat_ms).min(timeout);
                 }
                 return;
             }

@@ -46,7 +46,7 @@ pub use required_fields::Need;
 pub use store::{EventStore, StoreError};
 
 /// The longest idempotency key, in bytes.
-const LONGEST_KEY: usize = 255;
+const MAX_KEY: usize = 255;
 
 /// A request to change a stream. Its decider may write to others too.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -127,10 +127,10 @@ pub enum DispatchError {
     },
     /// A command for an [`Outbox`] has no idempotency key, by which its confirmation would be
     /// recognised.
-    #[error("expected an idempotency key of 1 to {LONGEST_KEY} bytes, found none")]
+    #[error("expected an idempotency key of 1 to {MAX_KEY} bytes, found none")]
     NoKey,
     /// The idempotency key is empty or too long.
-    #[error("expected an idempotency key of 1 to {LONGEST_KEY} bytes, found one of {found}")]
+    #[error("expected an idempotency key of 1 to {MAX_KEY} bytes, found one of {found}")]
     KeyLength {
         /// The key's length in bytes.
         found: usize,

@@ -35,8 +35,8 @@ const FRAME_BYTES: usize = 70;
 
 /// The fewest events that a follower has to lack to get a piece from memory, and the bytes after which
 /// that ends. Fewer events are sent as the text that all followers share.
-const MIN_PIECE_EVENTS: u64 = 32;
-const PIECE_BYTES: usize = 400 << 10;
+const MIN_CHUNK_EVENTS: u64 = 32;
+const CHUNK_BYTES: usize = 400 << 10;
 
 /// Events that were committed together.
 #[derive(Debug)]
@@ -366,9 +366,9 @@ impl CommitFeed {
 
     /// Returns the next events after a position as a piece, with the position after it, if they are
     /// many and still in memory.
-    pub(crate) fn piece_after(&self, position: Position) -> Option<NextEvents> {
+    pub(crate) fn chunk_after(&self, position: Position) -> Option<NextEvents> {
         let head = self.head();
-        if head.get() < position.get() + MIN_PIECE_EVENTS {
+        if head.get() < position.get() + MIN_CHUNK_EVENTS {
             return None;
         }
         let recent = self.recent.read().unwrap_or_else(PoisonError::into_inner);
@@ -381,15 +381,15 @@ impl CommitFeed {
             let events = &commit.events[commit.known(position)..];
             events.iter().map(|event| &commit.frames[event.json.clone()])
         });
-        let (mut piece, mut last, mut bytes) = (PieceWriter::new(head), position, 0);
+        let (mut chunk, mut last, mut bytes) = (PieceWriter::new(head), position, 0);
         for json in events {
             (last, bytes) = (last.next(), bytes + json.len());
-            piece.add(lineage, last, str::from_utf8(json).ok()?);
-            if bytes >= PIECE_BYTES {
+            chunk.add(lineage, last, str::from_utf8(json).ok()?);
+            if bytes >= CHUNK_BYTES {
                 break;
             }
         }
-        Some(NextEvents::Frames(piece.finish().into(), last))
+        Some(NextEvents::Frames(chunk.finish().into(), last))
     }
 
     /// Returns the next events after a position that the filter lets through.

@@ -48,8 +48,8 @@ use state_cache::StateCache;
 pub(crate) const GROUP_TIME: Duration = Duration::from_millis(50);
 
 /// How long a call is waited for on a busy machine: in a cluster, whose lease lasts 1.5 s, and alone.
-const SHARED_PATIENCE: Duration = Duration::from_millis(650);
-const OWN_PATIENCE: Duration = Duration::from_secs(5);
+const SHARED_TIMEOUT: Duration = Duration::from_millis(650);
+const OWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the commands of a type come one at a time after a slow one.
 const SLOW_TIME: Duration = Duration::from_secs(2);
@@ -213,7 +213,7 @@ impl Rules {
         memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
     ) -> Result<RulesStage, RulesError> {
         let hash = self.hash.as_deref().unwrap_or_default();
-        let module = AppModule::of_memos(hash, memo).map_err(|error| error.to_string());
+        let module = AppModule::of_metadata_records(hash, memo).map_err(|error| error.to_string());
         let lacking = || format!("the log lacks {hash}: send it to PUT /app, or start with --app");
         let given = self.given.clone().filter(|given| given.hash == hash);
         let module = module.and_then(|stored| stored.map(Arc::new).or(given).ok_or_else(lacking));
@@ -256,7 +256,7 @@ impl Rules {
             description,
             kept: StateCache::default(),
             keeps_states: !self.has_regions,
-            patience: if self.is_shared { SHARED_PATIENCE } else { OWN_PATIENCE },
+            patience: if self.is_shared { SHARED_TIMEOUT } else { OWN_TIMEOUT },
             head: self.head,
             spent: Duration::ZERO,
             was_slow: false,
@@ -332,7 +332,7 @@ impl Rules {
     }
 
     /// Returns true if the module cannot be run, and is tried again now and then.
-    pub(crate) fn has_trouble(&self) -> bool {
+    pub(crate) fn has_failure(&self) -> bool {
         self.status.borrow().trouble.is_some()
     }
 

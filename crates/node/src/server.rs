@@ -399,12 +399,12 @@ impl Server {
     }
 
     fn start_on_this_thread(mut self) -> Result<Running, ServeError> {
-        let mut entrance = self.entrance()?;
+        let mut listener_setup = self.listener_setup()?;
         let app = self.open_app()?;
         let source = self.checked_source()?;
         let keys = self.open_keys()?;
-        entrance.functions = Arc::new(self.functions);
-        self.reactions.functions = Arc::downgrade(&entrance.functions);
+        listener_setup.functions = Arc::new(self.functions);
+        self.reactions.functions = Arc::downgrade(&listener_setup.functions);
         let reactions = self.reactions.checked()?;
         let mut first = self.first_definitions;
         let mut log = if let Some(shared) = self.shared_log {
@@ -412,8 +412,8 @@ impl Server {
                 shared,
                 &self.folder,
                 keys.clone(),
-                (entrance.certificate.clone(), self.is_unguarded),
-                Some(entrance.listen_while_copying()?),
+                (listener_setup.certificate.clone(), self.is_unguarded),
+                Some(listener_setup.listen_while_copying()?),
             )?;
             first = replica.cluster.definitions.borrow().clone().or(first);
             NodeLog::Shared(Box::new(replica))
@@ -441,7 +441,7 @@ impl Server {
             make_engine: checking_reactions(make_engine, given, &text, &reactions),
             definitions: text,
             module: file.as_ref().and_then(|file| file.module.clone()),
-            is_audited: entrance.access.is_some() || keys.is_some(),
+            is_audited: listener_setup.access.is_some() || keys.is_some(),
             keys,
             region: self.region.as_ref().map(|region| region.number),
             max_ahead: self.max_ahead,
@@ -452,7 +452,7 @@ impl Server {
         let settings = ServiceSettings { reactions, source };
         let everview = Everview::start(Some(self.folder.clone()), log, setup, settings)?;
         app.iter().try_for_each(|app| app.check(everview.node()))?;
-        let running = entrance.open(everview)?;
+        let running = listener_setup.open(everview)?;
         let node = Arc::clone(running.everview().node());
         views_file::keep_definitions(&running.runtime, Arc::clone(&node), file, are_proposed);
         if let Some(path) = self.definitions {
@@ -513,7 +513,7 @@ impl Server {
         self.app.clone().map(AppFile::open).transpose()
     }
 
-    pub(crate) fn entrance(&self) -> Result<ListenerSetup, ServeError> {
+    pub(crate) fn listener_setup(&self) -> Result<ListenerSetup, ServeError> {
         let (address, access) = (self.listen, open_access(self.access.clone())?);
         let certificate = open_certificate(self.certificate.clone())?;
         let is_guarded = access.is_some() && certificate.is_some();

@@ -31,7 +31,7 @@ use samples::SampledUsers;
 pub(crate) const ALL_USERS: &str = "";
 
 /// How long the writer waits for the index. It also renews the lease, so it cannot wait long.
-const WRITER_PATIENCE: Duration = Duration::from_millis(100);
+const WRITER_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The sources of a slice, as a key or token has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -150,7 +150,7 @@ impl Slice {
             |state: &SlicesState| state.index.as_ref().is_none_or(|it| it.position < head);
         let waits = |state: &mut SlicesState| is_behind(state) && state.missed != Some(head);
         let waited =
-            self.slices.moved.wait_timeout_while(self.slices.state(), WRITER_PATIENCE, waits);
+            self.slices.moved.wait_timeout_while(self.slices.state(), WRITER_TIMEOUT, waits);
         let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
         if is_behind(&state) {
             state.missed = Some(head);

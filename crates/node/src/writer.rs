@@ -71,10 +71,10 @@ const MAX_GROUP_EVENTS: usize = 4_096;
 const MAX_GROUP_BYTES: usize = 8 << 20;
 
 /// How long a write is tried again while the views are late.
-const VIEWS_PATIENCE: Duration = Duration::from_secs(10);
+const VIEWS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a command waits for the rules of a module, as while they fold a very long stream.
-const RULES_PATIENCE: Duration = Duration::from_mins(1);
+const RULES_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The most commands whose long ranges are scanned at a time, and the most scans for one command.
 /// Each scan takes memory, so further commands wait.
@@ -341,7 +341,7 @@ impl Writer {
         let WriterSetup { metrics, region, views, definitions, module, hold, recent, .. } = setup;
         let (jobs, received) = channel();
         let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
-        let (trouble_sender, trouble) = watch::channel(is_damaged);
+        let (failure_sender, trouble) = watch::channel(is_damaged);
         let reader = log.as_mut().reader()?;
         let ((status, rules), is_shared) =
             (watch::channel(RulesStatus::default()), cluster.is_some());
@@ -363,7 +363,7 @@ impl Writer {
             add_deciders(&mut bus, register);
             let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
             let rules = Rules::new(status, module, is_shared, clock.is_some());
-            let trouble = trouble_sender;
+            let trouble = failure_sender;
             let critical = CriticalViews::default();
             let mut thread = WriterThread {
                 log,
@@ -475,12 +475,12 @@ impl Writer {
             self.wait_for_release().await?;
             let job = CommandJob { dispatch: Arc::clone(dispatch), turn: turn.take() };
             let decided = self.timed(self.send(|answer| WriterJob::Command(job, answer))).await;
-            if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_PATIENCE {
+            if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_TIMEOUT {
                 turn =
                     RulesStatus::wait(&self.rules, &dispatch.envelope.command.command_type).await;
                 continue;
             }
-            if !matches!(decided, Err(WriteError::ViewsLate)) || VIEWS_PATIENCE < start.elapsed() {
+            if !matches!(decided, Err(WriteError::ViewsLate)) || VIEWS_TIMEOUT < start.elapsed() {
                 return decided;
             }
             // The waiting is done here, so that other writes go on.

@@ -25,7 +25,7 @@ pub(super) fn WhatIfBar() -> impl IntoView {
                 <div class="what-if-bar" role="group" aria-label="Another future">
                     <strong>{mode}</strong>
                     <span class="what-if-words">{words}</span>
-                    <button type="button" class="button button-strong" on:click=move |_| store.compare_futures()>
+                    <button type="button" class="button button-strong" on:click=move |_| store.compare_fork_set()>
                         "Compare"
                     </button>
                     <button type="button" class="button" on:click=move |_| store.look_at(None)>

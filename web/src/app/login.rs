@@ -39,7 +39,7 @@ pub(super) fn LoginMenu() -> impl IntoView {
                 </summary>
                 <div class="menu-list" role="group" aria-label="Login">
                     <h2>{who}</h2>
-                    <p class="hint">{rights(&role)}</p>
+                    <p class="hint">{permissions(&role)}</p>
                     <button type="button" class="button" on:click=log_out>"Log out"</button>
                 </div>
             </details>
@@ -47,7 +47,7 @@ pub(super) fn LoginMenu() -> impl IntoView {
     })
 }
 
-fn rights(role: &str) -> &'static str {
+fn permissions(role: &str) -> &'static str {
     match role {
         "viewer" => "May read, and change nothing.",
         "user" => "May read their slice, and send commands in it.",

@@ -12,7 +12,7 @@ use crate::reactive::{part, react};
 use crate::store::Store;
 
 /// The most views that are listed.
-const MOST_VIEWS: usize = 12;
+const MAX_VIEWS: usize = 12;
 
 /// The pages, with other words by which people look for them.
 const PAGES: [(&str, &str, Page); 14] = [
@@ -128,7 +128,7 @@ fn hits(store: Store, text: &str) -> Vec<SearchHit> {
     let views = store.session.with(|session| {
         let views = session.iter().flat_map(|open| &open.views);
         let names = views.map(|view| view.name.clone()).filter(|name| fits(name));
-        names.take(MOST_VIEWS).collect::<Vec<_>>()
+        names.take(MAX_VIEWS).collect::<Vec<_>>()
     });
     let views = views.into_iter().map(|name| {
         let address = here.on(Page::View(name.clone()));

@@ -75,7 +75,7 @@ const IDLE: f64 = 0.04;
 const ALL_IDLE: f64 = 0.4;
 
 /// The most idle times.
-const MOST_IDLE: usize = 50;
+const MAX_IDLE: usize = 50;
 
 /// The shortest idle time, as a multiple of the mean time between other events.
 const LONG: u64 = 10;
@@ -189,7 +189,7 @@ fn idle_times(points: &[(u64, i64)]) -> Vec<bool> {
     let mut rest: u64 = points.windows(2).map(time).sum();
     let mut others = points.last().map_or(0, |last| last.0 - points[0].0);
     let mut is_idle = vec![false; points.len().saturating_sub(1)];
-    for (time, index) in gaps.into_iter().take(MOST_IDLE) {
+    for (time, index) in gaps.into_iter().take(MAX_IDLE) {
         let without = rest - time;
         others = others.saturating_sub(1);
         let is_long = without.saturating_mul(LONG) < time.saturating_mul(others);

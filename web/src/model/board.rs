@@ -228,7 +228,7 @@ pub(crate) fn keywords(sql: &str) -> Vec<(String, bool)> {
                             IS NULL DESC ASC DISTINCT CASE WHEN THEN ELSE END UNION ALL WITH COUNT \
                             SUM AVG MIN MAX";
     let is_letter = |sign: char| sign.is_alphanumeric() || "_:".contains(sign);
-    let (mut pieces, mut rest) = (Vec::<(String, bool)>::new(), sql);
+    let (mut chunks, mut rest) = (Vec::<(String, bool)>::new(), sql);
     while let Some(first) = rest.chars().next() {
         let end = match first {
             '\'' | '"' => rest[1..].find(first).map(|end| end + 2),
@@ -237,11 +237,11 @@ pub(crate) fn keywords(sql: &str) -> Vec<(String, bool)> {
         };
         let (piece, after) = rest.split_at(end.unwrap_or(rest.len()));
         let is_keyword = KEYWORDS.split(' ').any(|word| word.eq_ignore_ascii_case(piece));
-        match pieces.last_mut() {
+        match chunks.last_mut() {
             Some((last, false)) if !is_keyword => last.push_str(piece),
-            _ => pieces.push((piece.to_owned(), is_keyword)),
+            _ => chunks.push((piece.to_owned(), is_keyword)),
         }
         rest = after;
     }
-    pieces
+    chunks
 }

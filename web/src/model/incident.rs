@@ -132,7 +132,7 @@ pub(crate) struct Lanes {
     /// The outline of the age of what people saw, 100 high.
     pub(crate) age: String,
     /// The most writes that waited at once, and the greatest age.
-    pub(crate) most_waiting: u64,
+    pub(crate) max_waiting: u64,
     pub(crate) oldest_ms: u64,
 }
 
@@ -142,10 +142,10 @@ impl Lanes {
         let moments = &incident.moments;
         let (from, to) = (moments.first()?.at_ms, moments.last()?.at_ms);
         let place = |at: u64| percent(at.saturating_sub(from), to - from);
-        let most_waiting = moments.iter().map(|one| one.waiting).max()?;
+        let max_waiting = moments.iter().map(|one| one.waiting).max()?;
         let oldest_ms = moments.iter().map(|one| one.stale_ms).max()?;
         let mut lanes =
-            Self { from_ms: from, to_ms: to, most_waiting, oldest_ms, ..Self::default() };
+            Self { from_ms: from, to_ms: to, max_waiting, oldest_ms, ..Self::default() };
         // The usual wait for a heartbeat must not look like an outage.
         let top_ms = oldest_ms.max(AGE_MS);
         lanes.age.push_str("M0 100");
@@ -234,7 +234,7 @@ fn percent(part: u64, whole: u64) -> f64 {
 
 /// Says how many writes waited.
 pub(crate) fn waited(lanes: &Lanes) -> String {
-    match lanes.most_waiting {
+    match lanes.max_waiting {
         0 => "No write had to wait".to_owned(),
         count => format!("{} had to wait", counted(count, "write")),
     }

@@ -247,15 +247,15 @@ impl BoardState {
 /// The board with a name, or the first one.
 #[component]
 pub(crate) fn BoardPage(name: String) -> impl IntoView {
-    let desk = BoardState::new(name);
-    desk.keep_outline();
-    desk.keep_reading();
-    desk.keep_asking();
-    desk.close_elsewhere();
-    let tiles = move || (0..desk.count()).collect::<Vec<_>>();
+    let board_state = BoardState::new(name);
+    board_state.keep_outline();
+    board_state.keep_reading();
+    board_state.keep_asking();
+    board_state.close_elsewhere();
+    let tiles = move || (0..board_state.count()).collect::<Vec<_>>();
     // The style sheet chooses between the layouts for a wide and a narrow board.
     let layouts = Memo::new(move |_| {
-        let sizes: Vec<_> = desk
+        let sizes: Vec<_> = board_state
             .board
             .with(|board| board.iter().flat_map(|it| &it.tiles).map(|tile| tile.size).collect());
         [4, 2].map(|across| arrange(&sizes, across))
@@ -266,32 +266,33 @@ pub(crate) fn BoardPage(name: String) -> impl IntoView {
                 layouts.with(|all| all[layout].get(index).map(TileArea::to_css).unwrap_or_default())
             })
         });
-        view! { <TileSlot desk index wide_area=areas[0] narrow_area=areas[1] /> }
+        view! { <TileSlot board_state index wide_area=areas[0] narrow_area=areas[1] /> }
     };
     let note = Memo::new(move |_| {
-        let has_views = desk.outline.with(|it| it.as_ref().map(|it| !it.views.is_empty()));
-        match desk.board.with(|board| board.as_ref().map(|board| board.tiles.is_empty())) {
+        let has_views = board_state.outline.with(|it| it.as_ref().map(|it| !it.views.is_empty()));
+        match board_state.board.with(|board| board.as_ref().map(|board| board.tiles.is_empty())) {
             Some(false) => None,
             Some(true) if has_views == Some(false) => {
                 Some("There are no views yet, so there is nothing to show.".to_owned())
             }
             Some(true) => Some("This board has no tiles yet.".to_owned()),
-            None if desk.boards.with(Vec::is_empty) => Some(
-                desk.contents
+            None if board_state.boards.with(Vec::is_empty) => Some(
+                board_state
+                    .contents
                     .with(|it| it.problem.clone())
                     .unwrap_or_else(|| "Reading the views…".to_owned()),
             ),
             None => Some(format!(
                 "There is no board “{}”. Choose another one above.",
-                desk.name.get_value()
+                board_state.name.get_value()
             )),
         }
     });
     view! {
         <div class="page board-page">
             <Summary />
-            <BoardBar desk />
-            <Remarks desk />
+            <BoardBar board_state />
+            <Remarks board_state />
             <div class="board">
                 <For each=tiles key=|index| *index children=tile />
             </div>

@@ -19,7 +19,7 @@ const LOOK_AGAIN: Duration = Duration::from_secs(1);
 const MEGABYTE: u64 = 1_000_000;
 
 /// The most memory that a page can have.
-const MOST_MEGABYTES: u64 = 4_096;
+const MAX_MEGABYTES: u64 = 4_096;
 
 /// The kept sessions, and the state of the open one.
 #[component]
@@ -107,7 +107,7 @@ fn MemorySection() -> impl IntoView {
         Memo::new(move |_| memory.with(|memory| memory.map(|memory| memory.budget / MEGABYTE)));
     let set = move |text: String| {
         if let Ok(megabytes) = text.trim().parse::<u64>() {
-            store.set_budget(megabytes.clamp(1, MOST_MEGABYTES) * MEGABYTE, memory);
+            store.set_budget(megabytes.clamp(1, MAX_MEGABYTES) * MEGABYTE, memory);
         }
     };
     view! {
@@ -123,7 +123,7 @@ fn MemorySection() -> impl IntoView {
                     id="memory-budget"
                     type="number"
                     min="1"
-                    max=MOST_MEGABYTES
+                    max=MAX_MEGABYTES
                     prop:value=Signal::derive(move || budget.get().map(|budget| budget.to_string()))
                     on:change:target=move |event| set(event.target().value())
                 />

@@ -40,7 +40,7 @@ impl Store {
     }
 
     /// Shows the difference between the current fork and its parent, in the open or first view.
-    pub(crate) fn compare_futures(self) {
+    pub(crate) fn compare_fork_set(self) {
         let first = self.session.with_untracked(|session| {
             session.as_ref().and_then(|open| open.views.first()).map(|view| view.name.clone())
         });

@@ -22,7 +22,7 @@ use crate::reactive::react;
 const PAUSE_MS: u32 = 700;
 
 /// The time after which a node that has not answered counts as unreachable.
-const PATIENCE_MS: u32 = 3_000;
+const TIMEOUT_MS: u32 = 3_000;
 
 type StatusListener = Rc<dyn Fn(Result<NodeResponse, NodeError>)>;
 
@@ -103,7 +103,7 @@ impl Store {
             spawn_local(async move {
                 while !asking.is_disposed() {
                     let late = tell.clone();
-                    let late = Timeout::new(PATIENCE_MS, move || late(Err(NodeError::Unreachable)));
+                    let late = Timeout::new(TIMEOUT_MS, move || late(Err(NodeError::Unreachable)));
                     let answer = self.get(&path).await;
                     drop(late);
                     // The audit would note each refusal.

@@ -44,7 +44,7 @@ impl Store {
         });
     }
 
-    fn forget_wish(self) -> Option<u64> {
+    fn forget_preference(self) -> Option<u64> {
         self.seeks.try_update_value(|seeks| seeks.queue.forget()).flatten()
     }
 
@@ -79,7 +79,7 @@ impl Store {
     pub(crate) fn follow(self) {
         self.is_playing.set(false);
         // A seek that waits for its turn would undo this.
-        self.forget_wish();
+        self.forget_preference();
         self.send(Request::Follow);
     }
 
@@ -103,7 +103,7 @@ impl Store {
     fn move_by(self, request: Request) {
         self.is_playing.set(false);
         // The worker steps from its own position, so a seek that waits for its turn is sent first.
-        if let Some(position) = self.forget_wish() {
+        if let Some(position) = self.forget_preference() {
             self.send(Request::Seek { position });
         }
         self.send(request);

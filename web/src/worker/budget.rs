@@ -8,7 +8,7 @@ const FIRST_BUDGET: u64 = 512_000_000;
 
 /// The most memory that an engine can take, whatever its budget: a tab has 4 GiB in all, and a
 /// growing allocation briefly needs its own size again.
-const MOST_MEMORY: u64 = 2_500 << 20;
+const MAX_MEMORY: u64 = 2_500 << 20;
 
 /// The number of calls between two measurements of the engine.
 const BETWEEN: u32 = 64;
@@ -27,7 +27,7 @@ pub(super) struct MemoryBudget {
 
 impl Default for MemoryBudget {
     fn default() -> Self {
-        Self { bytes: FIRST_BUDGET, most: MOST_MEMORY, is_thinned: false, waited: 0, storage: None }
+        Self { bytes: FIRST_BUDGET, most: MAX_MEMORY, is_thinned: false, waited: 0, storage: None }
     }
 }
 

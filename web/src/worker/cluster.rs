@@ -31,7 +31,7 @@ const HISTORY: u64 = 3_000;
 const HISTORY_STEP: i64 = 1_000;
 
 /// The most milliseconds that are simulated at once: a page that was suspended does not catch up.
-const LONGEST_TICK: i64 = 1_000;
+const MAX_TICK: i64 = 1_000;
 
 /// The time between two observations of the client, in milliseconds.
 const LOOK: i64 = 50;
@@ -40,10 +40,10 @@ const LOOK: i64 = 50;
 const SETTLED: i64 = 10_000;
 
 /// The longest time between two of its steps, in milliseconds.
-const LONGEST_WAIT: i64 = 3_600_000;
+const MAX_WAIT: i64 = 3_600_000;
 
 /// The time after which an undecided command is reported, in milliseconds.
-const PATIENCE: i64 = 10_000;
+const TIMEOUT: i64 = 10_000;
 
 /// The most events that are folded at once after a log was reordered.
 const FOLDED: usize = 5_000;
@@ -98,12 +98,12 @@ impl Cluster {
         for step in steps {
             let until = i64::try_from(step.at_ms).unwrap_or(i64::MAX);
             let wait = until.saturating_sub(cluster.world.passed_ms());
-            cluster.pass(wait.clamp(0, LONGEST_WAIT), LOOK);
+            cluster.pass(wait.clamp(0, MAX_WAIT), LOOK);
             // A link may be damaged. What cannot be done is left out.
             let _ = cluster.inject(&step.text);
         }
         cluster.pass(SETTLED, LOOK);
-        let mut left = LONGEST_WAIT / SETTLED;
+        let mut left = MAX_WAIT / SETTLED;
         while at.is_some_and(|at| cluster.committed() < Position::new(at)) && 0 < left {
             cluster.pass(SETTLED, LOOK);
             left -= 1;
@@ -148,7 +148,7 @@ impl Cluster {
 
     /// Simulates some milliseconds.
     pub(super) fn advance(&mut self, milliseconds: i64) {
-        self.pass(milliseconds.min(LONGEST_TICK), LOOK);
+        self.pass(milliseconds.min(MAX_TICK), LOOK);
         if let World::PerRegion(regions, reader) = &mut self.world {
             reader.resolve(regions);
         }
@@ -280,7 +280,7 @@ impl Cluster {
             let result = match simulation.decided(asked.ticket) {
                 Some(Ok(outcome)) => result(outcome, asked.head),
                 Some(Err(error)) => CommandResult::Rejected { reason: error.to_string() },
-                None if PATIENCE < now.millis_since(asked.at) => undecided(),
+                None if TIMEOUT < now.millis_since(asked.at) => undecided(),
                 None => return true,
             };
             decided.push((asked.id, CommandOutcome { node: node.clone(), result }));

@@ -17,7 +17,7 @@ use crate::model::format::host;
 const ABOUT_BYTES: u64 = 64 << 20;
 
 /// The most bytes of all kept sessions together.
-pub(super) const MOST_KEPT: u64 = 1 << 30;
+pub(super) const MAX_KEPT: u64 = 1 << 30;
 
 /// The most bytes of the events in a capsule. Every release opens capsules of up to 64 MiB, and the
 /// rest is left for definitions and forks.
@@ -52,7 +52,7 @@ pub(super) struct SessionParts {
 
 /// The session is too large to be kept.
 #[derive(Debug, thiserror::Error)]
-#[error("it takes {} MB, and {} MB is the most that is kept", bytes >> 20, MOST_KEPT >> 20)]
+#[error("it takes {} MB, and {} MB is the most that is kept", bytes >> 20, MAX_KEPT >> 20)]
 pub(super) struct TooLarge {
     bytes: u64,
 }
@@ -60,7 +60,7 @@ pub(super) struct TooLarge {
 impl TooLarge {
     /// Returns an error if this is more than can be kept.
     pub(super) const fn check(bytes: u64) -> Result<(), Self> {
-        if bytes <= MOST_KEPT { Ok(()) } else { Err(Self { bytes }) }
+        if bytes <= MAX_KEPT { Ok(()) } else { Err(Self { bytes }) }
     }
 }
 

@@ -146,7 +146,7 @@ fn servers_are_told_of_beside_the_databases_and_drained() {
 }
 
 #[test]
-fn a_study_is_run_in_pieces_and_can_be_given_up() {
+fn a_study_is_run_in_chunks_and_can_be_given_up() {
     let mut session = Session::new();
     assert_eq!(reply(&mut session, Request::Study { years: 2 }), Reply::Done);
     let mut turns = 0;

@@ -11,7 +11,7 @@ mod tests;
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
 /// The most bytes of a plain input that are returned at once.
-const PIECE: usize = 1 << 16;
+const CHUNK: usize = 1 << 16;
 
 /// Unpacks its input in pieces, since a few bytes can stand for gigabytes and the caller must be
 /// able to stop in between.
@@ -80,7 +80,7 @@ impl Unpacker {
         match &mut self.form {
             None => Ok(None),
             Some(CompressionForm::Plain) => {
-                let piece = rest[..rest.len().min(PIECE)].to_vec();
+                let piece = rest[..rest.len().min(CHUNK)].to_vec();
                 self.taken += piece.len();
                 Ok((!piece.is_empty()).then_some(piece))
             }

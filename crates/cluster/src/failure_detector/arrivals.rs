@@ -14,7 +14,7 @@ pub(crate) struct HeartbeatIntervals {
 }
 
 /// Longer intervals count as this one. The squares of a thousand of them still fit into a `u64`.
-const LONGEST_MICROS: u32 = 60_000_000;
+const MAX_MICROS: u32 = 60_000_000;
 
 impl HeartbeatIntervals {
     /// Begins with two intervals around the configured one, which give a mean and a deviation.
@@ -39,8 +39,7 @@ impl HeartbeatIntervals {
     }
 
     fn push(&mut self, micros: i64, window: usize) {
-        let interval =
-            u32::try_from(micros.max(0)).map_or(LONGEST_MICROS, |one| one.min(LONGEST_MICROS));
+        let interval = u32::try_from(micros.max(0)).map_or(MAX_MICROS, |one| one.min(MAX_MICROS));
         self.intervals.push_back(interval);
         self.sum += u64::from(interval);
         self.squares += u64::from(interval).pow(2);

@@ -76,36 +76,36 @@ fn heard_after(timing: Timing, pauses: impl IntoIterator<Item = i64>) -> (Detect
 }
 
 /// Returns the time for which A may be quiet.
-fn patience(detector: &Detector, now: i64) -> i64 {
+fn timeout(detector: &Detector, now: i64) -> i64 {
     detector.next_deadline().unwrap().millis_since(at(now))
 }
 
 #[test]
 fn a_regular_node_is_missed_sooner_than_one_that_is_often_late() {
     let (regular, now) = heard_after(PHI, [250; 100]);
-    assert_eq!(patience(&regular, now), 250 + 250 + 281, "mean, pause and φ(8) of 50 ms");
+    assert_eq!(timeout(&regular, now), 250 + 250 + 281, "mean, pause and φ(8) of 50 ms");
 
     let (late, now) = heard_after(PHI, (0..100).map(|n| [190, 310][n % 2]));
-    assert_eq!(patience(&late, now), 250 + 250 + 337);
+    assert_eq!(timeout(&late, now), 250 + 250 + 337);
 
     let (slow, now) = heard_after(PHI, [600, 900, 700, 800].repeat(20));
-    assert_eq!(patience(&slow, now), 1_000, "the deadline is the ceiling");
+    assert_eq!(timeout(&slow, now), 1_000, "the deadline is the ceiling");
     let (deadline, now) = heard_after(DEADLINE, [250; 100]);
-    assert_eq!(patience(&deadline, now), 1_000);
+    assert_eq!(timeout(&deadline, now), 1_000);
 }
 
 #[test]
 fn phi_grows_with_the_quiet_and_is_at_the_threshold_when_the_node_is_down() {
     let (mut detector, now) = heard_after(PHI, [250; 100]);
-    let patience = patience(&detector, now);
+    let timeout = timeout(&detector, now);
     let phi = |detector: &Detector, quiet| detector.phi_milli(A, at(now + quiet)).unwrap();
 
     assert!(phi(&detector, 250) < 1, "a heartbeat is due");
     assert_eq!(phi(&detector, 500), 301, "half of them are later than the mean and the pause");
-    assert!((7_950..=8_000).contains(&phi(&detector, patience - 1)));
-    assert!(8_000 <= phi(&detector, patience));
-    assert_eq!(tick(&mut detector, now + patience - 1), []);
-    assert_eq!(tick(&mut detector, now + patience), [Verdict::Down(A)]);
+    assert!((7_950..=8_000).contains(&phi(&detector, timeout - 1)));
+    assert!(8_000 <= phi(&detector, timeout));
+    assert_eq!(tick(&mut detector, now + timeout - 1), []);
+    assert_eq!(tick(&mut detector, now + timeout), [Verdict::Down(A)]);
     assert_eq!(phi(&detector, 1_000_000), 23_118);
 }
 
@@ -113,12 +113,12 @@ fn phi_grows_with_the_quiet_and_is_at_the_threshold_when_the_node_is_down() {
 fn only_heartbeats_say_how_regular_a_node_is() {
     let busy = [250; 100].into_iter().chain([3; 1_000]);
     let (detector, now) = heard_after(PHI, busy);
-    assert_eq!(patience(&detector, now), 781, "messages in between change nothing");
+    assert_eq!(timeout(&detector, now), 781, "messages in between change nothing");
 
     let (mut detector, now) = heard_after(PHI, [250; 100]);
     tick(&mut detector, now + 30_000);
     detector.heard(A, at(now + 30_000));
-    assert_eq!(patience(&detector, now + 30_000), 781, "and neither does an outage");
+    assert_eq!(timeout(&detector, now + 30_000), 781, "and neither does an outage");
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn only_so_many_heartbeats_count() {
     let few = Phi { window: 10, ..Phi::usual(250) };
     let timing = Timing { detection: Detection::Phi(few), ..PHI };
     let (detector, now) = heard_after(timing, [150, 350].repeat(100).into_iter().chain([250; 10]));
-    assert_eq!(patience(&detector, now), 781);
+    assert_eq!(timeout(&detector, now), 781);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn settings_that_make_no_sense_still_have_the_deadline() {
             let phi = Phi { threshold_milli, window, deviation_ms, pause_ms };
             let timing = Timing { detection: Detection::Phi(phi), ..PHI };
             let (detector, now) = heard_after(timing, [250; 10]);
-            assert!((0..=1_000).contains(&patience(&detector, now)), "{phi:?}");
+            assert!((0..=1_000).contains(&timeout(&detector, now)), "{phi:?}");
             detector.phi_milli(A, at(now + 1));
         }
     }

@@ -15,8 +15,8 @@ use super::fingerprint::fingerprint;
 use super::row_reads::RowReads;
 use super::store::{EventStore, StoreError};
 use super::{
-    AnyDecider, Command, Context, DeciderRegistry, DecisionAcross, DispatchError, LONGEST_KEY,
-    Outcome, Receipt, RejectionReason, StreamDraft, is_event_of,
+    AnyDecider, Command, Context, DeciderRegistry, DecisionAcross, DispatchError, MAX_KEY, Outcome,
+    Receipt, RejectionReason, StreamDraft, is_event_of,
 };
 use crate::encoding::json::Json;
 use crate::log::receipt::{ReceiptCache, identity};
@@ -275,7 +275,7 @@ fn decider_of<'a>(
 
 const fn check_length(key: &str) -> Result<(), DispatchError> {
     match key.len() {
-        1..=LONGEST_KEY => Ok(()),
+        1..=MAX_KEY => Ok(()),
         found => Err(DispatchError::KeyLength { found }),
     }
 }

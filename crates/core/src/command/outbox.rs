@@ -151,7 +151,7 @@ impl Outbox {
     /// [`Outbox::confirmed`].
     pub fn set_user(&mut self, user: Option<String>) {
         if self.user() != user.as_deref() {
-            self.forget_grounds();
+            self.forget_read_set();
         }
         self.identity = user.map(|user| ("identity".into(), user));
     }
@@ -161,14 +161,14 @@ impl Outbox {
         self.key_prefix = prefix;
     }
 
-    fn forget_grounds(&mut self) {
+    fn forget_read_set(&mut self) {
         self.entries.iter_mut().for_each(|entry| entry.grounds = None);
     }
 
     fn note_upcasters(&mut self, engine: &Engine) {
         if self.upcasters != engine.definitions().upcasters {
             self.upcasters.clone_from(&engine.definitions().upcasters);
-            self.forget_grounds();
+            self.forget_read_set();
         }
     }
 

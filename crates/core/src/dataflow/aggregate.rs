@@ -154,7 +154,7 @@ const FRACTION_DIGITS: u32 = 18;
 const FRACTION_UNIT: i128 = 10_i128.pow(FRACTION_DIGITS);
 
 /// The limit for the whole part of a summed value, about 10^28.
-const MOST_WHOLE: u128 = 1 << 94;
+const MAX_WHOLE: u128 = 1 << 94;
 
 impl AggregateStates {
     /// Returns true if the keys of the rows decide the order in a list.
@@ -455,7 +455,7 @@ pub(super) fn part(
     };
     let unit = 10_i128.pow(number.scale());
     let whole = number.mantissa() / unit;
-    if number.exponent() > 0 || whole.unsigned_abs() >= MOST_WHOLE {
+    if number.exponent() > 0 || whole.unsigned_abs() >= MAX_WHOLE {
         return Err(EvaluateError::Overflow { operation: "SUM" });
     }
     Ok(ExactSum {

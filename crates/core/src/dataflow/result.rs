@@ -125,7 +125,7 @@ impl ResultRows {
         if is_kept { self.rows.row_bytes() + overs + 32 } else { 0 }
     }
 
-    pub(super) const fn overs_mut(&mut self) -> Option<&mut WindowFunctions> {
+    pub(super) const fn window_fns_mut(&mut self) -> Option<&mut WindowFunctions> {
         self.overs.as_mut()
     }
 

@@ -26,7 +26,7 @@ use values::OverValues;
 pub(super) const STAGE: u16 = u16::MAX;
 
 /// The most ranks of a SELECT for which a limit is looked for. Each search reads the whole statement.
-const MOST_RANKS: usize = 8;
+const MAX_RANKS: usize = 8;
 
 /// The window functions of a query.
 #[derive(Debug, Clone)]
@@ -92,7 +92,7 @@ impl WindowFunctions {
     /// so a change moves no row after that.
     #[cold]
     pub(super) fn limit_ranks(&mut self, highest: &dyn Fn(usize) -> Option<i64>) {
-        let mut searches = 0..MOST_RANKS;
+        let mut searches = 0..MAX_RANKS;
         for (_, functions) in &mut self.orders {
             for index in 0..functions.len() {
                 let rank = functions[index];

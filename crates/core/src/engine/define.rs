@@ -463,7 +463,7 @@ struct PendingDerivedView<'a> {
 }
 
 /// The most derived views that a change may pass, one after the other.
-const LONGEST_CHAIN: usize = 1_000;
+const MAX_CHAIN: usize = 1_000;
 
 /// Sets the length of each view's chain, and returns an error if one is too long.
 fn measure_chains(waiting: &mut [PendingDerivedView<'_>]) -> Result<(), DefineError> {
@@ -483,7 +483,7 @@ fn measure_chains(waiting: &mut [PendingDerivedView<'_>]) -> Result<(), DefineEr
             ready.push(index);
         }
     }
-    for chain in 1..=LONGEST_CHAIN {
+    for chain in 1..=MAX_CHAIN {
         for index in core::mem::take(&mut ready) {
             waiting[index].chain = chain;
             for reader in &readers[index] {
@@ -495,7 +495,7 @@ fn measure_chains(waiting: &mut [PendingDerivedView<'_>]) -> Result<(), DefineEr
         }
     }
     let Some(last) = ready.first() else { return Ok(()) };
-    Err(error(waiting[*last].name, "sql", DefineProblem::LongChain { limit: LONGEST_CHAIN }))
+    Err(error(waiting[*last].name, "sql", DefineProblem::LongChain { limit: MAX_CHAIN }))
 }
 
 fn error(view: &str, place: &str, problem: impl Into<DefineProblem>) -> DefineError {

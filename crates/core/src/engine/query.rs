@@ -459,10 +459,10 @@ impl Subscriptions {
     }
 
     /// Detaches the subscriptions to the views whose changes are known.
-    pub(super) fn carry_over(&mut self, views: &mut ViewSet, changeover: &SwapDiff) {
+    pub(super) fn carry_over(&mut self, views: &mut ViewSet, swap_diff: &SwapDiff) {
         for followed in self.each() {
             if let Some((view, _)) = followed.at
-                && let Some(deltas) = changeover.deltas(followed.selection.view())
+                && let Some(deltas) = swap_diff.deltas(followed.selection.view())
             {
                 followed.carry_over(deltas, &views.all[view].table, &mut views.dictionary);
             }

@@ -305,7 +305,7 @@ impl Dictionary {
         {
             return self.text(text);
         }
-        let (code, bytes) = self.lists.add_in_pieces(text);
+        let (code, bytes) = self.lists.add_in_chunks(text);
         self.computed += bytes as u64;
         Cell::of_list(code)
     }

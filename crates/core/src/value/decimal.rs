@@ -12,7 +12,7 @@ use core::{fmt, iter};
 const MAX_SCALE: i32 = 18;
 
 /// The most digits of a number that is rounded.
-const MOST_DIGITS: i32 = 38;
+const MAX_DIGITS: i32 = 38;
 
 /// The most digits before the point. The largest 64-bit float has as many.
 const LARGEST: i32 = 309;
@@ -148,7 +148,7 @@ impl Decimal {
             return (a, b, places);
         }
         let (mut mantissa, mut places) = (self.mantissa(), self.places());
-        while digits(mantissa) < MOST_DIGITS && places < other.places() {
+        while digits(mantissa) < MAX_DIGITS && places < other.places() {
             mantissa *= 10;
             places += 1;
         }
@@ -228,7 +228,7 @@ impl Decimal {
         let (whole, mut rest) = (a / b, a % b);
         let mut fraction = String::new();
         // Up to 38 zeros, 38 digits and the one that rounds them.
-        for _ in 0..=2 * MOST_DIGITS {
+        for _ in 0..=2 * MAX_DIGITS {
             // Ten times the rest may have no room, so it is added up.
             let (mut digit, mut sum) = (b'0', 0);
             for _ in 0..10 {
@@ -348,7 +348,7 @@ fn parse(text: &str) -> Option<Decimal> {
     // Keep the first digits for which there is room, and round them by the others.
     let all = || whole.bytes().chain(fraction.bytes()).skip_while(|byte| *byte == b'0');
     let count = i32::try_from(all().count()).ok()?;
-    let over = (count - MOST_DIGITS).max(places.checked_sub(MAX_SCALE)?).max(0);
+    let over = (count - MAX_DIGITS).max(places.checked_sub(MAX_SCALE)?).max(0);
     let Ok(kept) = usize::try_from(count - over) else { return Some(Decimal::ZERO) };
     let mantissa = all().take(kept).filter_map(digit).fold(0, |number, digit| number * 10 + digit);
     let next = all().nth(kept).unwrap_or(b'0');

@@ -23,7 +23,7 @@ use parts::TokenParts;
 pub(super) use settings::TokenSettings;
 
 /// The most keys with which a token is tried, since anybody can send one without a `kid`.
-const MOST_TRIED: usize = 32;
+const MAX_TRIED: usize = 32;
 
 /// Which tokens are accepted.
 #[derive(Debug)]
@@ -124,7 +124,7 @@ impl TokenRules {
         let may_fit = |key: &&SigningKey| {
             key.id.is_none() || parts.key_id.is_none() || key.id == parts.key_id
         };
-        for key in self.keys().iter().filter(may_fit).take(MOST_TRIED) {
+        for key in self.keys().iter().filter(may_fit).take(MAX_TRIED) {
             if self.settings.algorithm.verifies(&key.key, parts.message, parts.signature) {
                 return Ok((key.digest, parts.claims()?));
             }

@@ -66,7 +66,7 @@ pub(crate) struct PeerState {
     pub(crate) report: MemberReport,
     pub(crate) at: Instant,
     pub(crate) state: Liveness,
-    pub(crate) bulletin: Option<(Arc<StatusGossip>, Instant)>,
+    pub(crate) gossip: Option<(Arc<StatusGossip>, Instant)>,
 }
 
 /// The state of a cluster.
@@ -108,7 +108,7 @@ pub(crate) struct ClusterMembers {
     /// Since when the store has answered this node without a gap.
     connected: Instant,
     /// The last bulletin of each other node, and those that the observer has not seen.
-    bulletins: BTreeMap<String, (Arc<StatusGossip>, Instant)>,
+    gossips: BTreeMap<String, (Arc<StatusGossip>, Instant)>,
     unread: Vec<Arc<StatusGossip>>,
 }
 
@@ -144,7 +144,7 @@ impl ClusterMembers {
             created: now,
             waiting: BTreeMap::new(),
             connected: now,
-            bulletins: BTreeMap::new(),
+            gossips: BTreeMap::new(),
             unread: Vec::new(),
         }
     }
@@ -168,19 +168,19 @@ impl ClusterMembers {
                 self.announced = self.announced.max(number);
             }
             Gossip::Waiting(node, since) => drop(self.waiting.insert(node, (since, now))),
-            Gossip::Bulletin(bulletin) if bulletin.node == self.own.node => {}
-            Gossip::Bulletin(bulletin) => {
-                let bulletin: Arc<StatusGossip> = bulletin.into();
-                self.bulletins.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
-                self.bulletins.insert(bulletin.node.clone(), (Arc::clone(&bulletin), now));
+            Gossip::Bulletin(gossip) if gossip.node == self.own.node => {}
+            Gossip::Bulletin(gossip) => {
+                let gossip: Arc<StatusGossip> = gossip.into();
+                self.gossips.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
+                self.gossips.insert(gossip.node.clone(), (Arc::clone(&gossip), now));
                 self.unread.truncate(UNREAD);
-                self.unread.push(bulletin);
+                self.unread.push(gossip);
             }
         }
     }
 
     /// Returns the bulletins that have come since the last call.
-    pub(crate) fn take_bulletins(&mut self) -> Vec<Arc<StatusGossip>> {
+    pub(crate) fn take_gossips(&mut self) -> Vec<Arc<StatusGossip>> {
         std::mem::take(&mut self.unread)
     }
 
@@ -205,8 +205,8 @@ impl ClusterMembers {
             };
             let mut report = report.clone();
             report.role = self.role_by_term(&report);
-            let bulletin = self.bulletins.get(&report.node).cloned();
-            PeerState { report, at: *at, state, bulletin }
+            let gossip = self.gossips.get(&report.node).cloned();
+            PeerState { report, at: *at, state, gossip }
         };
         self.known(now).map(heard).collect()
     }

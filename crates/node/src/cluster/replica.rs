@@ -43,7 +43,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// How often in a row a write may fail while the term after it arrives. A slow store needs that many
 /// until its timeout has grown. More would only add terms, each of which ends all followers.
-const MOST_SETBACKS: u8 = 4;
+const MAX_FAILURES: u8 = 4;
 
 /// A copy of the shared log. All calls block.
 #[expect(missing_debug_implementations, reason = "it is public only for the command")]
@@ -64,7 +64,7 @@ pub struct Replica {
     /// The number of secrets that the file beside the copy is known to have.
     kept_secrets: usize,
     /// The number of writes in a row that a term has shown not to have arrived.
-    setbacks: u8,
+    failures: u8,
     /// False while a node that has started from its copy has not reached the store.
     is_set_up: bool,
     /// False until the copy is known to be a beginning of the log that this connection leads to.
@@ -161,7 +161,7 @@ impl Replica {
             skipped: settings.skipped,
             erased_streams: ErasedStreams::default(),
             kept_secrets: 0,
-            setbacks: 0,
+            failures: 0,
             is_set_up,
             is_verified: false,
             needs_term: true,
@@ -227,8 +227,8 @@ impl Replica {
             let erasure = Some(members.erasures.own);
             self.store.announce(&Gossip::Heartbeat { report, started, erasure });
         }
-        if let Some(bulletin) = members.unsent.take() {
-            self.store.announce(&Gossip::Bulletin(bulletin.into()));
+        if let Some(gossip) = members.unsent.take() {
+            self.store.announce(&Gossip::Bulletin(gossip.into()));
             self.store.ask_for_servers(&cluster);
         }
         let is_standby = members.role() == MemberRole::Standby;
@@ -323,10 +323,10 @@ impl Replica {
             });
         }
         if self.sent.is_copied {
-            self.setbacks = 0;
+            self.failures = 0;
         } else if let Some(reason) = first_failure {
-            self.setbacks = (self.setbacks + 1) % MOST_SETBACKS;
-            if self.setbacks == 0 {
+            self.failures = (self.failures + 1) % MAX_FAILURES;
+            if self.failures == 0 {
                 return Err(LogError::Unavailable(format!("this write fails each time: {reason}")));
             }
         }
@@ -343,8 +343,9 @@ impl Replica {
 
     fn send(&mut self, entry: &Bytes) -> Result<bool, LogError> {
         let after = self.mark.number;
-        let placing = self.store.call(async |store| store.append(after, entry.clone()).await);
-        let is_placed = placing.and_then(AppendOutcome::is_placed);
+        let append_outcome =
+            self.store.call(async |store| store.append(after, entry.clone()).await);
+        let is_placed = append_outcome.and_then(AppendOutcome::is_placed);
         self.trouble.record_append(entry.len(), &is_placed);
         if !is_placed? {
             self.ask_for_turn();

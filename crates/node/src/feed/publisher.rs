@@ -11,7 +11,7 @@ use everview_core::Position;
 use tokio::sync::watch;
 
 use super::Commit;
-use crate::log::metadata::{PARTS, memo_key};
+use crate::log::metadata::{PARTS, metadata_key};
 use crate::log::{Draft, EventLog, FollowerHistories, LogError};
 use crate::platform::logging;
 use crate::platform::traces::Spans;
@@ -43,17 +43,18 @@ pub(crate) struct TransactionHold {
 
 impl TransactionHold {
     pub(crate) fn of(log: &mut dyn EventLog) -> Self {
-        Self::from_memo(PARTS.last(&mut |name| log.answer(&memo_key(name)))).unwrap_or_default()
+        Self::from_metadata(PARTS.last(&mut |name| log.answer(&metadata_key(name))))
+            .unwrap_or_default()
     }
 
     fn next(self, log: &mut dyn EventLog) -> Option<Self> {
         let number = self.number + 1;
-        let memo = log.answer(&memo_key(&PARTS.name(number)));
-        Self::from_memo(memo.map(|text| Some((number, text?))))
+        let memo = log.answer(&metadata_key(&PARTS.name(number)));
+        Self::from_metadata(memo.map(|text| Some((number, text?))))
     }
 
     /// An error is only logged, since a damaged log still serves the events that it can read.
-    fn from_memo(memo: Result<Option<(u64, String)>, LogError>) -> Option<Self> {
+    fn from_metadata(memo: Result<Option<(u64, String)>, LogError>) -> Option<Self> {
         let (number, text) = memo.unwrap_or_else(|error| {
             logging::error!("a large transaction may show in parts: {error}");
             None

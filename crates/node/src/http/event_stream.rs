@@ -27,7 +27,7 @@ pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
 }
 
 /// Returns true if a follower reads pieces. A proxy may have changed the spaces in the header.
-pub(super) fn takes_pieces(headers: &HeaderMap) -> bool {
+pub(super) fn takes_chunks(headers: &HeaderMap) -> bool {
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
     accept.is_some_and(|accept| accept.replace(' ', "") == ACCEPT_PIECES.replace(' ', ""))
 }

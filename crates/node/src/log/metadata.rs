@@ -74,17 +74,17 @@ impl MetadataSeries {
 }
 
 /// Returns the key under which a memo is stored. No header can hold it.
-pub fn memo_key(name: &str) -> String {
+pub fn metadata_key(name: &str) -> String {
     format!("\nmemo\n{name}")
 }
 
 /// Returns the name of the memo with the definitions that have a hash.
-pub(crate) fn text_memo(hash: &str) -> String {
+pub(crate) fn text_metadata(hash: &str) -> String {
     format!("definitions/text/{hash}")
 }
 
 /// Returns the name of the memo that a stored module has.
-pub(crate) fn head_memo(hash: &str) -> String {
+pub(crate) fn head_metadata(hash: &str) -> String {
     format!("app/{hash}")
 }
 
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_of_numbered_memos_is_found_with_few_reads() {
+    fn the_last_of_numbered_metadata_records_is_found_with_few_reads() {
         for count in (0..70_u64).chain([1_000_000]) {
             let mut reads = 0;
             let mut memo = |name: &str| {

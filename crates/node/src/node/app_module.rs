@@ -6,7 +6,7 @@ use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::release::check_keeps_rules;
 
 use super::{Node, ReplaceError};
-use crate::log::metadata::{head_memo, module_of};
+use crate::log::metadata::{head_metadata, module_of};
 use crate::rules::{AppDescription, AppModule, RulesError};
 use crate::views::NodeStopped;
 use crate::writer::WriteError;
@@ -51,16 +51,21 @@ impl Node {
     /// Stores the memos of a module that the log lacks.
     pub(crate) async fn store_module(&self, module: &AppModule) -> Result<(), WriteError> {
         if !self.has_module(&module.hash).await? {
-            for memo in module.memos() {
+            for memo in module.metadata_records() {
                 // A memo of this name has the same part, since the name has the hash.
-                self.writer.add_memos(vec![memo]).await?;
+                self.writer.add_metadata_records(vec![memo]).await?;
             }
         }
         Ok(())
     }
 
     async fn has_module(&self, hash: &str) -> Result<bool, WriteError> {
-        Ok(self.writer.memos(vec![head_memo(hash)]).await?.iter().all(Option::is_some))
+        Ok(self
+            .writer
+            .metadata_records(vec![head_metadata(hash)])
+            .await?
+            .iter()
+            .all(Option::is_some))
     }
 
     /// Returns an error unless definitions may follow the current ones, as far as modules go.

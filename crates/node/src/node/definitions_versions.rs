@@ -11,7 +11,7 @@ use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::release::{DefinitionsVersion, Releases, check_keeps_hidden, removed_parts};
 
 use super::{DefinitionsText, Node, ReplaceError};
-use crate::log::metadata::{VERSIONS, last_release, read_release, text_memo};
+use crate::log::metadata::{VERSIONS, last_release, read_release, text_metadata};
 use crate::platform::{clock, logging};
 use crate::writer::{ClusterJob, VersionSet, WriteError};
 
@@ -25,7 +25,7 @@ const PAGE: u64 = 100;
 const RECORD_TIME: Duration = Duration::from_secs(1);
 
 /// How long a reader of the definitions waits for their number. The writer may wait for its store.
-const NUMBER_PATIENCE: Duration = Duration::from_millis(500);
+const NUMBER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The origin of new definitions, and the versions that they may replace.
 #[derive(Debug, Clone)]
@@ -98,7 +98,7 @@ impl Node {
     /// Looks up the definitions in use. `own` are those of a node on its own.
     async fn in_use(&self, own: Option<&str>) -> Result<InUse, WriteError> {
         let (cluster, own) = (self.cluster.clone(), own.map(str::to_owned));
-        let looking = self.writer.with_memos(move |memo| {
+        let looking = self.writer.with_metadata_records(move |memo| {
             // The writer's thread also copies the shared log, so both are of the same entry.
             let text = cluster.map_or(own, |cluster| cluster.definitions.borrow().clone());
             let release = last_release(memo)?;
@@ -115,7 +115,7 @@ impl Node {
     /// another node, or the log does not answer.
     pub(super) async fn version_of(&self, own: &mut DefinitionsText) -> Option<u64> {
         if own.version.is_none() {
-            let found = tokio::time::timeout(NUMBER_PATIENCE, self.in_use(own.chosen())).await;
+            let found = tokio::time::timeout(NUMBER_TIMEOUT, self.in_use(own.chosen())).await;
             let found = found.ok()?.ok()?;
             own.version = (found.text.as_deref() == own.chosen()).then_some(found.version);
         }
@@ -182,7 +182,7 @@ impl Node {
             let job = ClusterJob::Replace {
                 text: text.into(),
                 replaced: in_use.text,
-                next_memo: VERSIONS.name(next),
+                next_metadata: VERSIONS.name(next),
             };
             match self.writer.in_cluster(job).await {
                 Err(WriteError::Precondition { .. }) => has_waited = false,
@@ -225,12 +225,14 @@ impl Node {
     async fn add_release(&self, release: DefinitionsVersion, text: &str) {
         let memo = serde_json::to_string(&release).unwrap_or_default();
         let memo = (VERSIONS.name(release.version), memo);
-        let text = (text.len() <= KEPT_BYTES).then(|| (text_memo(&release.hash), text.to_owned()));
+        let text =
+            (text.len() <= KEPT_BYTES).then(|| (text_metadata(&release.hash), text.to_owned()));
         let adding = async {
             let both = text.into_iter().chain([memo.clone()]).collect();
             // An earlier version may have the same text.
             Ok::<_, WriteError>(
-                self.writer.add_memos(both).await? || self.writer.add_memos(vec![memo]).await?,
+                self.writer.add_metadata_records(both).await?
+                    || self.writer.add_metadata_records(vec![memo]).await?,
             )
         };
         if let Err(error) = adding.await {
@@ -240,7 +242,8 @@ impl Node {
     }
 
     async fn release(&self, version: u64) -> Result<Option<DefinitionsVersion>, WriteError> {
-        let memo = self.writer.memos(vec![VERSIONS.name(version)]).await?.pop().flatten();
+        let memo =
+            self.writer.metadata_records(vec![VERSIONS.name(version)]).await?.pop().flatten();
         Ok(memo.as_deref().map(read_release).transpose()?)
     }
 
@@ -255,10 +258,10 @@ impl Node {
         let end = before.min(in_use.last + 1);
         let names =
             (end.saturating_sub(PAGE)..end).rev().map(|version| VERSIONS.name(version)).collect();
-        let memos = self.writer.memos(names).await?;
+        let metadata_records = self.writer.metadata_records(names).await?;
         let unrecorded = in_use.unrecorded().filter(|_| in_use.version < before);
         let unrecorded = unrecorded.map(|text| Ok(anonymous(in_use.version, text)));
-        let recorded = memos.iter().flatten().map(|memo| read_release(memo));
+        let recorded = metadata_records.iter().flatten().map(|memo| read_release(memo));
         let mut releases = Releases::default();
         releases.in_use = in_use.version;
         releases.versions = unrecorded.into_iter().chain(recorded).collect::<Result<_, _>>()?;
@@ -272,6 +275,6 @@ impl Node {
             return Ok(in_use.text);
         }
         let Some(release) = self.release(version).await? else { return Ok(None) };
-        Ok(self.writer.memos(vec![text_memo(&release.hash)]).await?.pop().flatten())
+        Ok(self.writer.metadata_records(vec![text_metadata(&release.hash)]).await?.pop().flatten())
     }
 }

@@ -97,7 +97,7 @@ impl Node {
         let Some(cluster) = &self.cluster else { return false };
         let others = cluster.members().heard_nodes(Instant::now());
         let closes =
-            |other: &PeerState| other.bulletin.as_ref().is_some_and(|(it, _)| it.has_no_slices);
+            |other: &PeerState| other.gossip.as_ref().is_some_and(|(it, _)| it.has_no_slices);
         others.iter().any(closes)
             && others.iter().all(|it| closes(it) || it.state == Liveness::Down)
     }

@@ -28,7 +28,7 @@ pub(crate) const FOLD_PAGE: usize = 256;
 const KEPT_FROM: u64 = 8;
 
 /// The most events of a command, and the most bytes of the reason for a rejection.
-const MOST_EVENTS: usize = 10_000;
+const MAX_EVENTS: usize = 10_000;
 const REASON_BYTES: usize = 64 << 10;
 
 /// A loaded module with its states.
@@ -242,12 +242,12 @@ fn read_decision(command_type: &str, answer: &str) -> Result<DecisionAcross, Dis
     }
     match answer
         .elements()
-        .take(MOST_EVENTS + 1)
+        .take(MAX_EVENTS + 1)
         .map(StreamDraft::from_json)
         .collect::<Option<Vec<_>>>()
     {
-        Some(drafts) if drafts.len() <= MOST_EVENTS => Ok(Ok(drafts)),
-        _ => Err(failed(format!("expected a list of at most {MOST_EVENTS} events"))),
+        Some(drafts) if drafts.len() <= MAX_EVENTS => Ok(Ok(drafts)),
+        _ => Err(failed(format!("expected a list of at most {MAX_EVENTS} events"))),
     }
 }
 

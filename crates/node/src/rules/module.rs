@@ -14,7 +14,7 @@ use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 
 use crate::log::LogError;
-use crate::log::metadata::head_memo;
+use crate::log::metadata::head_metadata;
 
 /// The most bytes of a memo. NATS takes 1 MiB at once, unless it is set to less.
 const PART_BYTES: usize = 60 << 10;
@@ -59,27 +59,28 @@ impl AppModule {
     }
 
     /// Returns the names and texts of its memos, in the order in which they must be stored.
-    pub(crate) fn memos(&self) -> Vec<(String, String)> {
-        let (name, mut memos, mut rest) = (head_memo(&self.hash), Vec::new(), self.text.as_str());
+    pub(crate) fn metadata_records(&self) -> Vec<(String, String)> {
+        let (name, mut metadata_records, mut rest) =
+            (head_metadata(&self.hash), Vec::new(), self.text.as_str());
         while !rest.is_empty() {
             let (part, later) = rest.split_at(rest.floor_char_boundary(PART_BYTES));
-            memos.push((format!("{name}/{}", memos.len()), part.to_owned()));
+            metadata_records.push((format!("{name}/{}", metadata_records.len()), part.to_owned()));
             rest = later;
         }
-        let head = ModuleManifest { name: self.name.clone(), parts: memos.len() };
-        memos.push((name, serde_json::json!(head).to_string()));
-        memos
+        let head = ModuleManifest { name: self.name.clone(), parts: metadata_records.len() };
+        metadata_records.push((name, serde_json::json!(head).to_string()));
+        metadata_records
     }
 
     /// Reads a module from its memos. Returns none if the log does not have it.
-    pub(super) fn of_memos(
+    pub(super) fn of_metadata_records(
         hash: &str,
         mut memo: impl FnMut(&str) -> Result<Option<String>, LogError>,
     ) -> Result<Option<Self>, LogError> {
         let damaged = || LogError::Corrupt { detail: format!("the module {hash} is not whole") };
-        let Some(head) = memo(&head_memo(hash))? else { return Ok(None) };
+        let Some(head) = memo(&head_metadata(hash))? else { return Ok(None) };
         let ModuleManifest { name, parts } = serde_json::from_str(&head).map_err(|_| damaged())?;
-        let part = |number| memo(&format!("{}/{number}", head_memo(hash)))?.ok_or_else(damaged);
+        let part = |number| memo(&format!("{}/{number}", head_metadata(hash)))?.ok_or_else(damaged);
         let module = Self::new(name, (0..parts).map(part).collect::<Result<_, _>>()?);
         if module.hash == hash { Ok(Some(module)) } else { Err(damaged()) }
     }

@@ -23,7 +23,7 @@ const COMMAND_TIME: Duration = Duration::from_millis(200);
 
 /// The processor time of a module's own code, and how long that is waited for.
 const LOAD_TIME: Duration = Duration::from_secs(3);
-const LOAD_PATIENCE: Duration = Duration::from_secs(30);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The processor time from which a call counts as slow.
 const SLOW: Duration = Duration::from_millis(30);
@@ -109,8 +109,7 @@ impl Sandbox {
         abandoned.check("")?;
         let mut sandbox = Self::start(module, abandoned)
             .map_err(|error| RulesError::Unavailable(format!("rules got no thread: {error}")))?;
-        let terms =
-            CallTerms { task: "", around: None, patience: LOAD_PATIENCE, row: &|_, _| None };
+        let terms = CallTerms { task: "", around: None, patience: LOAD_TIMEOUT, row: &|_, _| None };
         sandbox.wait(&terms, LOAD_TIME).map(|description| (sandbox, description))
     }
 

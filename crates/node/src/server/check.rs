@@ -58,9 +58,9 @@ impl Server {
     #[doc(hidden)]
     pub fn check(self) -> Vec<CheckResult> {
         let mut report = CheckReport::default();
-        let entrance = report.unless_failed(self.entrance());
-        if let Some(entrance) = &entrance {
-            self.check_entrance(entrance, &mut report);
+        let listener_setup = report.unless_failed(self.listener_setup());
+        if let Some(listener_setup) = &listener_setup {
+            self.check_listener_setup(listener_setup, &mut report);
         }
         self.check_folder(&mut report);
         let keys = report.unless_failed(keys::open(&self));
@@ -74,7 +74,7 @@ impl Server {
             _ => {}
         }
         if let Some(keys) = keys.map(|keys| keys.map(|(keys, _)| keys)) {
-            let own = entrance.and_then(|entrance| entrance.certificate);
+            let own = listener_setup.and_then(|listener_setup| listener_setup.certificate);
             match &self.shared_log {
                 Some(shared) => self.check_store(shared, (keys, own), &mut report),
                 None => self.check_log(keys.as_deref(), &mut report),
@@ -101,7 +101,7 @@ impl Server {
         report.0
     }
 
-    fn check_entrance(&self, entrance: &ListenerSetup, report: &mut CheckReport) {
+    fn check_listener_setup(&self, listener_setup: &ListenerSetup, report: &mut CheckReport) {
         let Some(address) = self.listen else { return };
         match TcpListener::bind(address) {
             Ok(_) => report.pass(format!("{address} is free")),
@@ -117,12 +117,12 @@ impl Server {
         {
             report.unless_failed(Err::<(), _>(ServeError::Unadvertised { address }));
         }
-        if let Some(certificate) = &entrance.certificate {
+        if let Some(certificate) = &listener_setup.certificate {
             check_certificate(certificate, report);
         } else {
             report.note("without --tls, connections are not encrypted");
         }
-        if let Some((file, access)) = self.access.as_ref().zip(entrance.access.as_ref()) {
+        if let Some((file, access)) = self.access.as_ref().zip(listener_setup.access.as_ref()) {
             report.pass(format!("{} says who may do what", file.display()));
             let services = Runtime::new().map(|runtime| runtime.block_on(access.ask_services()));
             for (service, answers) in report.unless_failed(services).unwrap_or_default() {

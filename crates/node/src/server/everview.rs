@@ -373,7 +373,9 @@ impl Everview {
     pub fn serve(&self, address: impl ToSocketAddrs) -> Result<Running> {
         let address = address.to_socket_addrs()?.next();
         let address = address.ok_or(std::io::Error::from(std::io::ErrorKind::AddrNotAvailable))?;
-        Ok(outside_runtime(|| Server::new("").listen(address).entrance()?.open(self.clone()))?)
+        Ok(outside_runtime(|| {
+            Server::new("").listen(address).listener_setup()?.open(self.clone())
+        })?)
     }
 }
 

@@ -14,7 +14,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
 use super::app_file::AppFile;
-use crate::log::metadata::{memo_key, module_of, text_memo};
+use crate::log::metadata::{metadata_key, module_of, text_metadata};
 use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys};
 use crate::node::{AuditAction, DefinitionsText, Node, Publication};
 use crate::platform::logging;
@@ -24,7 +24,7 @@ use crate::rules::AppModule;
 use crate::writer::{ClusterJob, NodeLog, WriteError};
 
 /// How long the start of a node waits for its module.
-const MODULE_PATIENCE: Duration = Duration::from_secs(15);
+const MODULE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The pause between two looks at a store that is away.
 const STORE_PAUSE: Duration = Duration::from_millis(50);
@@ -73,7 +73,7 @@ impl ViewsFile {
             (Err(_), NodeLog::Shared(replica)) => replica.has_had_definitions(&file.text)?,
             // So does a node whose log was restored.
             (Err(_), NodeLog::Own(log)) => {
-                log.answer(&memo_key(&text_memo(&digest(&file.text))))?.is_some()
+                log.answer(&metadata_key(&text_metadata(&digest(&file.text))))?.is_some()
             }
         };
         if !is_outdated {
@@ -273,6 +273,6 @@ pub(super) fn keep_definitions(
         writer.commands().await
     };
     if has_module {
-        drop(runtime.block_on(async { tokio::time::timeout(MODULE_PATIENCE, loading).await }));
+        drop(runtime.block_on(async { tokio::time::timeout(MODULE_TIMEOUT, loading).await }));
     }
 }

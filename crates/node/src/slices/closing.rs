@@ -22,7 +22,7 @@ pub(crate) struct ClosedPermissions {
     pub(crate) is_all: bool,
     /// True if all are closed because of the node's budgets or its disk, which other nodes do not share.
     pub(super) is_own_fault: bool,
-    pub(super) rights: BTreeSet<StaleRight>,
+    pub(super) permissions: BTreeSet<StaleRight>,
     /// Sentences for operators.
     pub(crate) notices: Vec<String>,
 }
@@ -89,7 +89,7 @@ impl ClosedPermissions {
         let is_own_fault = failure.is_some();
         let mut notices: Vec<_> = failure.into_iter().chain(wrong).collect();
         let is_all = !notices.is_empty();
-        let mut rights = BTreeSet::new();
+        let mut permissions = BTreeSet::new();
         let mut causes = BTreeMap::new();
         for relation in RELATIONS.into_iter().filter(|_| !is_all) {
             for row in engine.stale_rows(relation) {
@@ -98,14 +98,14 @@ impl ClosedPermissions {
                     let cause = (row.cause.event, row.cause.view.clone());
                     causes.entry(cause).or_insert_with(|| right.notice(&row.cause));
                 }
-                rights.insert(right);
+                permissions.insert(right);
             }
         }
         notices.extend(causes.into_values());
         if notices.len() == MAX_NOTICES {
-            notices.push(format!("{} rights are closed in all", rights.len()));
+            notices.push(format!("{} rights are closed in all", permissions.len()));
         }
-        Self { is_all, is_own_fault, rights, notices }
+        Self { is_all, is_own_fault, permissions, notices }
     }
 
     /// Returns why all rights are closed, if they are.
@@ -159,7 +159,7 @@ impl ClosedPermissions {
         name: Option<&str>,
     ) -> impl Iterator<Item = Option<&str>> {
         let first = || StaleRight { relation, is_missing, name: name.map(Into::into), group: None };
-        let later = (!self.rights.is_empty()).then(|| self.rights.range(first()..));
+        let later = (!self.permissions.is_empty()).then(|| self.permissions.range(first()..));
         let is_same = move |it: &&StaleRight| {
             it.relation == relation && it.is_missing == is_missing && it.name.as_deref() == name
         };
@@ -168,14 +168,14 @@ impl ClosedPermissions {
 
     /// Returns the stale rows of all relations that begin with a stream.
     pub(super) fn of_streams(&self) -> impl Iterator<Item = &StaleRight> {
-        self.rights.iter().filter(|right| right.relation != MEMBERS)
+        self.permissions.iter().filter(|right| right.relation != MEMBERS)
     }
 
     /// Returns the streams for which two differ, or none if they may differ for any.
     pub(super) fn differing_streams<'a>(&'a self, other: &'a Self) -> Option<Vec<&'a str>> {
         (self.is_all == other.is_all).then_some(())?;
-        let rights = self.rights.symmetric_difference(&other.rights);
-        rights.filter(|right| right.relation != MEMBERS).map(|it| it.name.as_deref()).collect()
+        let permissions = self.permissions.symmetric_difference(&other.permissions);
+        permissions.filter(|right| right.relation != MEMBERS).map(|it| it.name.as_deref()).collect()
     }
 }
 
@@ -202,7 +202,7 @@ pub(crate) fn pair_of(row: &[Value]) -> Option<(String, String)> {
 }
 
 /// Returns true if views give streams or users their groups.
-pub(crate) fn has_rights(engine: &Engine) -> bool {
+pub(crate) fn has_permissions(engine: &Engine) -> bool {
     RELATIONS.iter().any(|name| engine.view(name).is_some())
 }
 

@@ -23,7 +23,7 @@ const FEW_EVENTS: u64 = 20_000;
 const FEW_BYTES: u64 = 8 << 20;
 
 /// The most events that an engine numbers before it is renewed. It has 32 bits for that.
-const MOST_EVENTS: u64 = 1 << 31;
+const MAX_EVENTS: u64 = 1 << 31;
 
 /// How long a renewal waits until the events before it are no longer needed.
 const PARKING_TIME: Duration = Duration::from_secs(10);
@@ -45,7 +45,7 @@ pub(super) struct BoundedEngine {
     pub(super) trial_fork: Option<TrialFork>,
     pressure: MemoryPressure,
     last_collection: Option<LastCollection>,
-    chore: Option<MaintenanceJob>,
+    maintenance: Option<MaintenanceJob>,
     /// Since when a complete renewal has waited, because events before it are still needed.
     parked: Option<Instant>,
     /// True if the views took too much memory at the last look.
@@ -84,7 +84,7 @@ impl BoundedEngine {
             trial_fork: None,
             pressure: MemoryPressure::default(),
             last_collection: None,
-            chore: None,
+            maintenance: None,
             is_over: false,
             is_stuck: false,
             fresh: (0, 0),
@@ -99,7 +99,7 @@ impl BoundedEngine {
 
     /// Returns the bytes of its engines.
     pub(super) fn bytes(&self) -> u64 {
-        let renewed = match &self.chore {
+        let renewed = match &self.maintenance {
             Some(MaintenanceJob::Renewal(second)) => second.bytes(),
             _ => 0,
         };
@@ -108,7 +108,8 @@ impl BoundedEngine {
 
     /// Goes on as another one, and returns the present engine.
     pub(super) fn hand_over(&mut self, next: Self) -> Engine {
-        (self.chore, self.first, self.fresh, self.measured) = (None, next.first, next.fresh, 0);
+        (self.maintenance, self.first, self.fresh, self.measured) =
+            (None, next.first, next.fresh, 0);
         (self.snapshot, self.is_stuck) = (next.snapshot, false);
         self.fresh_constants = 0;
         self.trial_fork = None;
@@ -117,13 +118,13 @@ impl BoundedEngine {
     }
 
     /// Goes on as one that has folded other events, and drops the present engine.
-    pub(super) fn change_over(&mut self, mut next: Self, changeover: SwapDiff) {
+    pub(super) fn change_over(&mut self, mut next: Self, swap_diff: SwapDiff) {
         let mut engine = std::mem::take(&mut self.folded.engine);
-        engine.change_over(next.folded.engine, changeover);
+        engine.change_over(next.folded.engine, swap_diff);
         next.folded.engine = engine;
         next.folded.unchecked = u64::MAX;
         // A snapshot that is under way has its file in another folder.
-        *self = Self { spacing: self.spacing, chore: None, ..next };
+        *self = Self { spacing: self.spacing, maintenance: None, ..next };
     }
 
     /// Looks for no garbage until the views have outgrown so many bytes. That reads all rows in one step.
@@ -133,7 +134,7 @@ impl BoundedEngine {
 
     /// Gives up a renewal, because the engine may have other views written in Rust now.
     pub(super) fn cancel_renewal(&mut self) {
-        self.chore.take_if(|chore| matches!(chore, MaintenanceJob::Renewal(_)));
+        self.maintenance.take_if(|maintenance| matches!(maintenance, MaintenanceJob::Renewal(_)));
     }
 
     /// Bounds the memory and begins the chore that is due, if enough events came since the last time,
@@ -141,7 +142,7 @@ impl BoundedEngine {
     pub(super) fn tend(&mut self, archive: &ViewArchive) {
         let is_held = |head: &Position| self.kept_after.is_some_and(|kept| kept < *head);
         if archive.budget.window / 32 < self.folded.unchecked
-            || self.chore.is_none() && self.has_many_constants(archive)
+            || self.maintenance.is_none() && self.has_many_constants(archive)
         {
             self.held_until = Some(self.folded.engine.head()).filter(is_held);
         } else if self.held_until.take_if(|head| !is_held(head)).is_none() {
@@ -171,11 +172,11 @@ impl BoundedEngine {
     /// Begins a snapshot if there are so many new events, or if they have so many bytes.
     fn save_after(&mut self, events: u64, bytes: u64, archive: &ViewArchive) {
         let is_due = events <= self.unsaved() || bytes <= self.folded.unsaved_bytes;
-        if self.chore.is_none() && !archive.keeps_all && is_due {
+        if self.maintenance.is_none() && !archive.keeps_all && is_due {
             archive.save_outline(self.engine().head());
             self.folded.unsaved_bytes = 0;
             let begun = SnapshotWriter::begin(self.engine(), &archive.snapshots);
-            self.chore = begun.map(|writer| MaintenanceJob::Snapshot(writer.into()));
+            self.maintenance = begun.map(|writer| MaintenanceJob::Snapshot(writer.into()));
             self.snapshot = self.engine().head();
         }
     }
@@ -194,7 +195,8 @@ impl BoundedEngine {
 
     /// Notes that the snapshots so far are those of other table views.
     pub(super) fn lose_snapshots(&mut self) {
-        (self.chore, self.snapshot, self.folded.unchecked) = (None, Position::START, u64::MAX);
+        (self.maintenance, self.snapshot, self.folded.unchecked) =
+            (None, Position::START, u64::MAX);
     }
 
     fn forget(&mut self, archive: &ViewArchive) {
@@ -240,7 +242,7 @@ impl BoundedEngine {
         let may_renew = !archive.keeps_all && (is_over || self.kept_after.is_none_or(is_near));
         let is_worn = engine.storage().is_some() && !self.is_stuck
             || self.has_many_constants(archive)
-            || MOST_EVENTS < engine.head().get().saturating_sub(self.first.get());
+            || MAX_EVENTS < engine.head().get().saturating_sub(self.first.get());
         let has_grown = engine.log().is_window() && self.measured + self.measured / 4 < bytes;
         let mut has_garbage = false;
         if may_renew && (is_over || has_grown && floor < bytes) {
@@ -261,7 +263,7 @@ impl BoundedEngine {
         {
             self.begin_renewal();
         } else if is_over {
-            self.chore = None;
+            self.maintenance = None;
             let of_reactions = |view: &str| archive.reaction_memory.get(view).copied().unwrap_or(0);
             self.folded.engine.fail_largest_with(&of_reactions);
             self.note_other_views();
@@ -272,7 +274,7 @@ impl BoundedEngine {
 
     fn begin_renewal(&mut self) {
         if let Some(second) = ReplayEngine::renewing(self.engine()) {
-            self.chore = Some(MaintenanceJob::Renewal(second.into()));
+            self.maintenance = Some(MaintenanceJob::Renewal(second.into()));
             self.parked = None;
         }
     }
@@ -288,23 +290,23 @@ impl BoundedEngine {
         !self.is_over && self.kept_after.is_some_and(|kept| kept < renewed.range().0)
     }
 
-    pub(super) fn has_chore(&self) -> bool {
-        match &self.chore {
+    pub(super) fn has_maintenance(&self) -> bool {
+        match &self.maintenance {
             Some(MaintenanceJob::Renewal(second)) => {
                 self.parked.is_none() || !self.must_wait(second)
             }
-            chore => chore.is_some(),
+            maintenance => maintenance.is_some(),
         }
     }
 
     /// Does a step of the chore.
     pub(super) fn work(&mut self, archive: &mut ViewArchive) {
         let engine = &self.folded.engine;
-        match self.chore.take() {
+        match self.maintenance.take() {
             None => {}
             Some(MaintenanceJob::Snapshot(mut writer)) => {
                 let has_more = writer.step(engine, &archive.snapshots);
-                self.chore = has_more.then_some(MaintenanceJob::Snapshot(writer));
+                self.maintenance = has_more.then_some(MaintenanceJob::Snapshot(writer));
             }
             Some(MaintenanceJob::Renewal(second))
                 if second.definitions != *engine.definitions() =>
@@ -314,16 +316,13 @@ impl BoundedEngine {
             Some(MaintenanceJob::Renewal(mut second)) => {
                 second.limit(self.room_for_copy(archive));
                 match second.step(engine, engine.head(), archive) {
-                    Ok(false) => self.chore = Some(MaintenanceJob::Renewal(second)),
+                    Ok(false) => self.maintenance = Some(MaintenanceJob::Renewal(second)),
                     Ok(true) if self.must_wait(&second) => {
                         self.parked.get_or_insert_with(Instant::now);
-                        self.chore = Some(MaintenanceJob::Renewal(second));
+                        self.maintenance = Some(MaintenanceJob::Renewal(second));
                     }
                     outcome => {
-                        self.end_renewal(
-                            outcome.ok().and_then(|_| second.into_windowed()),
-                            archive,
-                        );
+                        self.end_renewal(outcome.ok().and_then(|_| second.into_bounded()), archive);
                     }
                 }
             }
@@ -351,7 +350,7 @@ impl BoundedEngine {
 
     /// Writes a snapshot for the next start, unless folding the new events takes only a moment.
     pub(super) fn write_for_next_start(&mut self, archive: &ViewArchive) {
-        let is_unfinished = matches!(self.chore.take(), Some(MaintenanceJob::Snapshot(_)));
+        let is_unfinished = matches!(self.maintenance.take(), Some(MaintenanceJob::Snapshot(_)));
         let is_due = FEW_EVENTS <= self.unsaved()
             || FEW_BYTES.max(self.engine().views_bytes()) <= self.folded.unsaved_bytes;
         if !archive.keeps_all

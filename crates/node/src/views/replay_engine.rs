@@ -99,13 +99,13 @@ impl ReplayEngine {
 
     /// Returns the engine, once it has rows.
     pub(super) fn engine(&mut self) -> Option<&mut Engine> {
-        let SecondStage::Folding(windowed) = &mut self.stage else { return None };
-        Some(&mut windowed.folded.engine)
+        let SecondStage::Folding(bounded) = &mut self.stage else { return None };
+        Some(&mut bounded.folded.engine)
     }
 
-    pub(super) fn into_windowed(self) -> Option<BoundedEngine> {
-        let SecondStage::Folding(windowed) = self.stage else { return None };
-        Some(*windowed)
+    pub(super) fn into_bounded(self) -> Option<BoundedEngine> {
+        let SecondStage::Folding(bounded) = self.stage else { return None };
+        Some(*bounded)
     }
 
     /// Returns the first and the last position that it has, or will have when it is loaded.
@@ -118,8 +118,8 @@ impl ReplayEngine {
     }
 
     pub(super) fn bytes(&self) -> u64 {
-        let SecondStage::Folding(windowed) = &self.stage else { return 0 };
-        windowed.bytes()
+        let SecondStage::Folding(bounded) = &self.stage else { return 0 };
+        bounded.bytes()
     }
 
     /// Sets the bytes that its views may take.
@@ -127,7 +127,7 @@ impl ReplayEngine {
         match &mut self.stage {
             SecondStage::Copying(copy) => copy.1.set_memory_budget(bytes),
             SecondStage::Loading(_) => {}
-            SecondStage::Folding(windowed) => windowed.folded.engine.set_memory_budget(bytes),
+            SecondStage::Folding(bounded) => bounded.folded.engine.set_memory_budget(bytes),
         }
     }
 
@@ -150,8 +150,8 @@ impl ReplayEngine {
             },
             SecondStage::Copying(copy) => {
                 let (writer, reader) = &mut **copy;
-                if let Some(piece) = writer.next_piece(original) {
-                    reader.take(&piece).map_err(|error| error.to_string())?;
+                if let Some(chunk) = writer.next_piece(original) {
+                    reader.take(&chunk).map_err(|error| error.to_string())?;
                     return if reader.is_over_budget() { Err(no_room(archive)) } else { Ok(false) };
                 }
                 reader.finish().ok_or("the copy of the views lacks rows")?
@@ -165,11 +165,11 @@ impl ReplayEngine {
         if !matches!(self.purpose, ReplayPurpose::Build | ReplayPurpose::DryRun) {
             engine.fail_like(original);
         }
-        let mut windowed = BoundedEngine::new(engine, spacing);
+        let mut bounded = BoundedEngine::new(engine, spacing);
         if let ReplayPurpose::Whole(position) = self.purpose {
-            windowed.kept_after = Some(position);
+            bounded.kept_after = Some(position);
         }
-        self.stage = SecondStage::Folding(windowed.into());
+        self.stage = SecondStage::Folding(bounded.into());
         Ok(false)
     }
 
@@ -179,22 +179,22 @@ impl ReplayEngine {
         target: Position,
         archive: &mut ViewArchive,
     ) -> Result<bool, String> {
-        let SecondStage::Folding(windowed) = &mut self.stage else { return Ok(false) };
-        if windowed.has_chore() {
-            windowed.work(archive);
-            windowed.retired = None;
+        let SecondStage::Folding(bounded) = &mut self.stage else { return Ok(false) };
+        if bounded.has_maintenance() {
+            bounded.work(archive);
+            bounded.retired = None;
             return Ok(false);
         }
-        if windowed.engine().head() < target {
-            windowed.folded.read_up_to(&mut *archive.log, target, self.pace)?;
+        if bounded.engine().head() < target {
+            bounded.folded.read_up_to(&mut *archive.log, target, self.pace)?;
             // The events up to a position of the past are about to be asked for.
-            if windowed.engine().head() < target || self.purpose != ReplayPurpose::Past {
-                windowed.tend(archive);
+            if bounded.engine().head() < target || self.purpose != ReplayPurpose::Past {
+                bounded.tend(archive);
             }
         }
-        let has_chore = windowed.has_chore();
-        let engine = &mut windowed.folded.engine;
-        if !self.has_derived && !has_chore && target <= engine.head() {
+        let has_maintenance = bounded.has_maintenance();
+        let engine = &mut bounded.folded.engine;
+        if !self.has_derived && !has_maintenance && target <= engine.head() {
             engine.begin_derive(&self.definitions).map_err(|error| error.to_string())?;
             if !matches!(self.purpose, ReplayPurpose::Build | ReplayPurpose::DryRun) {
                 engine.fail_like(original);
@@ -212,7 +212,10 @@ impl ReplayEngine {
         {
             return Err(no_room(archive));
         }
-        Ok(self.has_derived && !has_chore && engine.building().is_none() && target <= engine.head())
+        Ok(self.has_derived
+            && !has_maintenance
+            && engine.building().is_none()
+            && target <= engine.head())
     }
 }
 

@@ -14,7 +14,7 @@ const STEP_ROWS: usize = 256;
 const TURN: Duration = Duration::from_millis(2);
 
 /// The most scans at a time, since each one keeps the rows that change. Further ones wait.
-const MOST_SCANS: usize = 8;
+const MAX_SCANS: usize = 8;
 
 /// Returns the rows that may be read with the present definitions and rights, if any.
 pub(crate) type SelectFn = Box<dyn Fn(&Engine) -> Option<Selection> + Send>;
@@ -48,7 +48,7 @@ impl PendingScans {
     pub(super) fn begin(&mut self, engine: &mut Engine, query: LatestQuery) {
         let Some(selection) = (query.select)(engine) else { return query.send(None) };
         let answer = match engine.begin_find(&selection, SHORT_ROWS) {
-            Ok(Some(_)) if MOST_SCANS <= self.running.len() => {
+            Ok(Some(_)) if MAX_SCANS <= self.running.len() => {
                 return self.waiting.push_back(query);
             }
             Ok(Some(scan)) => return self.running.push_back((query, scan)),
@@ -60,7 +60,7 @@ impl PendingScans {
 
     /// Goes on with the next scan for a moment.
     pub(super) fn take_turn(&mut self, engine: &mut Engine) {
-        if self.running.len() < MOST_SCANS
+        if self.running.len() < MAX_SCANS
             && let Some(query) = self.waiting.pop_front()
         {
             return self.begin(engine, query);

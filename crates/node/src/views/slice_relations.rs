@@ -8,7 +8,9 @@ use everview_core::{Definitions, Delta, Engine, Log, Position, Read, Row, SwapDi
 use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
 use crate::platform::logging;
-use crate::slices::closing::{ClosedPermissions, ClosingCause, RELATIONS, has_rights, pair_of};
+use crate::slices::closing::{
+    ClosedPermissions, ClosingCause, RELATIONS, has_permissions, pair_of,
+};
 use crate::slices::index::{GainedRight, PatternError, PermissionsAfter, SliceIndex};
 use crate::slices::{ALL_USERS, Slices, SlicesState, TypeEffect};
 use crate::views::{ErasurePlan, ViewArchive};
@@ -71,11 +73,11 @@ impl SliceRelations {
     pub(crate) fn gained_right(
         &self,
         plan: &ErasurePlan,
-        changeover: &SwapDiff,
+        swap_diff: &SwapDiff,
         closed: &ClosedPermissions,
     ) -> Option<GainedRight> {
         let [streams, members, readers, everyone]: [Vec<_>; 4] =
-            RELATIONS.map(|view| changeover.deltas(view).into_iter().flatten().collect());
+            RELATIONS.map(|view| swap_diff.deltas(view).into_iter().flatten().collect());
         let after =
             PermissionsAfter { streams, members, readers: [readers, everyone].concat(), closed };
         self.slices
@@ -108,7 +110,7 @@ impl SliceRelations {
         }
         let (head, has_groups) = (engine.head(), engine.view(STREAMS).is_some());
         let is_wanted = self.seen.is_some() || self.slices.is_wanted.load(Ordering::Acquire);
-        if !is_wanted && !has_rights(engine) || engine.position() != head {
+        if !is_wanted && !has_permissions(engine) || engine.position() != head {
             return Ok(());
         }
         let failed_views = engine.views().filter(|view| view.failure().is_some()).count();

@@ -56,8 +56,8 @@ impl SnapshotWriter {
     /// Writes the next piece. Returns false if there is no more to do. After an error, as on a full
     /// disk, the next start only takes longer.
     pub(super) fn step(&mut self, engine: &Engine, folder: &CacheFolder) -> bool {
-        if let (Some(piece), Some(file)) = (self.image.next_piece(engine), &mut self.file) {
-            return file.write(piece).is_ok();
+        if let (Some(chunk), Some(file)) = (self.image.next_piece(engine), &mut self.file) {
+            return file.write(chunk).is_ok();
         }
         if self.file.take().is_some_and(|file| file.finish().is_ok()) {
             self.thin(folder);
@@ -116,10 +116,10 @@ impl SnapshotReader {
                 (folder.open(&self.label, self.position)?, TableDumpReader::new(self.blank.clone()))
             }
         };
-        let Some(piece) = file.read()? else {
+        let Some(chunk) = file.read()? else {
             return image.finish().map(Some).ok_or_else(|| io::ErrorKind::UnexpectedEof.into());
         };
-        image.take(&piece).map_err(io::Error::other)?;
+        image.take(&chunk).map_err(io::Error::other)?;
         if image.is_over_budget() {
             return Err(io::ErrorKind::OutOfMemory.into());
         }

@@ -190,9 +190,9 @@ impl ViewsThread {
         self.current.tend(&self.archive);
         self.current.relieve(&self.archive);
         self.owed += 2.0 * start.elapsed().as_secs_f64();
-        while 0.0 < self.owed && self.current.has_chore() && self.goes_on() {
+        while 0.0 < self.owed && self.current.has_maintenance() && self.goes_on() {
             let start = Instant::now();
-            self.work_on_chore();
+            self.work_on_maintenance();
             self.owed -= start.elapsed().as_secs_f64();
         }
         (self.owed, self.last_events) = (self.owed.min(0.0), Some(Instant::now()));

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use super::commit_batch::CommitBatch;
 use super::trial::UntriedWrite;
 use super::{
-    AppendReceipt, AppendRequest, VIEWS_PATIENCE, WriteError, Writer, WriterJob, WriterThread,
+    AppendReceipt, AppendRequest, VIEWS_TIMEOUT, WriteError, Writer, WriterJob, WriterThread,
 };
 use crate::log::{Draft, EventLog, Record};
 use crate::platform::logging::{self, printable};
@@ -40,7 +40,7 @@ impl Writer {
             let appended =
                 self.timed(self.send(|answer| WriterJob::LimitedAppend(job, answer))).await;
             let is_late = matches!(appended, Err(WriteError::ViewsLate));
-            if !is_late || VIEWS_PATIENCE < start.elapsed() || !self.views.catch_up().await {
+            if !is_late || VIEWS_TIMEOUT < start.elapsed() || !self.views.catch_up().await {
                 return appended;
             }
         }

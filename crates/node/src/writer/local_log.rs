@@ -51,7 +51,7 @@ impl WriterThread<OwnLog> {
     /// they send more.
     fn next(&mut self, jobs: &Receiver<WriterRequest>) -> Option<WriterRequest> {
         loop {
-            if self.trouble.borrow().is_none() && !self.rules.has_trouble() {
+            if self.trouble.borrow().is_none() && !self.rules.has_failure() {
                 return jobs.recv().ok();
             }
             match jobs.recv_timeout(RETRY_PAUSE) {
@@ -95,8 +95,8 @@ impl WriterThread<OwnLog> {
                 };
                 group.answer_later(result, answer);
             }
-            WriterJob::Memos(memos, answer) => {
-                let result = self.add_memos(group, &memos);
+            WriterJob::Memos(metadata_records, answer) => {
+                let result = self.add_metadata_records(group, &metadata_records);
                 group.answer_later(result, answer);
             }
             WriterJob::Source(batch, answer) => {

@@ -2,35 +2,38 @@
 
 use super::commit_batch::CommitBatch;
 use super::{WriteError, Writer, WriterJob, WriterThread};
-use crate::log::metadata::{MetadataReader, MetadataSeries, memo_key};
+use crate::log::metadata::{MetadataReader, MetadataSeries, metadata_key};
 use crate::log::{EventLog, LogError};
 
 /// Returns the text of a memo.
 pub(super) fn read(log: &mut dyn EventLog, name: &str) -> Result<Option<String>, LogError> {
-    log.answer(&memo_key(name))
+    log.answer(&metadata_key(name))
 }
 
 impl Writer {
     /// Stores memos, as names and texts. Returns false, and stores none, if a name is taken.
-    pub(crate) async fn add_memos(&self, memos: Vec<(String, String)>) -> Result<bool, WriteError> {
-        self.send(|answer| WriterJob::Memos(memos, answer)).await
+    pub(crate) async fn add_metadata_records(
+        &self,
+        metadata_records: Vec<(String, String)>,
+    ) -> Result<bool, WriteError> {
+        self.send(|answer| WriterJob::Memos(metadata_records, answer)).await
     }
 
     /// Returns the texts of memos, as far as this node has the log.
-    pub(crate) async fn memos(
+    pub(crate) async fn metadata_records(
         &self,
         names: Vec<String>,
     ) -> Result<Vec<Option<String>>, WriteError> {
-        self.with_memos(move |memo| names.iter().map(|name| memo(name)).collect()).await
+        self.with_metadata_records(move |memo| names.iter().map(|name| memo(name)).collect()).await
     }
 
     /// Returns the number and the text of the last of some memos. It is looked for each time, since
     /// a store may lose its end.
-    pub(crate) async fn last_memo(
+    pub(crate) async fn last_metadata(
         &self,
-        memos: MetadataSeries,
+        metadata_records: MetadataSeries,
     ) -> Result<Option<(u64, String)>, WriteError> {
-        self.with_memos(move |memo| memos.last(memo)).await
+        self.with_metadata_records(move |memo| metadata_records.last(memo)).await
     }
 
     /// Returns true if a command with this idempotency key has been decided.
@@ -39,7 +42,7 @@ impl Writer {
     }
 
     /// Runs a closure that reads memos by their names. The log does not change meanwhile.
-    pub(crate) async fn with_memos<T: Send + 'static>(
+    pub(crate) async fn with_metadata_records<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut MetadataReader<'_>) -> Result<T, LogError> + Send + 'static,
     ) -> Result<T, WriteError> {
@@ -49,20 +52,20 @@ impl Writer {
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Adds memos to a group, unless a name is taken.
-    pub(super) fn add_memos(
+    pub(super) fn add_metadata_records(
         &mut self,
         group: &mut CommitBatch,
-        memos: &[(String, String)],
+        metadata_records: &[(String, String)],
     ) -> Result<bool, WriteError> {
-        for (name, _) in memos {
-            if group.remembered(&memo_key(name)).is_some()
+        for (name, _) in metadata_records {
+            if group.remembered(&metadata_key(name)).is_some()
                 || read(self.log.as_mut(), name)?.is_some()
             {
                 return Ok(false);
             }
         }
-        for (name, text) in memos {
-            group.remember(memo_key(name), text.clone());
+        for (name, text) in metadata_records {
+            group.remember(metadata_key(name), text.clone());
         }
         Ok(true)
     }

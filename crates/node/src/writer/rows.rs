@@ -17,7 +17,7 @@ use super::upcasters::UpcasterProxies;
 use crate::views::{AdmissionRequest, RangeScans, ViewsHandle};
 
 /// How long the writer waits for a row. It also renews the lease, so it cannot wait long.
-pub(super) const PATIENCE: Duration = Duration::from_millis(100);
+pub(super) const TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Why a command cannot be decided now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -130,7 +130,7 @@ impl WriterViews {
         let types: Vec<_> = group.types().map(str::to_owned).collect();
         let view = view.to_owned();
         let is_defined = self.names.contains(&view);
-        self.ask(PATIENCE, move |engine, scans| {
+        self.ask(TIMEOUT, move |engine, scans| {
             let basis = engine.basis(&[&view]);
             let is_coming =
                 (is_defined || engine.building().is_some()) && engine.view(&view).is_none();
@@ -180,7 +180,7 @@ impl WriterViews {
         send(&self.views, TaskReply { queued, result });
         let has_begun = || self.missed.strong_count() == 0;
         let later = || has_begun().then(|| answered.recv_timeout(more).ok())?;
-        answered.recv_timeout(PATIENCE).ok().or_else(later).ok_or(NotYet::LateViews)
+        answered.recv_timeout(TIMEOUT).ok().or_else(later).ok_or(NotYet::LateViews)
     }
 }
 

@@ -24,7 +24,7 @@ use crate::log::{Erasure, EventLog as _, LogError, OWN_SOURCE, erased_name};
 use crate::platform::traces::Spans;
 
 /// How long a request waits for the store or for a leader. An election of `JetStream` fits in.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The longest pause of the thread.
 const TICK: Duration = Duration::from_millis(25);
@@ -42,7 +42,7 @@ pub(crate) enum ClusterJob {
     Define(String),
     /// Do the same if the log still has these definitions, and lacks the memo of the next version.
     /// Otherwise the answer is [`WriteError::Precondition`].
-    Replace { text: String, replaced: Option<String>, next_memo: String },
+    Replace { text: String, replaced: Option<String>, next_metadata: String },
 }
 
 /// A job that is not answered yet.
@@ -75,7 +75,7 @@ impl WriterThread<Replica> {
             match jobs.try_recv() {
                 Ok((_, WriterJob::Aside(task), _)) => self.run_aside(task),
                 Ok((trace, job, sent)) => {
-                    new.push(PendingJob { job, trace, deadline: sent + PATIENCE });
+                    new.push(PendingJob { job, trace, deadline: sent + TIMEOUT });
                 }
                 Err(TryRecvError::Disconnected) => return,
                 Err(TryRecvError::Empty) => {
@@ -118,7 +118,7 @@ impl WriterThread<Replica> {
         if !takes_writes && let Some(address) = self.other_writer() {
             answer(queue, is_for_other, || Err(WriteError::Elsewhere(address.clone())));
         }
-        refuse(queue, LogError::Unavailable(format!("no node took the write within {PATIENCE:?}")));
+        refuse(queue, LogError::Unavailable(format!("no node took the write within {TIMEOUT:?}")));
         queue.make_contiguous().sort_by_key(is_for_other);
         let count = queue.partition_point(|pending| !is_for_other(pending));
         if count == 0 || !self.log.take_turn()? || self.takes_writes() != takes_writes {
@@ -174,10 +174,10 @@ impl WriterThread<Replica> {
             WriterJob::Cluster(ClusterJob::Define(text), _) => {
                 (EntryChange::Definitions(text.clone()), JobResult::Cluster)
             }
-            WriterJob::Cluster(ClusterJob::Replace { text, replaced, next_memo }, _) => {
+            WriterJob::Cluster(ClusterJob::Replace { text, replaced, next_metadata }, _) => {
                 let has_changed = *self.log.cluster.definitions.borrow() != *replaced;
-                if has_changed || metadata::read(&mut self.log.copy, next_memo)?.is_some() {
-                    let stream = next_memo.clone();
+                if has_changed || metadata::read(&mut self.log.copy, next_metadata)?.is_some() {
+                    let stream = next_metadata.clone();
                     return Ok(vec![Err(WriteError::Precondition { stream, found: 1 })]);
                 }
                 (EntryChange::Definitions(text.clone()), JobResult::Cluster)
@@ -240,8 +240,8 @@ impl WriterThread<Replica> {
                         None => break,
                     }
                 }
-                WriterJob::Memos(memos, _) => {
-                    self.add_memos(&mut group, memos).map(JobResult::Memos)
+                WriterJob::Memos(metadata_records, _) => {
+                    self.add_metadata_records(&mut group, metadata_records).map(JobResult::Memos)
                 }
                 WriterJob::Source(batch, _) if jobs.len() == 1 => {
                     self.add_batch(&mut group, batch.clone()).map(JobResult::Source)

@@ -6,8 +6,8 @@ use everview_core::{NewEvent, Position};
 use everview_protocol::definitions::sources::SourceTable;
 
 use super::commit_batch::{CommitBatch, Savepoint};
-use super::{VIEWS_PATIENCE, WriteError, Writer, WriterJob, WriterThread, metadata};
-use crate::log::metadata::memo_key;
+use super::{VIEWS_TIMEOUT, WriteError, Writer, WriterJob, WriterThread, metadata};
+use crate::log::metadata::metadata_key;
 use crate::log::{EventLog, LogError, LogReader, OWN_SOURCE, Record};
 
 /// An event of a source.
@@ -26,7 +26,7 @@ pub(crate) struct SourceEvent {
 #[derive(Debug, Clone)]
 pub(crate) struct SourceBatch {
     pub(crate) events: Vec<SourceEvent>,
-    pub(crate) memos: Vec<(String, String)>,
+    pub(crate) metadata_records: Vec<(String, String)>,
     /// True if nobody may see the events before a later batch.
     pub(crate) is_held: bool,
 }
@@ -86,7 +86,7 @@ impl Writer {
             return Err(WriteError::ViewsLate);
         }
         let mut hold = self.hold.clone();
-        let released = tokio::time::timeout(VIEWS_PATIENCE, hold.wait_for(|hold| !hold.is_on()));
+        let released = tokio::time::timeout(VIEWS_TIMEOUT, hold.wait_for(|hold| !hold.is_on()));
         released
             .await
             .map_err(|_| WriteError::ViewsLate)?
@@ -126,11 +126,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut CommitBatch,
         batch: SourceBatch,
     ) -> Result<SourceReceipt, WriteError> {
-        let SourceBatch { events, mut memos, is_held } = batch;
+        let SourceBatch { events, mut metadata_records, is_held } = batch;
         let start = group.savepoint();
         let hold = *self.hold.borrow();
-        memos.extend((hold.is_on() != is_held).then(|| hold.toggle(group.after)));
-        if !self.add_memos(group, &memos)? {
+        metadata_records.extend((hold.is_on() != is_held).then(|| hold.toggle(group.after)));
+        if !self.add_metadata_records(group, &metadata_records)? {
             return Ok(SourceReceipt::Overtaken);
         }
         self.add_transactions(group, events).inspect_err(|_| group.roll_back(start))
@@ -175,7 +175,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 }
                 return Ok(());
             }
-            if group.remembered(&memo_key(alias)).is_some()
+            if group.remembered(&metadata_key(alias)).is_some()
                 || metadata::read(self.log.as_mut(), alias)?.is_some()
             {
                 return Ok(());
@@ -186,7 +186,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         {
             event.id = id;
             if let Some(alias) = alias {
-                group.remember(memo_key(&alias), String::new());
+                group.remember(metadata_key(&alias), String::new());
             }
         }
         let json = event.to_json();

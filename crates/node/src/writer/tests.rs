@@ -240,17 +240,19 @@ async fn an_idempotency_key_belongs_to_one_command_in_all_streams() {
 }
 
 #[tokio::test]
-async fn memos_are_added_all_or_none_and_outlive_a_restart() {
+async fn metadata_records_are_added_all_or_none_and_outlive_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let test = start(folder.path());
     let add = |names: &[&str], text: &str| {
-        test.writer.add_memos(names.iter().map(|name| ((*name).into(), text.into())).collect())
+        test.writer
+            .add_metadata_records(names.iter().map(|name| ((*name).into(), text.into())).collect())
     };
     let added = tokio::join!(add(&["a", "b"], "first"), add(&["c", "b"], "second"));
     assert_eq!([added.0.unwrap(), added.1.unwrap()], [true, false]);
 
     let test = test.restart(&folder);
-    let texts = test.writer.memos(["a", "b", "c"].map(String::from).into()).await.unwrap();
+    let texts =
+        test.writer.metadata_records(["a", "b", "c"].map(String::from).into()).await.unwrap();
     assert_eq!(texts, [Some("first".into()), Some("first".into()), None]);
     assert!(test.published.try_recv().is_err());
 }

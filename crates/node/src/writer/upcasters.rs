@@ -10,7 +10,7 @@ use std::rc::Rc;
 use everview_core::{Engine, Event};
 
 use super::command::StreamEvent;
-use super::rows::{NotYet, PATIENCE, WriterViews};
+use super::rows::{NotYet, TIMEOUT, WriterViews};
 use crate::views::ViewsHandle;
 
 /// The proxies' connection to the thread of the views.
@@ -39,7 +39,7 @@ impl UpcasterProxies {
         let copy = StreamEvent::copy_of(event);
         let convert =
             move |engine: &mut Engine, _: &mut _| engine.run_rust_upcaster(&copy.as_event());
-        self.views.borrow_mut().ask(PATIENCE, convert).ok().flatten().unwrap_or_else(|| {
+        self.views.borrow_mut().ask(TIMEOUT, convert).ok().flatten().unwrap_or_else(|| {
             self.has_timed_out.set(true);
             Err("the thread of the views is busy".into())
         })

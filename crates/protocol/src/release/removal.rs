@@ -54,8 +54,9 @@ impl HiddenPart {
             Self::Rights => {
                 let views = |text| definitions::parse(text).unwrap_or_default().views;
                 let kept = views(next);
-                let rights = views(current).into_iter().filter(|(name, _)| is_about_rights(name));
-                rights.filter(|view| !kept.contains(view)).map(|(name, _)| name).collect()
+                let permissions =
+                    views(current).into_iter().filter(|(name, _)| is_about_rights(name));
+                permissions.filter(|view| !kept.contains(view)).map(|(name, _)| name).collect()
             }
         }
     }
@@ -115,12 +116,12 @@ mod tests {
     use super::*;
 
     const VIEW: &str = "[views.a]\nkey = 'subject'\non.Made.set.team = 'data.team'\n";
-    const RIGHTS: &str = "group = 'team'\n[slices]\nstreams = 'SELECT subject, team FROM a'\n";
+    const PERMISSIONS: &str = "group = 'team'\n[slices]\nstreams = 'SELECT subject, team FROM a'\n";
 
     #[test]
     fn every_kind_of_part_is_listed_when_it_goes() {
         let more = "[upcasters.Old]\nto = 'Made'\n[reactions.r]\nview = 'a'\ncommand = 'C'";
-        let all = ["app = 'abc'\n", VIEW, RIGHTS, more].concat();
+        let all = ["app = 'abc'\n", VIEW, PERMISSIONS, more].concat();
 
         assert_eq!(
             removed_parts(&all, r#"{"app":"none","views":{}}"#),
@@ -133,7 +134,7 @@ mod tests {
     #[test]
     fn a_placeholder_guards_only_its_own_part() {
         let check = |part: HiddenPart| {
-            check_keeps_hidden(&[VIEW, RIGHTS].concat(), &[VIEW, part.placeholder()].concat())
+            check_keeps_hidden(&[VIEW, PERMISSIONS].concat(), &[VIEW, part.placeholder()].concat())
         };
 
         let error = check(HiddenPart::Rights).unwrap_err().to_string();

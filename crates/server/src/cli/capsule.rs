@@ -12,7 +12,7 @@ use everview_protocol::definitions::{self, DefinitionsError};
 use super::replay::{ReplayError, ReplayOutcome, ReplaySources};
 
 /// The largest capsule that is read, in bytes.
-const MOST_BYTES: u64 = 64 << 20;
+const MAX_BYTES: u64 = 64 << 20;
 
 /// The number of positions at which the views of a new capsule are compared.
 const DIGESTS: u32 = 64;
@@ -56,7 +56,7 @@ pub(crate) enum CapsuleFailure {
     File { file: String, error: io::Error },
     #[error(transparent)]
     Replay(#[from] ReplayError),
-    #[error("expected a capsule of at most {} MiB: take fewer events", MOST_BYTES >> 20)]
+    #[error("expected a capsule of at most {} MiB: take fewer events", MAX_BYTES >> 20)]
     TooLarge,
     #[error("the output: {0}")]
     Write(#[from] io::Error),
@@ -104,7 +104,7 @@ fn make(sources: &ReplaySources, out: &Path) -> Result<ReplayOutcome, CapsuleFai
         (Capsule::proof(&mut engine, DIGESTS), Some(engine.store(Position::START)));
     let bytes = Capsule { name, events, definitions, proof, ..Capsule::default() }.to_bytes();
     // The limit is on the unpacked bytes.
-    Capsule::from_bytes(&bytes, MOST_BYTES).map_err(|_| CapsuleFailure::TooLarge)?;
+    Capsule::from_bytes(&bytes, MAX_BYTES).map_err(|_| CapsuleFailure::TooLarge)?;
     let written = fs::File::create_new(out).and_then(|mut file| file.write_all(&bytes));
     written.map_err(|error| CapsuleFailure::File { file: out.display().to_string(), error })?;
     Ok(outcome)
@@ -112,7 +112,7 @@ fn make(sources: &ReplaySources, out: &Path) -> Result<ReplayOutcome, CapsuleFai
 
 /// Checks a capsule and writes the result to standard output.
 fn check(file: &Path) -> Result<(), CapsuleFailure> {
-    let capsule = Capsule::from_bytes(&read(file)?, MOST_BYTES)
+    let capsule = Capsule::from_bytes(&read(file)?, MAX_BYTES)
         .map_err(|error| CapsuleFailure::Capsule { file: file.display().to_string(), error })?;
     let mut out = io::stdout().lock();
     writeln!(
@@ -138,6 +138,6 @@ fn read(path: &Path) -> Result<Vec<u8>, CapsuleFailure> {
     let mut bytes = Vec::new();
     let file = fs::File::open(path).map_err(named)?;
     // Reading one byte more shows that a file is too large.
-    file.take(MOST_BYTES + 1).read_to_end(&mut bytes).map_err(named)?;
+    file.take(MAX_BYTES + 1).read_to_end(&mut bytes).map_err(named)?;
     Ok(bytes)
 }

@@ -8,7 +8,7 @@ use everview_core::text_of;
 use flate2::read::MultiGzDecoder;
 
 /// The size of a piece in bytes. It limits the memory for a file of any size.
-const PIECE: usize = 1 << 16;
+const CHUNK: usize = 1 << 16;
 
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
@@ -24,7 +24,7 @@ pub(crate) struct InputError {
 pub(crate) struct InputFile {
     name: String,
     bytes: Box<dyn Read>,
-    piece: Vec<u8>,
+    chunk: Vec<u8>,
 }
 
 impl InputFile {
@@ -57,7 +57,7 @@ impl InputFile {
         let whole = Cursor::new(start).chain(packed);
         let bytes: Box<dyn Read> =
             if is_gzip { Box::new(MultiGzDecoder::new(whole)) } else { Box::new(whole) };
-        Ok(Self { name, bytes, piece: vec![0; PIECE] })
+        Ok(Self { name, bytes, chunk: vec![0; CHUNK] })
     }
 
     /// Returns the name of the file, for messages.
@@ -67,7 +67,7 @@ impl InputFile {
 
     /// Makes the first bytes of the file about four times as many. Returns false at its end.
     pub(crate) fn extend_start(&mut self, start: &mut Vec<u8>) -> Result<bool, InputError> {
-        let more = (3 * start.len()).max(PIECE) as u64;
+        let more = (3 * start.len()).max(CHUNK) as u64;
         let read = self.bytes.by_ref().take(more).read_to_end(start);
         read.map(|count| 0 < count).map_err(|error| InputError { name: self.name.clone(), error })
     }
@@ -75,15 +75,15 @@ impl InputFile {
     /// Returns the next bytes, or none at the end.
     pub(crate) fn next_piece(&mut self) -> Result<&[u8], InputError> {
         let mut filled = 0;
-        while filled < PIECE {
-            match self.bytes.read(&mut self.piece[filled..]) {
+        while filled < CHUNK {
+            match self.bytes.read(&mut self.chunk[filled..]) {
                 Ok(0) => break,
                 Ok(count) => filled += count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(InputError { name: self.name.clone(), error }),
             }
         }
-        Ok(&self.piece[..filled])
+        Ok(&self.chunk[..filled])
     }
 }
 

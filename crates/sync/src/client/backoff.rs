@@ -3,7 +3,7 @@
 use everview_core::Rng;
 
 /// The most patience that silence alone leads to, in milliseconds.
-const MOST_DOUBLED_MS: i64 = 20_000;
+const MAX_DOUBLED_MS: i64 = 20_000;
 
 /// The time for which a quick node may be silent between two heartbeats, in milliseconds.
 const HEARTBEAT_MS: i64 = 500;
@@ -51,7 +51,7 @@ impl Timeouts {
     /// Returns the time for which a node may be silent, before its answer has begun or after. One
     /// silent node may be down. If all are, the line is the likely cause, and the time doubles.
     pub(super) fn patience_ms(&self, least: i64, nodes: usize, has_begun: bool) -> i64 {
-        let doubled = (least << (self.misses / nodes.max(1)).min(5)).min(MOST_DOUBLED_MS);
+        let doubled = (least << (self.misses / nodes.max(1)).min(5)).min(MAX_DOUBLED_MS);
         let shown = if has_begun { HEARTBEAT_MS + self.answer_ms } else { self.answer_ms(0) };
         least.max(doubled).max(shown).max(2 * self.gap_ms)
     }

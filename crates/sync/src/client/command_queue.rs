@@ -267,29 +267,29 @@ impl Client {
         }
     }
 
-    /// Handles the end of an attempt. `setback` applies unless the answer is a decision.
+    /// Handles the end of an attempt. `failure` applies unless the answer is a decision.
     pub(super) fn hear_decision(
         &mut self,
         (ticket, node): (u64, usize),
         json: Json<'_>,
-        mut setback: RequestFailure,
+        mut failure: RequestFailure,
     ) {
         let Some(at) = self.queue.all.iter().position(|it| it.ticket == ticket) else { return };
         let has_command = self.queue.all[at].command.is_some();
         let outcome = if has_command {
-            setback.status.and_then(|status| outcome_in(status, json))
+            failure.status.and_then(|status| outcome_in(status, json))
         } else {
             position_in(json).map(|last| Outcome::Accepted { positions: vec![last], version: 0 })
         };
-        let is_final = if has_command { is_refusal(json, &setback) } else { setback.is_final() };
+        let is_final = if has_command { is_refusal(json, &failure) } else { failure.is_final() };
         // A kept command waits for the next login.
-        let is_expired = self.queue.outlasts_login && setback.status == Some(401);
+        let is_expired = self.queue.outlasts_login && failure.status == Some(401);
         if outcome.is_none() && (!is_final || is_expired) {
-            if let Some(status) = setback.status.filter(|_| !is_problem(json)) {
+            if let Some(status) = failure.status.filter(|_| !is_problem(json)) {
                 let name = self.name_of(node);
-                setback.error.message = format!("{name} answers {status}, but not as a node");
+                failure.error.message = format!("{name} answers {status}, but not as a node");
             }
-            return self.try_again(node, setback);
+            return self.try_again(node, failure);
         }
         self.begin_next();
         self.queue.node = node;
@@ -303,24 +303,24 @@ impl Client {
             other => {
                 self.queue.all.remove(at);
                 let field = text_at(json, "field");
-                let error = ClientError { field, breakage: breakage_in(json), ..setback.error };
+                let error = ClientError { field, breakage: breakage_in(json), ..failure.error };
                 let outcome = other.ok_or(error);
                 self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
             }
         }
     }
 
-    fn try_again(&mut self, node: usize, setback: RequestFailure) {
+    fn try_again(&mut self, node: usize, failure: RequestFailure) {
         let queue = &mut self.queue;
-        if let Some(pause) = setback.retry_ms {
+        if let Some(pause) = failure.retry_ms {
             queue.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
         }
         queue.failures += 1;
-        queue.problem = Some(setback.error.message);
+        queue.problem = Some(failure.error.message);
         let (rounds, rest) = (queue.failures / self.nodes.len(), queue.failures % self.nodes.len());
         let pause = if rest > 0 {
             0
-        } else if setback.status == Some(413) {
+        } else if failure.status == Some(413) {
             // Each attempt uploads the body again.
             self.line.pause_ms(rounds, queue.upload_ms().clamp(ANSWER_MS, TOO_LARGE_MS))
         } else {

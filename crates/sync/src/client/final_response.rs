@@ -22,10 +22,10 @@ pub(super) fn is_problem(answer: Json<'_>) -> bool {
 }
 
 /// Returns true if a node has refused a command, and would do so again.
-pub(super) fn is_refusal(answer: Json<'_>, setback: &RequestFailure) -> bool {
-    let code = setback.error.code.as_str();
+pub(super) fn is_refusal(answer: Json<'_>, failure: &RequestFailure) -> bool {
+    let code = failure.error.code.as_str();
     // A decider that fails would do so again, and keep all later commands waiting.
-    let is_final = setback.is_final() || code == "command-undecided";
+    let is_final = failure.is_final() || code == "command-undecided";
     is_final && is_problem(answer) && !UNDELIVERED.contains(&code)
 }
 

@@ -132,19 +132,19 @@ impl Client {
         }
     }
 
-    pub(super) fn lose_events(&mut self, request: u64, node: usize, mut setback: RequestFailure) {
+    pub(super) fn lose_events(&mut self, request: u64, node: usize, mut failure: RequestFailure) {
         if let Some(told) = self.mirror.as_mut().and_then(|it| it.link_mut().decoder.problem.take())
         {
-            setback.error.message = told;
+            failure.error.message = told;
         }
-        if let Some(pause) = setback.retry_ms {
+        if let Some(pause) = failure.retry_ms {
             self.feed.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
         }
         // The list of a slice's streams may be too long for the node, or for a proxy.
-        if setback.status == Some(413) && self.needs_slice() && self.position().get() > 0 {
+        if failure.status == Some(413) && self.needs_slice() && self.position().get() > 0 {
             return self.reload();
         }
-        if self.bear(setback) {
+        if self.bear(failure) {
             self.step_link(LinkInput::Closed { request });
         }
     }

@@ -16,14 +16,14 @@ use crate::wire::{Decoder, Frame};
 const GIVE_UP: (usize, i64) = (3, 15_000);
 
 /// The longest pause before a node is asked again, and before another server is.
-const LONGEST_PAUSE_MS: (i64, i64) = (1_000, 10_000);
+const MAX_PAUSE_MS: (i64, i64) = (1_000, 10_000);
 
 /// The time for which a program waits for the first message of what may be a node of the first
 /// release, which has no header of its own. A later message is still recognised.
 const INTRODUCTION_MS: i64 = 2_000;
 
 /// The most nodes of a cluster.
-const MOST_NODES: usize = 255;
+const MAX_NODES: usize = 255;
 
 /// The state of a client until it is ready, and while it listens to another server.
 #[derive(Debug, Default)]
@@ -36,9 +36,9 @@ pub(super) struct Handshake {
     allowed: i64,
     /// The time of the last progress, and the number of setbacks since.
     pub(super) progress: i64,
-    setbacks: usize,
+    failures: usize,
     /// The most telling setback of the nodes that were asked together.
-    setback: Option<RequestFailure>,
+    failure: Option<RequestFailure>,
     /// The position that the engine must reach; none until a node has told it.
     pub(super) goal: Option<Position>,
     definitions: String,
@@ -66,7 +66,7 @@ impl Handshake {
     }
 
     pub(super) const fn note_progress(&mut self, now: i64) {
-        (self.progress, self.setbacks) = (now, 0);
+        (self.progress, self.failures) = (now, 0);
     }
 }
 
@@ -214,7 +214,7 @@ impl Client {
         self.abort(&|_| true);
         self.nodes.swap(0, node);
         add_members(&mut self.nodes, report);
-        (self.opening.is_found, self.opening.setback, self.problem) = (true, None, None);
+        (self.opening.is_found, self.opening.failure, self.problem) = (true, None, None);
         self.signal(Signal::Answer);
         self.get(RequestPurpose::Definitions, 0, "/definitions");
         if self.filter.is_none() {
@@ -226,48 +226,48 @@ impl Client {
     }
 
     /// Handles a setback before events are asked for, or one with another server.
-    pub(super) fn lose_opening(&mut self, setback: RequestFailure) {
-        let earlier = self.opening.setback.take();
-        let setback = earlier.filter(|earlier| earlier.status.is_some()).unwrap_or(setback);
+    pub(super) fn lose_opening(&mut self, failure: RequestFailure) {
+        let earlier = self.opening.failure.take();
+        let failure = earlier.filter(|earlier| earlier.status.is_some()).unwrap_or(failure);
         if self.phase == Phase::Finding && !self.exchanges.is_empty() {
-            self.opening.setback = Some(setback);
+            self.opening.failure = Some(failure);
             return;
         }
         self.abort(&|_| true);
-        let (retry_ms, setbacks) = (setback.retry_ms.unwrap_or_default(), self.opening.setbacks);
-        if !self.bear(setback) {
+        let (retry_ms, failures) = (failure.retry_ms.unwrap_or_default(), self.opening.failures);
+        if !self.bear(failure) {
             return;
         }
         self.signal(Signal::Loss);
         let is_other = self.phase == Phase::Listening;
-        let longest = if is_other { LONGEST_PAUSE_MS.1 } else { LONGEST_PAUSE_MS.0 };
-        let pause = self.line.pause_ms(setbacks, longest) + self.line.jitter_ms(retry_ms / 4);
+        let longest = if is_other { MAX_PAUSE_MS.1 } else { MAX_PAUSE_MS.0 };
+        let pause = self.line.pause_ms(failures, longest) + self.line.jitter_ms(retry_ms / 4);
         self.opening.allowed = self.now + retry_ms;
         self.opening.due = self.now + retry_ms.max(self.opening.retry_ms) + pause;
     }
 
     /// Notes a setback. Returns false if the client gives up because of it.
-    pub(super) fn bear(&mut self, setback: RequestFailure) -> bool {
+    pub(super) fn bear(&mut self, failure: RequestFailure) -> bool {
         self.show_kept();
         self.renewal.is_under_way = false;
         let opening = &mut self.opening;
-        opening.setbacks += 1;
-        let retry_ms = setback.retry_ms.unwrap_or_default();
-        let is_hopeless = if opening.is_found || setback.retry_ms.is_some() {
+        opening.failures += 1;
+        let retry_ms = failure.retry_ms.unwrap_or_default();
+        let is_hopeless = if opening.is_found || failure.retry_ms.is_some() {
             let is_late = self.now + retry_ms - opening.progress >= GIVE_UP.1;
-            is_late && (opening.setbacks >= GIVE_UP.0 || retry_ms >= GIVE_UP.1)
+            is_late && (opening.failures >= GIVE_UP.0 || retry_ms >= GIVE_UP.1)
         } else {
             true
         };
         let gives_up = match self.phase {
             Phase::Following | Phase::Reloading => false,
-            Phase::Listening => setback.is_final(),
-            _ => setback.is_final() || is_hopeless && !opening.is_patient,
+            Phase::Listening => failure.is_final(),
+            _ => failure.is_final() || is_hopeless && !opening.is_patient,
         };
         if gives_up {
-            self.fail(setback.error);
+            self.fail(failure.error);
         } else {
-            self.problem = Some(setback.error.message);
+            self.problem = Some(failure.error.message);
         }
         !gives_up
     }
@@ -290,7 +290,7 @@ pub(super) fn add_members(nodes: &mut Vec<String>, report: Json<'_>) {
 
 pub(super) fn add(nodes: &mut Vec<String>, node: &str) {
     let node = node.trim_end_matches('/');
-    if !node.is_empty() && nodes.len() < MOST_NODES && !nodes.iter().any(|known| known == node) {
+    if !node.is_empty() && nodes.len() < MAX_NODES && !nodes.iter().any(|known| known == node) {
         nodes.push(node.into());
     }
 }

@@ -20,10 +20,10 @@ const FIRST_MS: i64 = 15_000;
 pub(super) const ANSWER_MS: i64 = 1_000;
 
 /// The longest `Retry-After` that is obeyed: an hour.
-const LONGEST_RETRY_S: u32 = 3_600;
+const MAX_RETRY_S: u32 = 3_600;
 
 /// The largest snapshot, and the largest other answer but events, in MiB.
-const MOST_MIB: (usize, usize) = (512, 32);
+const MAX_MIB: (usize, usize) = (512, 32);
 
 /// The reason for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -162,7 +162,7 @@ impl Client {
         let Some(at) = self.place_of(request) else { return };
         self.exchanges[at].alive = self.now;
         if head.get(USER_HEADER).is_some() {
-            self.compare_rights(head);
+            self.compare_permissions(head);
             if self.keeping.is_on {
                 return self.check_user(head, false);
             }
@@ -198,7 +198,7 @@ impl Client {
         }
         let seconds = head.get("retry-after").and_then(|seconds| seconds.parse::<u32>().ok());
         (exchange.status, exchange.alive) = (Some(head.status), self.now);
-        exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(LONGEST_RETRY_S)) * 1_000);
+        exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(MAX_RETRY_S)) * 1_000);
         exchange.is_stream =
             is_stream && matches!(purpose, RequestPurpose::Source | RequestPurpose::Events(_));
         if matches!(purpose, RequestPurpose::Events(_)) {
@@ -215,8 +215,7 @@ impl Client {
         let has_lasted = self.now - self.exchanges[at].begun > 2 * self.patience_ms(at);
         let exchange = &mut self.exchanges[at];
         let gap = self.now - core::mem::replace(&mut exchange.alive, self.now);
-        let most =
-            if exchange.purpose == RequestPurpose::Snapshot { MOST_MIB.0 } else { MOST_MIB.1 };
+        let most = if exchange.purpose == RequestPurpose::Snapshot { MAX_MIB.0 } else { MAX_MIB.1 };
         match exchange.purpose {
             RequestPurpose::Source if exchange.is_stream => self.hear_messages(bytes),
             RequestPurpose::Events(request) if exchange.is_stream => {
@@ -305,7 +304,7 @@ impl Client {
         let PendingRequest { purpose, node, status, retry_ms, is_stream, .. } = *exchange;
         let (name, text) = (self.name_of(node), String::from_utf8_lossy(&exchange.body));
         let json = Json::parse(&text).unwrap_or(Json::NULL);
-        let setback = match (error, status) {
+        let failure = match (error, status) {
             (Some(error), _) => RequestFailure::lost(format!("{name} does not answer: {error}")),
             (None, Some(status)) if !is_stream => {
                 // Only the answers of a node have codes that programs know.
@@ -321,16 +320,16 @@ impl Client {
                 ..RequestFailure::lost(format!("{name} has ended the connection"))
             },
         };
-        let is_read = setback.status == Some(200);
+        let is_read = failure.status == Some(200);
         match purpose {
             RequestPurpose::Events(_) if is_stream && error.is_none() && self.has_expired() => {
                 self.renew(0);
             }
-            RequestPurpose::Events(request) => self.lose_events(request, node, setback),
-            RequestPurpose::Command(ticket) => self.hear_decision((ticket, node), json, setback),
-            RequestPurpose::Batch => self.hear_batch(node, json, setback),
-            RequestPurpose::Source => self.lose_opening(setback),
-            RequestPurpose::Snapshot => self.hear_snapshot(Err(setback.error.message)),
+            RequestPurpose::Events(request) => self.lose_events(request, node, failure),
+            RequestPurpose::Command(ticket) => self.hear_decision((ticket, node), json, failure),
+            RequestPurpose::Batch => self.hear_batch(node, json, failure),
+            RequestPurpose::Source => self.lose_opening(failure),
+            RequestPurpose::Snapshot => self.hear_snapshot(Err(failure.error.message)),
             RequestPurpose::SliceCheck => self.slice_check.receive(json),
             RequestPurpose::Cluster if self.mirror.is_some() && is_read => {
                 self.hear_nodes(node, json)
@@ -339,10 +338,10 @@ impl Client {
             // They are asked for again as long as there is a reason to.
             _ if self.mirror.is_some() => {}
             _ if is_read => self.hear_opening((purpose, node), &text, json),
-            _ if setback.is_final() && self.can_do_without(purpose) => {
+            _ if failure.is_final() && self.can_do_without(purpose) => {
                 self.hear_opening((purpose, node), "", Json::NULL);
             }
-            _ => self.lose_opening(setback),
+            _ => self.lose_opening(failure),
         }
     }
 }

@@ -21,14 +21,14 @@ pub(super) struct Resubscription {
     /// True from the end of such a request until the next one is followed, or has failed.
     pub(super) is_under_way: bool,
     /// The rights of the request's token, and the time at which that expires.
-    rights: Option<String>,
+    permissions: Option<String>,
     expiry: Option<i64>,
 }
 
 impl Resubscription {
     /// Takes the head of a request for events that was sent at a time.
     pub(super) fn note_token(&mut self, head: AnswerHead<'_>, sent: i64) {
-        self.rights = head.get(RIGHTS_HEADER).map(Into::into);
+        self.permissions = head.get(RIGHTS_HEADER).map(Into::into);
         self.expiry = head.get(EXPIRY_HEADER).and_then(|left| sent.checked_add(left.parse().ok()?));
     }
 }
@@ -40,9 +40,9 @@ impl Client {
     }
 
     /// Asks for the events anew if a response shows that the present token has other rights.
-    pub(super) fn compare_rights(&mut self, head: AnswerHead<'_>) {
+    pub(super) fn compare_permissions(&mut self, head: AnswerHead<'_>) {
         let differs = |known: &mut String| head.get(RIGHTS_HEADER).is_some_and(|it| it != known);
-        if self.renewal.rights.take_if(differs).is_some() {
+        if self.renewal.permissions.take_if(differs).is_some() {
             self.renew(0);
         }
     }

@@ -16,10 +16,10 @@ use crate::wire::{Link, Mirror, bits, cursor};
 
 /// The number of reloads after which a slice is loaded by its events. Then a stream that enters or
 /// leaves costs only its own.
-const MOST_RELOADS: u32 = 3;
+const MAX_RELOADS: u32 = 3;
 
 /// The most events in the snapshot of a slice. Each takes memory, and no node sends as many.
-const MOST_EVENTS: u64 = 1 << 22;
+const MAX_EVENTS: u64 = 1 << 22;
 
 /// The reason why an engine cannot take a snapshot.
 #[derive(Debug, thiserror::Error)]
@@ -86,7 +86,7 @@ impl Client {
             self.snapshot.refuse("`keep` needs them".into());
         } else if self.filter.is_some() {
             self.snapshot.refuse("only a part of the log is followed".into());
-        } else if self.needs_slice() && MOST_RELOADS < self.reloads.0 {
+        } else if self.needs_slice() && MAX_RELOADS < self.reloads.0 {
             self.snapshot.refuse("streams often enter or leave the slice".into());
         } else {
             self.snapshot.stage = SnapshotStage::Wanted;
@@ -168,7 +168,7 @@ impl Client {
                 engine.define(&theirs.tables())?;
                 // The sum of the slice will show whether it has the events up to that position.
                 engine.resume(bytes)?;
-                if MOST_EVENTS < engine.head().get() {
+                if MAX_EVENTS < engine.head().get() {
                     return Err(RestoreError::Foreign);
                 }
             } else {

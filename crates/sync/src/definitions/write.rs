@@ -14,7 +14,7 @@ use toml_writer::{ToTomlKey as _, ToTomlValue as _};
 use super::{span, upcaster};
 
 /// The longest inline table. A longer one gets a line for each of its entries.
-const LONGEST_LINE: usize = 100;
+const MAX_LINE: usize = 100;
 
 /// Writes definitions as a definitions file. Reading it gives the same definitions.
 pub fn to_toml(definitions: &Definitions) -> String {
@@ -149,7 +149,7 @@ fn write_columns<'c>(
         return;
     }
     let inline = format!("{field} = {}", braces(&entries));
-    if inline.contains('\n') || inline.chars().count() > LONGEST_LINE {
+    if inline.contains('\n') || inline.chars().count() > MAX_LINE {
         lines.extend(entries.iter().map(|entry| format!("{field}.{entry}")));
     } else {
         lines.push(inline);

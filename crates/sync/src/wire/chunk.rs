@@ -110,7 +110,7 @@ impl PieceWriter {
     /// Adds the next event. One of another lineage begins another piece.
     pub fn add(&mut self, lineage: Lineage, position: Position, json: &str) {
         if lineage != self.piece.lineage {
-            self.end_piece();
+            self.end_chunk();
             self.piece.lineage = lineage;
         }
         self.piece.positions.push(position);
@@ -119,11 +119,11 @@ impl PieceWriter {
 
     /// Returns the pieces in the format of server-sent events; nothing if there is no event.
     pub fn finish(mut self) -> String {
-        self.end_piece();
+        self.end_chunk();
         self.text
     }
 
-    fn end_piece(&mut self) {
+    fn end_chunk(&mut self) {
         let (piece, out) = (self.piece.take_part(), &mut self.text);
         if piece.positions.is_empty() {
             return;

@@ -12,13 +12,13 @@ use super::digests::ViewDigests;
 use super::{Frame, NodeHeartbeat, PulseNotes, SliceSum};
 
 /// The longest line that is accepted. A record of a log has at most 16 MiB.
-const LONGEST_LINE: usize = 17 << 20;
+const MAX_LINE: usize = 17 << 20;
 
 /// The error for bytes that are not a frame. The connection cannot be used any more.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// A line is too long.
-    #[error("expected lines of at most {LONGEST_LINE} bytes, found a longer one")]
+    #[error("expected lines of at most {MAX_LINE} bytes, found a longer one")]
     LongLine,
     /// A line is not UTF-8.
     #[error("expected UTF-8, found something else")]
@@ -137,7 +137,7 @@ impl Decoder {
                 self.line = whole;
             }
         }
-        if self.line.len() + rest.len() > LONGEST_LINE {
+        if self.line.len() + rest.len() > MAX_LINE {
             return Err(FrameError::LongLine);
         }
         self.line.extend_from_slice(rest);
@@ -155,7 +155,7 @@ impl Decoder {
             && let Some(event) = line.strip_prefix("data: ")
         {
             piece.read(event).ok_or_else(|| wrong("piece", "a position", event))?;
-            if piece.lines.len() > LONGEST_LINE {
+            if piece.lines.len() > MAX_LINE {
                 take(NodeMessage::Piece(piece.take_part()));
             }
             return Ok(());
@@ -196,7 +196,7 @@ impl Decoder {
                 if !self.data.is_empty() {
                     self.data.push('\n');
                 }
-                if self.data.len() + value.len() > LONGEST_LINE {
+                if self.data.len() + value.len() > MAX_LINE {
                     return Err(FrameError::LongLine);
                 }
                 self.data.push_str(value);

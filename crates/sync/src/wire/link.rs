@@ -29,7 +29,7 @@ pub(super) use filtered_log::{LogSplice, SplicedEvent};
 use open_transaction::OpenTransaction;
 
 /// The longest pause before a server that is down is asked again, in milliseconds.
-const LONGEST_PAUSE_MS: u64 = 1_000;
+const MAX_PAUSE_MS: u64 = 1_000;
 
 /// The time for which a node may be silent before another one is asked, in milliseconds.
 pub(crate) const SUSPICION_MS: i64 = 1_200;
@@ -159,7 +159,7 @@ impl Link {
         let mut config = FollowerConfig::new(nodes, seed);
         (config.timing, config.needs_all) = (timing, true);
         // A user may be waiting.
-        config.longest_pause_ms = LONGEST_PAUSE_MS;
+        config.longest_pause_ms = MAX_PAUSE_MS;
         Self {
             follower: Follower::new(config, now),
             addresses,
@@ -367,7 +367,7 @@ impl Link {
             NodeMessage::Frame(Frame::Event { lineage, position, json }, _) => {
                 return self.hear_event(now, (lineage, position), json, out);
             }
-            NodeMessage::Piece(piece) => return self.hear_piece(now, &piece, out),
+            NodeMessage::Piece(piece) => return self.hear_chunk(now, &piece, out),
             NodeMessage::Frame(Frame::Heartbeat(pulse), notes) => {
                 // With a filter, a node that is written to may never have sent all up to its latest head.
                 let heads = [self.head, pulse.head];

@@ -11,7 +11,7 @@ use everview_core::Position;
 use super::decode::bits;
 
 /// The most terms in a cursor, so that it fits into an address.
-const MOST_TERMS: usize = 64;
+const MAX_TERMS: usize = 64;
 
 /// The cursor of a client. It is written as `LINEAGE.POSITION` for each term of which the client
 /// has events, the latest first, separated by commas. A server that does not know the latest term
@@ -70,7 +70,7 @@ impl From<&Cursor> for Resume {
     fn from(cursor: &Cursor) -> Self {
         let mut last = cursor.position;
         let mut terms = Vec::new();
-        for term in cursor.history.terms().iter().rev().take(MOST_TERMS) {
+        for term in cursor.history.terms().iter().rev().take(MAX_TERMS) {
             terms.push((term.lineage, last));
             last = last.min(term.first.previous());
         }
@@ -105,13 +105,13 @@ impl FromStr for Resume {
         }
         let terms: Option<Vec<_>> = text
             .split(',')
-            .take(MOST_TERMS + 1)
+            .take(MAX_TERMS + 1)
             .map(|term| {
                 let (lineage, last) = term.split_once('.')?;
                 Some((Lineage::new(bits(lineage)?), number(last)?))
             })
             .collect();
-        let terms = terms.filter(|terms| terms.len() <= MOST_TERMS).ok_or_else(error)?;
+        let terms = terms.filter(|terms| terms.len() <= MAX_TERMS).ok_or_else(error)?;
         let position = terms.first().ok_or_else(error)?.1;
         Ok(Self { terms, position })
     }

@@ -53,8 +53,8 @@ fn a_tile_is_named_after_what_it_shows() {
 
 #[test]
 fn keywords_are_found_outside_of_texts() {
-    let pieces = keywords("select 'from é, from_day");
-    assert_eq!(pieces, [("select".into(), true), (" 'from é, from_day".into(), false)]);
+    let chunks = keywords("select 'from é, from_day");
+    assert_eq!(chunks, [("select".into(), true), (" 'from é, from_day".into(), false)]);
 }
 
 #[test]

@@ -83,7 +83,7 @@ async fn end(store: Store, name: &str, reason: &str) -> Result<(), AlertError> {
 #[component]
 pub(super) fn TileAlerts(slot_of: Slot) -> impl IntoView {
     let slot = slot_of;
-    let store = slot.desk.store();
+    let store = slot.board_state.store();
     // Only a node calls webhooks; a capsule merely has the views.
     let alerts = Memo::new(move |_| {
         slot.content
@@ -116,7 +116,7 @@ pub(super) fn TileAlerts(slot_of: Slot) -> impl IntoView {
 
 #[component]
 pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
-    let (slot, store) = (slot_of, slot_of.desk.store());
+    let (slot, store) = (slot_of, slot_of.board_state.store());
     let (is_above, is_busy) = (RwSignal::new(true), RwSignal::new(false));
     let (limit, address) = (RwSignal::new(String::new()), RwSignal::new(String::new()));
     let outcome = RwSignal::new(String::new());
@@ -126,7 +126,8 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
         _ => "It looks at each period of this tile when that ends.",
     };
     let unaffected = move || {
-        let is_narrowed = slot.desk.choice.with(|it| it.span().is_some() || !it.filters.is_empty());
+        let is_narrowed =
+            slot.board_state.choice.with(|it| it.span().is_some() || !it.filters.is_empty());
         if is_narrowed { " Your range and filters do not apply to it." } else { "" }
     };
     let sides = ["is above", "is below"];
@@ -148,9 +149,9 @@ pub(super) fn AlertForm(slot_of: Slot) -> impl IntoView {
             sides[usize::from(!threshold.is_above)]
         );
         is_busy.set(true);
-        let shown_boards = slot.desk.boards.get_untracked();
-        let mut range = untrack(|| slot.desk.range());
-        range.clock_ms = untrack(|| slot.desk.clock_ms());
+        let shown_boards = slot.board_state.boards.get_untracked();
+        let mut range = untrack(|| slot.board_state.range());
+        range.clock_ms = untrack(|| slot.board_state.clock_ms());
         let question = TileQuestion::Alert { tile: slot.tile.get_untracked(), range, threshold };
         store.ask_tiles(
             &question,

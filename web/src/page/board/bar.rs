@@ -64,8 +64,8 @@ impl BoardState {
 }
 
 #[component]
-pub(super) fn BoardBar(desk: BoardState) -> impl IntoView {
-    let store = desk.store();
+pub(super) fn BoardBar(board_state: BoardState) -> impl IntoView {
+    let store = board_state.store();
     let is_past = Memo::new(move |_| {
         store
             .session
@@ -74,37 +74,37 @@ pub(super) fn BoardBar(desk: BoardState) -> impl IntoView {
     let flag = move || {
         let date = is_past
             .get()
-            .then(|| desk.contents.with(|it| it.last.now_ms))?
-            .map(|it| desk.zone().date(it));
+            .then(|| board_state.contents.with(|it| it.last.now_ms))?
+            .map(|it| board_state.zone().date(it));
         let moment = date
             .map(|date| view! { ", as of "<b>{format!("{}, {}", date.long(), date.clock)}</b> });
         Some(view! { <p class="board-past">"All tiles show the past"{moment}</p> })
     };
-    let whereabouts = Memo::new(move |_| desk.whereabouts());
+    let whereabouts = Memo::new(move |_| board_state.whereabouts());
     let saved = move || {
         let (words, more, is_safe) = whereabouts.get();
         view! { <span title=more>{is_safe.then(|| Icon::Check.draw())}{words}</span> }
     };
     let add = move |_| {
-        let views = desk
+        let views = board_state
             .outline
             .with_untracked(|it| it.as_ref().map(|it| it.views.clone()))
             .unwrap_or_default();
         let mut tile = TileSpec::default();
         tile.measure = views.first().map(ViewFacts::measure).unwrap_or_default();
-        desk.begin_draft(tile);
+        board_state.begin_draft(tile);
     };
     let may_add = move || {
         store.may_change_boards()
-            && desk.board.with(Option::is_some)
-            && desk.count() < MOST_TILES
-            && desk.outline.with(|it| it.as_ref().is_some_and(|it| !it.views.is_empty()))
+            && board_state.board.with(Option::is_some)
+            && board_state.count() < MOST_TILES
+            && board_state.outline.with(|it| it.as_ref().is_some_and(|it| !it.views.is_empty()))
     };
     view! {
         <div class="board-bar">
-            <Chooser desk />
-            <RangeChooser desk />
-            <FilterChips desk />
+            <Chooser board_state />
+            <RangeChooser board_state />
+            <FilterChips board_state />
             {part(flag)}
             <p class="board-saved" role="status">{part(saved)}</p>
             <When is_true=may_add>
@@ -116,13 +116,13 @@ pub(super) fn BoardBar(desk: BoardState) -> impl IntoView {
 
 /// The name of the board, which opens the list of all.
 #[component]
-fn Chooser(desk: BoardState) -> impl IntoView {
-    let store = desk.store();
+fn Chooser(board_state: BoardState) -> impl IntoView {
+    let store = board_state.store();
     let list = NodeRef::<html::Details>::new();
     close_elsewhere(list);
     let shut = move || list.get_untracked().inspect(|list| list.set_open(false));
     let name = Memo::new(move |_| {
-        desk.board.with(|it| it.as_ref().map(|it| it.name.clone())).unwrap_or_default()
+        board_state.board.with(|it| it.as_ref().map(|it| it.name.clone())).unwrap_or_default()
     });
     let link = move |board: &BoardSpec| {
         let (page, is_shown) = (Page::Board(board.name.clone()), board.name == name.get());
@@ -130,36 +130,41 @@ fn Chooser(desk: BoardState) -> impl IntoView {
         view! { <a class="hit" href=href aria-current=is_shown.then_some("true") on:click=move |_| { shut(); }>{board.name.clone()}</a> }
     };
     let create = move |tiles: Vec<TileSpec>| {
-        let mut boards = desk.boards.get_untracked();
+        let mut boards = board_state.boards.get_untracked();
         let name = free_name(&boards);
         boards.push(BoardSpec::new(name.clone(), tiles));
         store.change_boards(boards);
-        desk.show(&name);
+        board_state.show(&name);
     };
-    let proposed =
-        move || BoardSpec::from(desk.outline.get_untracked().unwrap_or_default().proposed).tiles;
+    let proposed = move || {
+        BoardSpec::from(board_state.outline.get_untracked().unwrap_or_default().proposed).tiles
+    };
     let rename = move |event| {
         let wanted = event_target_value(&event).trim().to_owned();
-        let before = desk.boards.get_untracked();
-        desk.change(&|board| board.name.clone_from(&wanted));
-        if before != desk.boards.get_untracked() && !desk.name.get_value().is_empty() {
-            desk.show(&wanted);
+        let before = board_state.boards.get_untracked();
+        board_state.change(&|board| board.name.clone_from(&wanted));
+        if before != board_state.boards.get_untracked() && !board_state.name.get_value().is_empty()
+        {
+            board_state.show(&wanted);
         }
     };
     let save_period = move || {
-        let RangeChoice::Calendar { period, .. } = desk.choice.get().range? else { return None };
+        let RangeChoice::Calendar { period, .. } = board_state.choice.get().range? else {
+            return None;
+        };
         let save = move |_| {
-            desk.change(&|board| board.period = Some(period));
+            board_state.change(&|board| board.period = Some(period));
             shut();
         };
-        let is_new =
-            desk.board.with(|board| board.as_ref().is_some_and(|it| it.period != Some(period)));
+        let is_new = board_state
+            .board
+            .with(|board| board.as_ref().is_some_and(|it| it.period != Some(period)));
         is_new.then(|| view! { <button type="button" class="button button-quiet" on:click=save>{format!("Save “{}” as its period", period.name())}</button> })
     };
     let delete = move |_| {
-        let (before, name) = (desk.boards.get_untracked(), name.get_untracked());
+        let (before, name) = (board_state.boards.get_untracked(), name.get_untracked());
         store.change_boards(before.iter().filter(|board| board.name != name).cloned().collect());
-        desk.offer_undo(before, format!("The board “{name}” was deleted."));
+        board_state.offer_undo(before, format!("The board “{name}” was deleted."));
         shut();
     };
     view! {
@@ -169,11 +174,11 @@ fn Chooser(desk: BoardState) -> impl IntoView {
                 {Icon::Down.draw()}
             </summary>
             <div class="menu-list">
-                {part(move || desk.boards.with(|boards| boards.iter().map(link).collect_view()))}
+                {part(move || board_state.boards.with(|boards| boards.iter().map(link).collect_view()))}
                 <When is_true=move || store.may_change_boards()>
                     <button type="button" class="button button-quiet" on:click=move |_| create(Vec::new())>"New empty board"</button>
                     <button type="button" class="button button-quiet" on:click=move |_| create(proposed())>"New board from the views"</button>
-                    <When is_true=move || desk.board.with(Option::is_some)>
+                    <When is_true=move || board_state.board.with(Option::is_some)>
                         <label class="field"><span>"Name"</span><input maxlength=MOST_CHARACTERS.to_string() prop:value=Signal::derive(move || name.get()) on:change=rename /></label>
                         {part(save_period)}
                         <button type="button" class="button button-quiet" on:click=delete>"Delete this board"</button>
@@ -186,8 +191,8 @@ fn Chooser(desk: BoardState) -> impl IntoView {
 
 /// Says what went wrong with saving, and offers to undo a removal.
 #[component]
-pub(super) fn Remarks(desk: BoardState) -> impl IntoView {
-    let store = desk.store();
+pub(super) fn Remarks(board_state: BoardState) -> impl IntoView {
+    let store = board_state.store();
     let button = |words: &'static str, act: Box<dyn Fn()>| {
         view! { <button type="button" class="button" on:click=move |_| act()>{words}</button> }
     };
@@ -216,22 +221,28 @@ pub(super) fn Remarks(desk: BoardState) -> impl IntoView {
         Some(view! { <div class="board-remark" role="alert"><p>{text}</p>{buttons}</div> })
     };
     let problem = Memo::new(move |_| {
-        desk.contents.with(|it| it.problem.clone()).filter(|_| desk.board.with(Option::is_some))
+        board_state
+            .contents
+            .with(|it| it.problem.clone())
+            .filter(|_| board_state.board.with(Option::is_some))
     });
     let undo = move || {
         // It would also undo what others have saved since.
-        let undo = desk.undo.get().filter(|([_, after], _)| desk.boards.with(|now| now == after));
+        let undo = board_state
+            .undo
+            .get()
+            .filter(|([_, after], _)| board_state.boards.with(|now| now == after));
         undo.map(|([boards, _], text)| {
             let restore = move |_| {
                 store.change_boards(boards.clone());
-                desk.undo.set(None);
+                board_state.undo.set(None);
                 crate::dom::focus("main");
             };
             view! {
                 <div class="board-remark">
                     <p id="board-removed">{text}</p>
                     <button type="button" id="board-undo" class="button" aria-describedby="board-removed" on:click=restore>"Undo"</button>
-                    <button type="button" class="icon" aria-label="Dismiss" on:click=move |_| desk.undo.set(None)>{Icon::Close.draw()}</button>
+                    <button type="button" class="icon" aria-label="Dismiss" on:click=move |_| board_state.undo.set(None)>{Icon::Close.draw()}</button>
                 </div>
             }
         })

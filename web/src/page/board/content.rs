@@ -91,34 +91,34 @@ pub(super) fn label(text: &str, zone: Zone) -> String {
 
 impl Slot {
     fn is_filtered_by(self, filter: &BoardFilter) -> bool {
-        self.desk.choice.with(|choice| choice.filters.contains(filter))
+        self.board_state.choice.with(|choice| choice.filters.contains(filter))
     }
 
     /// Draws the name of a group as a button that filters the board by it, or ends that filter.
     pub(super) fn filter_button(self, filter: BoardFilter) -> AnyView {
-        let name = label(&filter.value, self.desk.zone());
+        let name = label(&filter.value, self.board_state.zone());
         let action = format!("Filter by {name}");
         let is_pressed = self.is_filtered_by(&filter).to_string();
         view! {
-            <button type="button" class="ask group-filter" aria-label=action.clone() title=action aria-pressed=is_pressed on:click=move |_| self.desk.toggle_filter(&filter)>{name}</button>
+            <button type="button" class="ask group-filter" aria-label=action.clone() title=action aria-pressed=is_pressed on:click=move |_| self.board_state.toggle_filter(&filter)>{name}</button>
         }
         .into_any()
     }
 
     pub(super) fn explain(self, figure: TileFigure) {
         let asked = Some((self.index, figure));
-        if asked == self.desk.asked.get_untracked() {
-            return self.desk.close();
-        } else if self.desk.draft.with_untracked(Option::is_none) {
-            self.desk.open_menu(None);
+        if asked == self.board_state.asked.get_untracked() {
+            return self.board_state.close();
+        } else if self.board_state.draft.with_untracked(Option::is_none) {
+            self.board_state.open_menu(None);
         }
-        self.desk.asked.set(asked);
+        self.board_state.asked.set(asked);
         focus_later("drawer");
     }
 
     fn look(self, tile: &TileSpec, now: i64) -> LabelStyle {
         let apart = if matches!(tile.size, Size::Small | Size::Medium) { 36.0 } else { 12.0 };
-        LabelStyle { unit: tile.shown_unit(), apart, ahead: self.desk.zone().ahead(now) }
+        LabelStyle { unit: tile.shown_unit(), apart, ahead: self.board_state.zone().ahead(now) }
     }
 }
 
@@ -170,7 +170,8 @@ fn number(
     let unit = tile.shown_unit();
     let (most, rest) =
         line.figure.value.map_or(("–".to_owned(), String::new()), |it| parts(it, unit));
-    let is_open = slot.desk.asked.with(|it| matches!(it, Some((at, _)) if *at == slot.index));
+    let is_open =
+        slot.board_state.asked.with(|it| matches!(it, Some((at, _)) if *at == slot.index));
     let delta = line.figure.value.zip(earlier).map(|(now, before)| {
         let icon = now.partial_cmp(&before).filter(|order| order.is_ne());
         view! {
@@ -243,7 +244,7 @@ fn lines(
 ) -> AnyView {
     let look = slot.look(&slot.tile.get(), now);
     let Range { start: from, end: to } = times;
-    let is_open = now < to && !slot.desk.store().is_finished();
+    let is_open = now < to && !slot.board_state.store().is_finished();
     // A file may end in the middle of a period. One whose times are the starts of periods has whole ones.
     let last_start = lines.iter().filter_map(|line| line.points.last()).map(|point| point.0).max();
     let is_cut_short = last_start
@@ -254,7 +255,7 @@ fn lines(
     chart.not_yet =
         is_open.then(|| float(now.max(from).abs_diff(from)) / float(to.abs_diff(from)) * 100.0);
     let at = chart.not_yet.unwrap_or(100.0);
-    let date = slot.desk.zone().date(now);
+    let date = slot.board_state.zone().date(now);
     let flag = if 3 * DAY_MS < to - from { date.short() } else { date.minute().to_owned() };
     let is_late = LATE < at;
     let point = move |event: MouseEvent| {
@@ -267,10 +268,10 @@ fn lines(
         let (moment, _) = *lines.first()?.points.iter().min_by_key(|point| point.0.abs_diff(wanted))?;
         let value = |line: &Series| {
             let (_, value) = line.points.iter().find(|point| point.0 == moment)?;
-            let name = line.figure.group.as_deref().map(|it| label(it, slot.desk.zone()) + ": ");
+            let name = line.figure.group.as_deref().map(|it| label(it, slot.board_state.zone()) + ": ");
             Some(format!("\n{}{}", name.unwrap_or_default(), amount(*value, look.unit)))
         };
-        let date = slot.desk.zone().date(moment.max(from));
+        let date = slot.board_state.zone().date(moment.max(from));
         let values: String = lines.iter().filter_map(value).collect();
         let place = float(moment.max(from).abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
         let text = format!("{}, {}{values}", date.long(), date.clock);
@@ -315,11 +316,11 @@ fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown
     };
     let mut chart = Chart::with_look(&page, None, Some(&start.to_string()), look);
     let at = chart.pointed.take().map_or(0.0, |pointed| pointed.at);
-    let is_open =
-        period.start(now + look.ahead) <= start + look.ahead && !slot.desk.store().is_finished();
+    let is_open = period.start(now + look.ahead) <= start + look.ahead
+        && !slot.board_state.store().is_finished();
     // A span may begin or end within a week, a month or an hour.
     let end = period.end(start + look.ahead);
-    let range_end = shown.range_ms.end + slot.desk.zone().ahead(shown.range_ms.end);
+    let range_end = shown.range_ms.end + slot.board_state.zone().ahead(shown.range_ms.end);
     let is_cut = shown.choice.span().is_some() && (start < shown.range_ms.start || range_end < end);
     let so_far = if is_open {
         " so far"
@@ -328,7 +329,7 @@ fn columns(slot: Slot, tile: &TileSpec, columns: &[(i64, Figure)], shown: &Shown
     } else {
         ""
     };
-    let name = format!("{}{so_far}", period_name(&slot.desk.zone().date(start), period));
+    let name = format!("{}{so_far}", period_name(&slot.board_state.zone().date(start), period));
     let point = move |event: &MouseEvent| {
         let found = Chart::bar_at(&page, None, percent_at(event)?)?.parse().ok();
         (found != slot.pointed.get_untracked()).then(|| slot.pointed.set(found))
@@ -370,7 +371,7 @@ fn bars(slot: Slot, tile: &TileSpec, bars: Vec<Figure>, rest: u64, whole: Option
         name: figure
             .group
             .as_deref()
-            .map_or_else(|| measure_name(tile, &[]), |it| label(it, slot.desk.zone())),
+            .map_or_else(|| measure_name(tile, &[]), |it| label(it, slot.board_state.zone())),
         value: figure.value.unwrap_or_default(),
         text,
         share: figure
@@ -379,7 +380,7 @@ fn bars(slot: Slot, tile: &TileSpec, bars: Vec<Figure>, rest: u64, whole: Option
             .map(|(value, whole)| value / whole),
         is_pointed: filter_of(tile, &figure).is_some_and(|it| slot.is_filtered_by(&it)),
         filter: filter_of(tile, &figure)
-            .map(|it| -> Box<dyn Fn()> { Box::new(move || slot.desk.toggle_filter(&it)) }),
+            .map(|it| -> Box<dyn Fn()> { Box::new(move || slot.board_state.toggle_filter(&it)) }),
         explain: Box::new(move || slot.explain(TileFigure::Group(figure.group.clone()))),
     };
     view! {

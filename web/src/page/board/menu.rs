@@ -54,13 +54,13 @@ fn variants(
     let choose = move |index: usize| {
         let Some(mut variant) = tiles.get(index).cloned() else { return };
         // A proposed title names the proposed measure, and would be untrue of another one.
-        let is_proposed = slot.desk.outline.with_untracked(|outline| {
+        let is_proposed = slot.board_state.outline.with_untracked(|outline| {
             outline.iter().flat_map(|it| &it.proposed.tiles).any(|it| it.title == variant.title)
         });
         if is_proposed && slot.tile.with_untracked(|tile| tile.measure != variant.measure) {
             variant.title.clear();
         }
-        slot.desk.change_tile(slot.index, &|tile| tile.clone_from(&variant));
+        slot.board_state.change_tile(slot.index, &|tile| tile.clone_from(&variant));
     };
     choice(label, names, chosen, Box::new(choose))
 }
@@ -131,7 +131,7 @@ fn measure_choices(
 
 /// Draws the choices of the time that is shown.
 fn time_choices(slot: Slot, tile: &TileSpec, period: Period, times: &[TileTime]) -> Vec<AnyView> {
-    let has_span = slot.desk.choice.with(|choice| choice.span().is_some());
+    let has_span = slot.board_state.choice.with(|choice| choice.span().is_some());
     let one = format!("The chosen {}", if has_span { "range" } else { period.name() });
     let each = format!("Each {}", period.name());
     let reaches: &[(&str, Reach)] = match tile.kind {
@@ -159,12 +159,12 @@ fn time_choices(slot: Slot, tile: &TileSpec, period: Period, times: &[TileTime])
 
 /// Changes the kind of a tile. A query begins as the tile's own `SELECT`, without the reader's filters and span.
 fn choose_kind(slot: Slot, kind: Kind) {
-    let Slot { desk, index, .. } = slot;
+    let Slot { board_state, index, .. } = slot;
     let tile = slot.tile.get_untracked();
-    let mut range = untrack(|| desk.range());
+    let mut range = untrack(|| board_state.range());
     if kind != Kind::Query || range.span.is_none() && range.filters.is_empty() {
         let sql = slot.content.get_untracked().map(|it| it.reading.sql).unwrap_or_default();
-        return desk.change_tile(index, &|tile| set_kind(tile, kind, &sql));
+        return board_state.change_tile(index, &|tile| set_kind(tile, kind, &sql));
     }
     range.span = None;
     range.filters.clear();
@@ -174,30 +174,32 @@ fn choose_kind(slot: Slot, kind: Kind) {
         if slot.tile.try_get_untracked() == Some(tile)
             && let Some(own) = reading.tiles.pop()
         {
-            desk.change_tile(index, &|tile| set_kind(tile, kind, &own.sql));
+            board_state.change_tile(index, &|tile| set_kind(tile, kind, &own.sql));
         }
     };
-    desk.store().ask_tiles(&question, Box::new(change));
+    board_state.store().ask_tiles(&question, Box::new(change));
 }
 
 #[component]
 pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
-    let slot @ Slot { desk, index, .. } = slot_of;
+    let slot @ Slot { board_state, index, .. } = slot_of;
     let kind = Memo::new(move |_| slot.tile.with(|tile| tile.kind));
     let tab = move |(wanted, name): (Kind, &'static str)| {
         let pressed = Signal::derive(move || (kind.get() == wanted).to_string());
         let choose = move |_| choose_kind(slot, wanted);
         view! { <button type="button" class="tab" aria-pressed=pressed on:click=choose>{name}</button> }
     };
-    let period = Memo::new(move |_| desk.contents.with(|it| it.last.period));
+    let period = Memo::new(move |_| board_state.contents.with(|it| it.last.period));
     let times =
         Memo::new(move |_| slot.content.get().map(|it| it.reading.times).unwrap_or_default());
     let row_groups =
         Memo::new(move |_| slot.content.get().map(|it| it.reading.row_groups).unwrap_or_default());
     let choices = move || {
         let tile = slot.tile.get();
-        let views =
-            desk.outline.with(|it| it.as_ref().map(|it| it.views.clone())).unwrap_or_default();
+        let views = board_state
+            .outline
+            .with(|it| it.as_ref().map(|it| it.views.clone()))
+            .unwrap_or_default();
         let mut all = if tile.kind == Kind::Query {
             Vec::new()
         } else {
@@ -225,7 +227,7 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
     };
     let run = move |event: &web_sys::Event| {
         let sql = event_target_value(event);
-        desk.change_tile(index, &|tile| tile.sql.clone_from(&sql));
+        board_state.change_tile(index, &|tile| tile.sql.clone_from(&sql));
     };
     let press = move |event: KeyboardEvent| {
         if event.key() == "Enter" && (event.ctrl_key() || event.meta_key()) {
@@ -242,11 +244,12 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
     };
     let rename = move |event| {
         let title = event_target_value(&event);
-        desk.change_tile(index, &|tile| title.trim().clone_into(&mut tile.title));
+        board_state.change_tile(index, &|tile| title.trim().clone_into(&mut tile.title));
     };
     let filter = move || {
         let set = move |event| {
-            desk.change_tile(index, &|it| it.filter = event_target_value(&event).trim().into());
+            board_state
+                .change_tile(index, &|it| it.filter = event_target_value(&event).trim().into());
         };
         (kind.get() != Kind::Query).then(|| view! {
             <label class="field">
@@ -256,12 +259,12 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
         })
     };
     let confirm = move |_| {
-        let draft = desk.draft.get_untracked();
-        desk.close();
-        desk.change(&|board| board.tiles.extend(draft.clone()));
+        let draft = board_state.draft.get_untracked();
+        board_state.close();
+        board_state.change(&|board| board.tiles.extend(draft.clone()));
     };
     let may_alert = Memo::new(move |_| {
-        desk.store().is_server() && !matches!(kind.get(), Kind::Table | Kind::Query)
+        board_state.store().is_server() && !matches!(kind.get(), Kind::Table | Kind::Query)
     });
     view! {
         <div class="tabs tile-kinds" role="group" aria-label="Kind of tile">{KINDS.map(tab).collect_view()}</div>
@@ -273,15 +276,15 @@ pub(super) fn TileMenu(slot_of: Slot) -> impl IntoView {
             <input maxlength=MOST_CHARACTERS.to_string() placeholder=Signal::derive(move || slot.title.get()) prop:value=Signal::derive(move || slot.tile.with(|it| it.title.clone())) on:change=rename />
         </label>
         {part(move || may_alert.get().then(|| view! { <AlertForm slot_of /> }))}
-        <div class="floating-foot" hidden=Signal::derive(move || !desk.is_draft(index))>
-            <button type="button" class="button button-quiet" on:click=move |_| desk.close()>"Cancel"</button>
+        <div class="floating-foot" hidden=Signal::derive(move || !board_state.is_draft(index))>
+            <button type="button" class="button button-quiet" on:click=move |_| board_state.close()>"Cancel"</button>
             <button type="button" class="button button-strong" on:click=confirm>"Save on the board"</button>
         </div>
-        <div class="floating-foot" hidden=Signal::derive(move || desk.is_draft(index))>
-            <button type="button" class="icon" aria-label="Move earlier" title="Move earlier" disabled={ index == 0 } on:click=move |_| desk.shift(index, index.saturating_sub(1))>{Icon::Back.draw()}</button>
-            <button type="button" class="icon" aria-label="Move later" title="Move later" disabled=Signal::derive(move || desk.count() <= index + 1) on:click=move |_| desk.shift(index, index + 1)>{Icon::Forward.draw()}</button>
-            <button type="button" class="button button-quiet" disabled=Signal::derive(move || MOST_TILES <= desk.count()) on:click=move |_| desk.begin_draft(slot.tile.get_untracked())>"Duplicate"</button>
-            <button type="button" class="button button-quiet" on:click=move |_| desk.remove(index, &slot.title.get_untracked())>"Remove tile"</button>
+        <div class="floating-foot" hidden=Signal::derive(move || board_state.is_draft(index))>
+            <button type="button" class="icon" aria-label="Move earlier" title="Move earlier" disabled={ index == 0 } on:click=move |_| board_state.shift(index, index.saturating_sub(1))>{Icon::Back.draw()}</button>
+            <button type="button" class="icon" aria-label="Move later" title="Move later" disabled=Signal::derive(move || board_state.count() <= index + 1) on:click=move |_| board_state.shift(index, index + 1)>{Icon::Forward.draw()}</button>
+            <button type="button" class="button button-quiet" disabled=Signal::derive(move || MOST_TILES <= board_state.count()) on:click=move |_| board_state.begin_draft(slot.tile.get_untracked())>"Duplicate"</button>
+            <button type="button" class="button button-quiet" on:click=move |_| board_state.remove(index, &slot.title.get_untracked())>"Remove tile"</button>
         </div>
     }
 }

@@ -41,13 +41,13 @@ impl BoardState {
 }
 
 /// Returns true if a tile shows the chosen period of the calendar. Otherwise that is only the step of the charts.
-fn shows_one_period(desk: BoardState) -> bool {
+fn shows_one_period(board_state: BoardState) -> bool {
     let follows = |tile: &TileSpec| {
         tile.names_range()
             || tile.kind == Kind::Columns
             || tile.needs_time() && tile.reach == Reach::Period
     };
-    desk.board.with(|board| board.iter().flat_map(|it| &it.tiles).any(follows))
+    board_state.board.with(|board| board.iter().flat_map(|it| &it.tiles).any(follows))
 }
 
 /// The range that the tiles were last read with.
@@ -60,9 +60,9 @@ struct ShownRange {
 
 /// The range of the board, unless its events have no times.
 #[component]
-pub(super) fn RangeChooser(desk: BoardState) -> impl IntoView {
+pub(super) fn RangeChooser(board_state: BoardState) -> impl IntoView {
     let shown = Memo::new(move |_| {
-        desk.contents.with(|it| {
+        board_state.contents.with(|it| {
             it.last.range_ms.map(|(from_ms, to_ms)| ShownRange {
                 period: it.last.period,
                 from_ms,
@@ -72,7 +72,7 @@ pub(super) fn RangeChooser(desk: BoardState) -> impl IntoView {
     });
     let has_times = Memo::new(move |_| shown.get().is_some());
     let has_periods = Memo::new(move |_| {
-        desk.board.with(|board| {
+        board_state.board.with(|board| {
             board
                 .iter()
                 .flat_map(|it| &it.tiles)
@@ -84,38 +84,38 @@ pub(super) fn RangeChooser(desk: BoardState) -> impl IntoView {
             .get()
             .filter(|_| has_periods.get())
             .map(|it| RangeChoice::Calendar { period: it.period, within_ms: None });
-        desk.choice.get().range.or(own)
+        board_state.choice.get().range.or(own)
     });
     let bounds = move || {
         Some(match chosen.get()? {
-            RangeChoice::Calendar { .. } if !shows_one_period(desk) => return None,
-            RangeChoice::Calendar { .. } => stepper(desk, shown.get()?),
+            RangeChoice::Calendar { .. } if !shows_one_period(board_state) => return None,
+            RangeChoice::Calendar { .. } => stepper(board_state, shown.get()?),
             RangeChoice::Span(BoardSpan::Dates { first, last }) => {
-                date_fields(desk, &[first, last])
+                date_fields(board_state, &[first, last])
             }
             RangeChoice::Span(span) => {
                 let shown = shown.get()?;
-                let first = desk.zone().date(shown.from_ms);
+                let first = board_state.zone().date(shown.from_ms);
                 let text = match span {
                     BoardSpan::LastHours(_) => {
                         format!("since {}", period_name(&first, Period::Minute))
                     }
-                    _ => days_name(&first, &desk.zone().date(shown.to_ms - 1)),
+                    _ => days_name(&first, &board_state.zone().date(shown.to_ms - 1)),
                 };
                 view! { <b>{text}</b> }.into_any()
             }
         })
     };
     let reset = move || {
-        desk.choice.get().range.map(|_| view! { <button type="button" class="link" on:click=move |_| desk.choose_range(None)>"Reset range"</button> })
+        board_state.choice.get().range.map(|_| view! { <button type="button" class="link" on:click=move |_| board_state.choose_range(None)>"Reset range"</button> })
     };
     part(move || {
         has_times.get().then(|| view! {
         <div class="board-range" role="group" aria-label="Range">
-            {part(move || Some(range_list(desk, options(desk, shown.get()?, has_periods.get()), chosen.get())))}
+            {part(move || Some(range_list(board_state, options(board_state, shown.get()?, has_periods.get()), chosen.get())))}
             {part(bounds)}
-            <button type="button" class="link" title="Switch between UTC and local time" on:click=move |_| desk.zone().turn()>
-                {Signal::derive(move || format!("{} time", desk.zone().name()))}
+            <button type="button" class="link" title="Switch between UTC and local time" on:click=move |_| board_state.zone().turn()>
+                {Signal::derive(move || format!("{} time", board_state.zone().name()))}
             </button>
             {part(reset)}
         </div>
@@ -124,8 +124,12 @@ pub(super) fn RangeChooser(desk: BoardState) -> impl IntoView {
 }
 
 /// Returns the ranges that are offered. Periods of the calendar mean nothing to a board of totals.
-fn options(desk: BoardState, shown: ShownRange, has_periods: bool) -> Vec<Option<RangeChoice>> {
-    let within_ms = match desk.choice.get().range {
+fn options(
+    board_state: BoardState,
+    shown: ShownRange,
+    has_periods: bool,
+) -> Vec<Option<RangeChoice>> {
+    let within_ms = match board_state.choice.get().range {
         Some(RangeChoice::Calendar { within_ms, .. }) => within_ms,
         _ => None,
     };
@@ -133,7 +137,7 @@ fn options(desk: BoardState, shown: ShownRange, has_periods: bool) -> Vec<Option
     let mut all = if has_periods { periods.into() } else { vec![None] };
     all.extend(ROLLING.map(|span| Some(RangeChoice::Span(span))));
     let [first, last] = [shown.from_ms, shown.to_ms - 1].map(|time| {
-        let date = desk.zone().date(time);
+        let date = board_state.zone().date(time);
         format!("{}-{:02}-{:02}", date.year, date.month, date.day)
     });
     all.push(RangeChoice::of_dates(&first, &last));
@@ -141,13 +145,13 @@ fn options(desk: BoardState, shown: ShownRange, has_periods: bool) -> Vec<Option
 }
 
 fn range_list(
-    desk: BoardState,
+    board_state: BoardState,
     mut options: Vec<Option<RangeChoice>>,
     chosen: Option<RangeChoice>,
 ) -> AnyView {
     let name = |range: &Option<RangeChoice>| match range {
         None => "All time".to_owned(),
-        Some(RangeChoice::Calendar { period, .. }) if shows_one_period(desk) => {
+        Some(RangeChoice::Calendar { period, .. }) if shows_one_period(board_state) => {
             capital(period.name())
         }
         Some(RangeChoice::Calendar { period, .. }) => format!("Charts by {}", period.name()),
@@ -165,31 +169,31 @@ fn range_list(
         "Period",
         names,
         index,
-        Box::new(move |index| desk.choose_range(options.get(index).cloned().flatten())),
+        Box::new(move |index| board_state.choose_range(options.get(index).cloned().flatten())),
     )
 }
 
-fn stepper(desk: BoardState, shown: ShownRange) -> AnyView {
+fn stepper(board_state: BoardState, shown: ShownRange) -> AnyView {
     let ShownRange { period, from_ms, to_ms } = shown;
     // The link names the middle of the period, which is the same day for readers in most time zones.
     let half = period.length_ms() / 2;
     let go = move |label: &'static str, icon: Icon, time: i64| {
         let step = move |_| {
-            desk.choose_range(Some(RangeChoice::Calendar { period, within_ms: Some(time) }));
+            board_state.choose_range(Some(RangeChoice::Calendar { period, within_ms: Some(time) }));
         };
         view! { <button type="button" class="icon" aria-label=label title=label on:click=step>{icon.draw()}</button> }
     };
     view! {
         <span class="board-dates">
             {go("Previous period", Icon::Back, from_ms - half)}
-            <b>{period_name(&desk.zone().date(from_ms), period)}</b>
+            <b>{period_name(&board_state.zone().date(from_ms), period)}</b>
             {go("Next period", Icon::Forward, to_ms + half)}
         </span>
     }
     .into_any()
 }
 
-fn date_fields(desk: BoardState, dates: &[String; 2]) -> AnyView {
+fn date_fields(board_state: BoardState, dates: &[String; 2]) -> AnyView {
     let field = |index: usize, label: &'static str| {
         let mut next = dates.clone();
         let change = move |event| {
@@ -198,7 +202,7 @@ fn date_fields(desk: BoardState, dates: &[String; 2]) -> AnyView {
             if !next[index].starts_with('0')
                 && let Some(range) = RangeChoice::of_dates(&next[0], &next[1])
             {
-                desk.choose_range(Some(range));
+                board_state.choose_range(Some(range));
             }
         };
         view! { <input type="date" max="9999-12-31" aria-label=label prop:value=dates[index].clone() on:change=change /> }
@@ -209,18 +213,18 @@ fn date_fields(desk: BoardState, dates: &[String; 2]) -> AnyView {
 
 /// The filters of the board. Pressing one removes it.
 #[component]
-pub(super) fn FilterChips(desk: BoardState) -> impl IntoView {
+pub(super) fn FilterChips(board_state: BoardState) -> impl IntoView {
     let chip = move |filter: BoardFilter| {
-        let name = capital(&desk.filter_name(&filter));
+        let name = capital(&board_state.filter_name(&filter));
         let action = format!("Remove the filter {name}");
         let remove = move |_| {
-            desk.toggle_filter(&filter);
+            board_state.toggle_filter(&filter);
             focus("main");
         };
         view! { <button type="button" class="chip" aria-label=action.clone() title=action on:click=remove><span>{name}</span>{Icon::Close.draw()}</button> }
     };
     part(move || {
-        let filters = desk.choice.get().filters;
+        let filters = board_state.choice.get().filters;
         (!filters.is_empty()).then(|| view! {
             <div class="board-filters" role="group" aria-label="Filters">{filters.into_iter().map(chip).collect_view()}</div>
         })

@@ -67,14 +67,14 @@ fn cell(
     number: u32,
     row: &TableRow,
 ) -> AnyView {
-    let store = slot.desk.store();
+    let store = slot.board_state.store();
     let text = row.cells.get(column.index).map_or("", String::as_str);
     let Some(formatted) = column.numbers.as_ref().and_then(|all| all.get(number as usize)) else {
         if shown.reading.filter_columns.contains(&column.name) {
             return view! { <td>{slot.filter_button(BoardFilter::new(&column.name, text))}</td> }
                 .into_any();
         }
-        let text = label(text, slot.desk.zone());
+        let text = label(text, slot.board_state.zone());
         return view! { <td title=text.clone()>{text.clone()}</td> }.into_any();
     };
     // The last event of a finished file is no news.
@@ -117,8 +117,9 @@ pub(super) fn table(slot: Slot, tile: &TileSpec, table: &TileTable, shown: &Show
     let is_whole_view =
         tile.kind == Kind::Table && shown.choice.filters.is_empty() && shown.reading.time.is_none();
     let page = Page::View(tile.measure.view.clone());
-    let href =
-        move || slot.desk.store().address.with(|address| address.on(page.clone()).to_string());
+    let href = move || {
+        slot.board_state.store().address.with(|address| address.on(page.clone()).to_string())
+    };
     let note = |text: String| view! { <p class="tile-more">{text}</p> }.into_any();
     let foot = if *total == 0 {
         Some(note(no_rows(shown).into()))

@@ -26,7 +26,7 @@ const FLOATING: f64 = 320.0;
 /// One place on the board, with the tile that is there.
 #[derive(Clone, Copy)]
 pub(super) struct Slot {
-    pub(super) desk: BoardState,
+    pub(super) board_state: BoardState,
     pub(super) index: usize,
     pub(super) tile: Memo<TileSpec>,
     pub(super) content: Memo<Option<ShownTile>>,
@@ -36,25 +36,27 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    fn new(desk: BoardState, index: usize) -> Self {
+    fn new(board_state: BoardState, index: usize) -> Self {
         let tile = Memo::new(move |_| {
-            desk.board
+            board_state
+                .board
                 .with(|it| it.as_ref().and_then(|it| it.tiles.get(index).cloned()))
                 .unwrap_or_default()
         });
-        let content = Memo::new(move |_| tile.with(|tile| desk.contents.with(|all| all.of(tile))));
+        let content =
+            Memo::new(move |_| tile.with(|tile| board_state.contents.with(|all| all.of(tile))));
         let named = Memo::new(move |_| {
             content.with(|it: &Option<ShownTile>| heading(&tile.get(), it.as_ref()))
         });
-        Self { desk, index, tile, content, title: named, pointed: RwSignal::new(None) }
+        Self { board_state, index, tile, content, title: named, pointed: RwSignal::new(None) }
     }
 
     fn press(self, event: &KeyboardEvent) {
-        let Self { desk, index, .. } = self;
+        let Self { board_state, index, .. } = self;
         match (event.alt_key(), event.key().as_str()) {
-            (true, "ArrowLeft" | "ArrowUp") => desk.shift(index, index.saturating_sub(1)),
-            (true, "ArrowRight" | "ArrowDown") => desk.shift(index, index + 1),
-            (false, "Delete") => desk.remove(index, &self.title.get_untracked()),
+            (true, "ArrowLeft" | "ArrowUp") => board_state.shift(index, index.saturating_sub(1)),
+            (true, "ArrowRight" | "ArrowDown") => board_state.shift(index, index + 1),
+            (false, "Delete") => board_state.remove(index, &self.title.get_untracked()),
             _ => return,
         }
         event.prevent_default();
@@ -71,13 +73,13 @@ pub(super) fn heading(tile: &TileSpec, shown: Option<&ShownTile>) -> String {
 }
 
 /// Returns the name of the times that a tile with a range covers.
-fn range_name(desk: BoardState, shown: &ShownTile) -> String {
+fn range_name(board_state: BoardState, shown: &ShownTile) -> String {
     let ShownTile { period, range_ms, .. } = shown;
-    let zone = desk.zone();
+    let zone = board_state.zone();
     let days = |from: i64, to: i64| days_name(&zone.date(from), &zone.date(to - 1));
     // "Today" and "last" are true only beside a real clock.
-    let is_present = desk.clock_ms().is_some()
-        && desk.store().is_following()
+    let is_present = board_state.clock_ms().is_some()
+        && board_state.store().is_following()
         && range_ms.contains(&shown.now_ms);
     if let Some(span) = shown.choice.span() {
         let end = || period_name(&zone.date(range_ms.end), Period::Minute);
@@ -101,12 +103,12 @@ fn range_name(desk: BoardState, shown: &ShownTile) -> String {
 }
 
 /// Returns the words beside the title, which say what the numbers cover.
-pub(super) fn caption(desk: BoardState, tile: &TileSpec, shown: &ShownTile) -> String {
+pub(super) fn caption(board_state: BoardState, tile: &TileSpec, shown: &ShownTile) -> String {
     let reading = &shown.reading;
     let covered = match &reading.time {
         _ if matches!(reading.content, TileContent::Problem(_) | TileContent::Later) => None,
-        Some(dating) => Some(dated(&range_name(desk, shown), dating)),
-        None if tile.names_range() => Some(range_name(desk, shown)),
+        Some(dating) => Some(dated(&range_name(board_state, shown), dating)),
+        None if tile.names_range() => Some(range_name(board_state, shown)),
         // A query may have bounds of its own.
         None if tile.kind == Kind::Query => Some("not limited to the period".to_owned()),
         None => Some("all time".to_owned()),
@@ -141,9 +143,9 @@ fn download_button(slot: Slot) -> impl IntoView {
     let save_rows = move |_| {
         let question = TileQuestion::Csv {
             tile: slot.tile.get_untracked(),
-            range: untrack(|| slot.desk.range()),
+            range: untrack(|| slot.board_state.range()),
         };
-        download(slot.desk.store(), question, format!("{}.csv", slot.title.get_untracked()));
+        download(slot.board_state.store(), question, format!("{}.csv", slot.title.get_untracked()));
     };
     view! {
         <button type="button" class="icon tile-download" title="Download the rows as CSV" aria-label=Signal::derive(move || format!("Download {} as CSV", slot.title.get())) on:click=save_rows>
@@ -164,28 +166,28 @@ const fn size_class(size: Size) -> &'static str {
 
 #[component]
 pub(super) fn TileSlot(
-    desk: BoardState,
+    board_state: BoardState,
     index: usize,
     wide_area: Signal<String>,
     narrow_area: Signal<String>,
 ) -> impl IntoView {
-    let (slot, store) = (Slot::new(desk, index), desk.store());
+    let (slot, store) = (Slot::new(board_state, index), board_state.store());
     let frame = NodeRef::<html::Section>::new();
     let is_target = RwSignal::new(false);
     let may_change = Memo::new(move |_| store.may_change_boards());
-    let has_menu = Memo::new(move |_| desk.menu.get() == Some(index));
+    let has_menu = Memo::new(move |_| board_state.menu.get() == Some(index));
     let is_outdated = Memo::new(move |_| {
-        desk.contents.with(|it| it.problem.is_some())
+        board_state.contents.with(|it| it.problem.is_some())
             || slot.content.with(|it| {
-                it.as_ref().is_none_or(|it| it.is_outdated || it.choice != desk.choice.get())
+                it.as_ref().is_none_or(|it| it.is_outdated || it.choice != board_state.choice.get())
             })
     });
     let class = move || {
         let size = size_class(slot.tile.with(|tile| tile.size));
-        let dragged = if desk.dragged.get() == Some(index) { " tile-dragged" } else { "" };
+        let dragged = if board_state.dragged.get() == Some(index) { " tile-dragged" } else { "" };
         format!(
             "tile tile-{size}{dragged}{}",
-            if is_target.get() || desk.is_draft(index) { " tile-target" } else { "" }
+            if is_target.get() || board_state.is_draft(index) { " tile-target" } else { "" }
         )
     };
     let begin = move |event: DragEvent| {
@@ -194,24 +196,24 @@ pub(super) fn TileSlot(
             let _ = data.set_data("application/x-everview-tile", "");
             data.set_drag_image(&frame, 24, 24);
         }
-        desk.open_menu(None);
-        desk.dragged.set(Some(index));
+        board_state.open_menu(None);
+        board_state.dragged.set(Some(index));
     };
     let over = move |event: DragEvent| {
-        if let Some(from) = desk.dragged.get_untracked() {
+        if let Some(from) = board_state.dragged.get_untracked() {
             event.prevent_default();
             is_target.set(from != index);
         }
     };
     let land = move |_| {
         is_target.set(false);
-        if let Some(from) = desk.dragged.try_update(Option::take).flatten() {
-            desk.shift(from, index);
+        if let Some(from) = board_state.dragged.try_update(Option::take).flatten() {
+            board_state.shift(from, index);
         }
     };
     let covered = Signal::derive(move || {
         slot.content
-            .with(|it| it.as_ref().map(|it| caption(desk, &slot.tile.get(), it)))
+            .with(|it| it.as_ref().map(|it| caption(board_state, &slot.tile.get(), it)))
             .unwrap_or_default()
     });
     let side = RwSignal::new("");
@@ -245,9 +247,8 @@ pub(super) fn TileSlot(
             opens.get().map(|view| store.address.with(|it| it.on(Page::View(view)).to_string()));
         href.map(|href| view! { <a class="button button-quiet tile-open" href=href title="Open as a view">"Open"</a> })
     };
-    let menu =
-        move || {
-            may_change.get().then(|| view! {
+    let menu = move || {
+        may_change.get().then(|| view! {
             <button
                 type="button"
                 id=format!("tile-menu-{index}")
@@ -256,13 +257,13 @@ pub(super) fn TileSlot(
                 aria-expanded=Signal::derive(move || has_menu.get().to_string())
                 aria-keyshortcuts="Alt+ArrowLeft Alt+ArrowRight Delete"
                 title="Change this tile. Alt and an arrow key move it, Delete removes it."
-                on:click=move |_| desk.open_menu((!has_menu.get_untracked()).then_some(index))
+                on:click=move |_| board_state.open_menu((!has_menu.get_untracked()).then_some(index))
                 on:keydown=move |event| slot.press(&event)
             >
                 {Icon::More.draw()}
             </button>
         })
-        };
+    };
     view! {
         <section
             node_ref=frame
@@ -274,7 +275,7 @@ pub(super) fn TileSlot(
             on:dragleave=move |_| is_target.set(false)
             on:drop=land
         >
-            <div class="tile-head" draggable=Signal::derive(move || may_change.get().to_string()) on:dragstart=begin on:dragend=move |_| desk.dragged.set(None)>
+            <div class="tile-head" draggable=Signal::derive(move || may_change.get().to_string()) on:dragstart=begin on:dragend=move |_| board_state.dragged.set(None)>
                 <div class="tile-name">
                     <h2>{Signal::derive(move || slot.title.get())}</h2>
                     <span class="tile-caption">{covered}</span>

@@ -56,7 +56,7 @@ pub(super) fn Incident(
         let is_equal = cluster.with(|now| now.as_ref()?.check.as_ref().map(DigestCheck::is_equal));
         let writes = lanes.with(|lanes| {
             let lanes = lanes.as_ref()?;
-            let tone = if lanes.most_waiting == 0 { Tone::Ok } else { Tone::Warn };
+            let tone = if lanes.max_waiting == 0 { Tone::Ok } else { Tone::Warn };
             Some((tone, waited(lanes)))
         });
         let lost_sign = if lost == 0 {

@@ -17,7 +17,7 @@ use super::world::World;
 const BESIDE: &str = "seed 42\nplaces 1.1 2.2 3.3\nedits every 500 ms in 6 rows until 1800 s\n";
 
 /// The most conflicts that are sent to the page.
-const MOST_CONFLICTS: usize = 50;
+const MAX_CONFLICTS: usize = 50;
 
 impl Cluster {
     /// Returns regions that run beside the open log.
@@ -83,7 +83,7 @@ impl Cluster {
             rows: rows.collect(),
             conflicts: conflicts
                 .iter()
-                .take(MOST_CONFLICTS)
+                .take(MAX_CONFLICTS)
                 .map(|(key, one)| ConflictState::new(key, one))
                 .collect(),
             violation: self.violation.clone(),

@@ -17,7 +17,7 @@ use everview_core::{Engine, Epoch, Position, Timestamp};
 use super::LogUpdate;
 
 /// The time after which the page stops reading a silent region, in milliseconds.
-const PATIENCE: i64 = 1_000;
+const TIMEOUT: i64 = 1_000;
 
 /// The region that the page reads, and what the page has of its log.
 #[derive(Debug, Default)]
@@ -70,7 +70,7 @@ impl RegionReader {
         let is_patient = match (self.at, self.silent_since) {
             (None, _) => false,
             (Some(_), None) => true,
-            (Some(_), Some(since)) => now.millis_since(since) < PATIENCE,
+            (Some(_), Some(since)) => now.millis_since(since) < TIMEOUT,
         };
         match running.next().filter(|_| !is_patient) {
             Some(other) => (self.at, self.silent_since) = (Some(other.id), None),

@@ -16,7 +16,7 @@ use web_sys::{
 
 use super::cipher::Cipher;
 use super::stream::message;
-use crate::worker::saved_session::{MOST_KEPT, SessionParts, TooLarge, is_log};
+use crate::worker::saved_session::{MAX_KEPT, SessionParts, TooLarge, is_log};
 
 /// The folder of all sessions.
 const FOLDER: &str = "sessions";
@@ -116,7 +116,7 @@ impl RecordStore {
             }
         }
         sessions.sort_by_key(|session| std::cmp::Reverse(session.used_ms));
-        Ok(KeptSessions { sessions, most: MOST, most_bytes: MOST_KEPT })
+        Ok(KeptSessions { sessions, most: MOST, most_bytes: MAX_KEPT })
     }
 
     async fn session(&self, folder_name: &str) -> Result<KeptSession, RecordStoreError> {
@@ -157,7 +157,7 @@ impl RecordStore {
         others.sort_by_key(|other| is_log(&other.name));
         let is_crowded = |others: &[KeptSession]| {
             MOST as usize <= others.len()
-                || MOST_KEPT < bytes + others.iter().map(|other| other.bytes).sum::<u64>()
+                || MAX_KEPT < bytes + others.iter().map(|other| other.bytes).sum::<u64>()
         };
         while is_crowded(&others)
             && let Some(oldest) = others.pop()

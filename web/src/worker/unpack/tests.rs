@@ -32,7 +32,7 @@ fn unpacked(chunks: &[&[u8]]) -> Result<(Vec<u8>, usize), UnpackError> {
 fn plain_bytes_come_out_as_they_went_in() {
     let long = vec![b'x'; 200_000];
     let (bytes, longest) = unpacked(&[&long[..1], &long[1..]]).unwrap();
-    assert_eq!((bytes.len(), longest), (200_000, PIECE));
+    assert_eq!((bytes.len(), longest), (200_000, CHUNK));
     assert_eq!(unpacked(&[b"a"]).unwrap().0, b"a");
     assert_eq!(unpacked(&[]).unwrap().0, b"");
 }
@@ -72,7 +72,7 @@ fn files_that_were_packed_one_after_the_other_are_read_to_the_end() {
 }
 
 #[test]
-fn a_bomb_goes_off_in_small_pieces() {
+fn a_bomb_goes_off_in_small_chunks() {
     let packed = gzip(&vec![0; 50 << 20]);
     assert!(packed.len() < 60_000);
     let (bytes, longest) = unpacked(&[&packed]).unwrap();

@@ -46,7 +46,7 @@ use crate::conflict::{Change, ChangeError, Deed, Policy, Resolved, Row};
 const HELD_BACK: usize = 10_000;
 
 /// The most milliseconds by which a change may be ahead of a site's clock.
-const MOST_AHEAD_MS: i64 = 300_000;
+const MAX_AHEAD_MS: i64 = 300_000;
 
 /// The settings of a site.
 #[derive(Debug, Clone)]
@@ -158,7 +158,7 @@ impl Site {
     pub fn new(config: SiteConfig, log: Vec<Arc<Change>>) -> Result<Self, ChangeError> {
         let latest = log.iter().map(|change| change.stamp.time).max();
         let mut site = Self {
-            clock: HybridClock::new(MOST_AHEAD_MS, latest.unwrap_or(HybridTime::default())),
+            clock: HybridClock::new(MAX_AHEAD_MS, latest.unwrap_or(HybridTime::default())),
             inbox: Inbox::new(HELD_BACK),
             log: Vec::new(),
             merged: MergedLog::default(),

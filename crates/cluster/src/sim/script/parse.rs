@@ -43,10 +43,10 @@ pub enum ScriptProblem {
 }
 
 /// The most nodes, since letters name them.
-const MOST_NODES: usize = 26;
-const MOST_STEPS: usize = 10_000;
+const MAX_NODES: usize = 26;
+const MAX_STEPS: usize = 10_000;
 /// The most events that can be retained. Without `retain`, nodes send all events.
-const MOST_RETAINED: u64 = 1_000_000;
+const MAX_RETAINED: u64 = 1_000_000;
 const DAY_MS: i64 = 86_400_000;
 
 type ParseResult<T> = Result<T, ScriptProblem>;
@@ -78,7 +78,7 @@ fn parse_line(script: &mut Script, words: &mut Words<'_>) -> ParseResult<()> {
                 if script.steps.last().is_some_and(|last| step.at < last.at) {
                     return Err(ScriptProblem::TimeBack { found: step.at.millis() });
                 }
-                if script.steps.len() == MOST_STEPS {
+                if script.steps.len() == MAX_STEPS {
                     return Err(unexpected("at most 10000 steps", word));
                 }
                 script.steps.push(step);
@@ -96,8 +96,7 @@ fn parse_line(script: &mut Script, words: &mut Words<'_>) -> ParseResult<()> {
             "clients" => script.config.clients = words.within("1 to 64 clients", 1..=64)?,
             "batch" => script.config.batch = words.within("1 to 10000 events", 1..=10_000)?,
             "retain" => {
-                script.config.retain =
-                    Some(words.within("1 to 1000000 events", 1..=MOST_RETAINED)?);
+                script.config.retain = Some(words.within("1 to 1000000 events", 1..=MAX_RETAINED)?);
                 words.expect("events", "`events`")?;
             }
             "serve" => {
@@ -126,7 +125,7 @@ fn parse_line(script: &mut Script, words: &mut Words<'_>) -> ParseResult<()> {
 fn parse_places(words: &mut Words<'_>) -> ParseResult<Vec<Place>> {
     let mut places = Vec::new();
     while let Some(word) = words.take() {
-        if places.len() == MOST_NODES {
+        if places.len() == MAX_NODES {
             return Err(unexpected("at most 26 places", word));
         }
         places.push(place(word)?);

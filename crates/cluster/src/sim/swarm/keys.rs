@@ -10,7 +10,7 @@ use super::{Simulation, Violation, bank};
 use crate::Ticket;
 
 /// The most time for the answers, now that there are no more faults.
-const PATIENCE_MS: i64 = 5_000;
+const TIMEOUT_MS: i64 = 5_000;
 
 /// A committed payment, the ticket of its repetition, and that of another payment with its key.
 struct RetriedPayment {
@@ -33,7 +33,7 @@ pub(super) fn check(simulation: &mut Simulation) -> Result<(), Violation> {
         RetriedPayment { key, position, again, other }
     };
     let asked: Vec<_> = made.into_iter().map(ask).collect();
-    let end = simulation.now().plus_millis(PATIENCE_MS);
+    let end = simulation.now().plus_millis(TIMEOUT_MS);
     let is_open = |simulation: &Simulation| {
         let mut tickets = asked.iter().flat_map(|one| [one.again, one.other]);
         tickets.any(|ticket| simulation.decided(ticket).is_none())

@@ -48,7 +48,7 @@ impl ListEntries {
             let mut orders = columns.enumerate().map(|(term, column)| {
                 let order = dictionary.compare(held[column], entry[column]);
                 let is_downwards =
-                    term < ListAggregate::MOST_TERMS && list.downwards >> term & 1 == 1;
+                    term < ListAggregate::MAX_TERMS && list.downwards >> term & 1 == 1;
                 if is_downwards { order.reverse() } else { order }
             });
             orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)

@@ -135,8 +135,7 @@ impl<'a> SelectNames<'a> {
             }
             _ => return Ok(()),
         };
-        let Some(terms) = self.order.filter(|terms| terms.len() <= ListAggregate::MOST_TERMS)
-        else {
+        let Some(terms) = self.order.filter(|terms| terms.len() <= ListAggregate::MAX_TERMS) else {
             let construct = "a list without ORDER BY over rows that are not sorted by their columns \
                              alone; write ORDER BY inside the aggregate";
             return Err(SqlError::unsupported(construct, offset));

@@ -12,7 +12,7 @@ use crate::sql::{
 };
 
 /// The most SELECTs that may hand a rank on before one limits it.
-const MOST_BETWEEN: usize = 8;
+const MAX_BETWEEN: usize = 8;
 
 impl Dataflow {
     /// Hides the rows whose ranks the later `selects` do not read. It is the query of the one with
@@ -23,9 +23,9 @@ impl Dataflow {
         inner: usize,
         columns: &[String],
     ) {
-        if let Some(overs) = self.result.overs_mut() {
+        if let Some(overs) = self.result.window_fns_mut() {
             overs.limit_ranks(&|column| {
-                RankColumn { inner, name: &columns[column], columns }.highest(selects, MOST_BETWEEN)
+                RankColumn { inner, name: &columns[column], columns }.highest(selects, MAX_BETWEEN)
             });
         }
     }

@@ -54,8 +54,8 @@ impl Engine {
     }
 
     fn search_stale(&self, name: &str, narrow: &mut dyn FnMut(&mut WantedRows)) -> Vec<StaleRow> {
-        let has_trouble = self.views.all.iter().any(ViewState::has_trouble);
-        let Some(index) = has_trouble.then(|| self.views.index(name)).flatten() else {
+        let has_failure = self.views.all.iter().any(ViewState::has_failure);
+        let Some(index) = has_failure.then(|| self.views.index(name)).flatten() else {
             return Vec::new();
         };
         let table = &self.views.all[index].table;
@@ -76,7 +76,7 @@ impl Engine {
         let all = &self.views.all;
         let view = &all[index];
         let mut basis = all.iter().zip(self.views.basis(index));
-        let Some((troubled, _)) = basis.find(|(view, is_read)| *is_read && view.has_trouble())
+        let Some((troubled, _)) = basis.find(|(view, is_read)| *is_read && view.has_failure())
         else {
             return Vec::new();
         };
@@ -118,7 +118,7 @@ impl Engine {
 }
 
 impl ViewState {
-    fn has_trouble(&self) -> bool {
+    fn has_failure(&self) -> bool {
         match &self.fold {
             FoldStrategy::Query { query, .. } => query.errors().next().is_some(),
             _ => !self.table.held.keys.is_empty(),

@@ -169,9 +169,9 @@ impl Engine {
 
     /// Goes on as another engine like [`Engine::hand_over`], without reading the views that a
     /// changeover has compared.
-    pub fn change_over(&mut self, next: Self, mut changeover: SwapDiff) -> Self {
-        changeover.step(self, &next, 0);
-        self.subscriptions.carry_over(&mut self.views, &changeover);
+    pub fn change_over(&mut self, next: Self, mut swap_diff: SwapDiff) -> Self {
+        swap_diff.step(self, &next, 0);
+        self.subscriptions.carry_over(&mut self.views, &swap_diff);
         self.hand_over(next)
     }
 }

@@ -52,10 +52,10 @@ impl Engine {
             return Err(CursorError::PositionMissing { position }.into());
         }
         self.fold_up_to(position);
-        let values = self.excursion(view, position, |excursion| {
-            excursion.seek(position);
-            excursion.views.check(view)?;
-            excursion.views.with_source(view, |source, dictionary| {
+        let values = self.scoped_seek(view, position, |scoped_seek| {
+            scoped_seek.seek(position);
+            scoped_seek.views.check(view)?;
+            scoped_seek.views.with_source(view, |source, dictionary| {
                 let compiled = CompiledQuery::new(selection, source, dictionary)?;
                 Ok::<_, ReadError>(compiled.find_reference(reference, source, dictionary))
             })

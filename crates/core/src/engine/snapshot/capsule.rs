@@ -22,7 +22,7 @@ const FIRST_VERSION: u64 = 1;
 const VERSION: u64 = 1;
 
 /// The most digests that a capsule may have: each one takes time to compare.
-const MOST_DIGESTS: u64 = 1 << 12;
+const MAX_DIGESTS: u64 = 1 << 12;
 
 /// A session to hand on: definitions, positions, forks, and maybe the events themselves.
 ///
@@ -144,7 +144,7 @@ impl Capsule {
     pub fn proof(engine: &mut Engine, wanted: u32) -> Vec<(Position, Digest)> {
         let (first, head) = (engine.log().base().get(), engine.head().get());
         let events = head - first;
-        let rungs = u64::from(wanted.max(1)).min(events.max(1)).min(MOST_DIGESTS);
+        let rungs = u64::from(wanted.max(1)).min(events.max(1)).min(MAX_DIGESTS);
         // This cannot overflow: a log has far fewer than 2^60 events.
         let place = |rung| first + events * rung / rungs;
         engine.digests((1..=rungs).map(place).map(Position::new))
@@ -236,7 +236,7 @@ impl Capsule {
             let position = Position::new(blob.number()?);
             Ok((position, Digest::from_u128(u128::from_le_bytes(blob.array()?))))
         })?;
-        if MOST_DIGESTS < proof.len() as u64 {
+        if MAX_DIGESTS < proof.len() as u64 {
             return Err(blob.damaged("more digests than are made"));
         }
         if !proof.is_sorted_by(|(before, _), (after, _)| before < after) {

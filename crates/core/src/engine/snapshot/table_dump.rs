@@ -22,10 +22,10 @@ use crate::value::cell::{Cell, Dictionary};
 use crate::{Digest, Epoch, Position, Timestamp, Value};
 
 /// The bytes after which a piece takes no more rows.
-const PIECE_BYTES: usize = if cfg!(test) { 1 << 6 } else { 1 << 18 };
+const CHUNK_BYTES: usize = if cfg!(test) { 1 << 6 } else { 1 << 18 };
 
 /// The most texts for which a reader makes room before they come.
-const MOST_RESERVED: u64 = 1 << 22;
+const MAX_RESERVED: u64 = 1 << 22;
 
 /// The ways in which a cell is written. Higher numbers stand for the texts of the image.
 const SAME: u64 = 0;
@@ -142,7 +142,7 @@ impl TableDumpWriter {
         let (end, known) =
             (table.line.as_ref().map_or(table.rows.slots() as usize, Vec::len), self.texts);
         let (mut before, mut count) = (Vec::new(), 0);
-        while table.next < end && texts.len() + rows.len() < PIECE_BYTES {
+        while table.next < end && texts.len() + rows.len() < CHUNK_BYTES {
             let waiting = table.line.as_ref().map(|line| line[table.next]);
             let slot = waiting.map_or(table.next, |(slot, _)| slot as usize);
             table.next += 1;
@@ -334,7 +334,7 @@ impl Engine {
             Ok(())
         })?;
         self.check_restored(&found)?;
-        let texts = piece.number()?.min(rows).min(MOST_RESERVED);
+        let texts = piece.number()?.min(rows).min(MAX_RESERVED);
         self.views.dictionary.reserve(usize::try_from(texts).unwrap_or_default());
         Ok((rows, digests))
     }

@@ -86,7 +86,7 @@ fn a_window_has_the_rows_the_events_and_the_histories_of_its_positions() {
 }
 
 #[test]
-fn an_image_that_lacks_a_piece_is_refused_and_changed_bytes_cause_no_panic() {
+fn an_image_that_lacks_a_chunk_is_refused_and_changed_bytes_cause_no_panic() {
     let events: Vec<_> = (0..30).map(|number| format!("s-{number}")).collect();
     let events: Vec<_> = events.iter().map(|stream| ("Set", &**stream, r#"{"n":1}"#)).collect();
     let engine = super::engine(&views(), &events);

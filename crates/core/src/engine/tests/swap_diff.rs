@@ -29,7 +29,7 @@ fn subscribers_see_the_same_changes_as_after_a_plain_hand_over() {
         let mut present = engine(&views, &[]);
         let mut next = present.blank().unwrap();
         let numbers = reads.each_ref().map(|read| present.subscribe(read).unwrap());
-        let mut changeover = SwapDiff::default();
+        let mut swap_diff = SwapDiff::default();
         for round in 0..40 + rng.below(40) {
             feed_both(&mut present, &mut next, &mut rng);
             next.warm_up_like(&present);
@@ -37,14 +37,14 @@ fn subscribers_see_the_same_changes_as_after_a_plain_hand_over() {
                 present.poll(*number, None).unwrap();
             }
             if 30 < round && rng.below(2) == 0 {
-                changeover.step(&present, &next, 12);
+                swap_diff.step(&present, &next, 12);
             }
         }
-        complete += u32::from(changeover.deltas("totals").is_some());
+        complete += u32::from(swap_diff.deltas("totals").is_some());
 
         let mut plain = present.clone();
         plain.hand_over(next.clone());
-        present.change_over(next.clone(), changeover);
+        present.change_over(next.clone(), swap_diff);
 
         for engine in [&mut plain, &mut present] {
             if seed % 3 == 0 {

@@ -99,10 +99,10 @@ impl Engine {
         let distance = |position: Position| position.get().abs_diff(playhead.get());
         let is_turned = distance(to) < distance(from);
         let (first, second) = if is_turned { (to, from) } else { (from, to) };
-        let mut deltas: Vec<Delta> = self.excursion(number, from.min(to), |excursion| {
-            excursion.seek(first);
-            excursion.seek(second);
-            let ViewSet { all, dictionary, .. } = &*excursion.views;
+        let mut deltas: Vec<Delta> = self.scoped_seek(number, from.min(to), |scoped_seek| {
+            scoped_seek.seek(first);
+            scoped_seek.seek(second);
+            let ViewSet { all, dictionary, .. } = &*scoped_seek.views;
             let table = &all[number].table;
             let values = |row: Option<&[_]>| row.map(|row| dictionary.values(row));
             let delta = |(slot, before, after)| {

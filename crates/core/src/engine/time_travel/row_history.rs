@@ -122,12 +122,12 @@ impl Engine {
     /// Takes the view back event by event and notes the changes of the row.
     fn derived_history(&mut self, view: usize, key: &[Value], latest: usize) -> VecDeque<Written> {
         let (mut position, base) = (self.timeline.position, self.log.base());
-        self.excursion(view, base, |excursion| {
+        self.scoped_seek(view, base, |scoped_seek| {
             let mut written = VecDeque::new();
             while position > base && written.len() < latest {
-                excursion.seek(position.previous());
+                scoped_seek.seek(position.previous());
                 let (table, dictionary) =
-                    (&excursion.views.all[view].table, &excursion.views.dictionary);
+                    (&scoped_seek.views.all[view].table, &scoped_seek.views.dictionary);
                 if table.has_changes()
                     && let Some(slot) = table.find_values(key, dictionary)
                     && let Some((_, after, before)) =

@@ -65,7 +65,7 @@ impl ScopedSeek<'_> {
 impl Engine {
     /// Runs a function that moves a view and all that it reads to positions from `earliest` on, and
     /// puts them back.
-    pub(crate) fn excursion<T>(
+    pub(crate) fn scoped_seek<T>(
         &mut self,
         view: usize,
         earliest: Position,

@@ -275,11 +275,11 @@ impl Engine {
     ) -> Result<Option<Position>, ReadError> {
         let (from, to) = (self.within_log(from), self.within_log(to));
         self.fold_up_to(from.max(to));
-        let found = self.excursion(view, from.min(to), |excursion| {
+        let found = self.scoped_seek(view, from.min(to), |scoped_seek| {
             let mut position = from;
             loop {
-                excursion.seek(position);
-                if is_found(excursion.views, position == from) {
+                scoped_seek.seek(position);
+                if is_found(scoped_seek.views, position == from) {
                     return Some(position);
                 }
                 if position == to {

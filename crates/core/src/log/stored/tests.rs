@@ -106,7 +106,7 @@ fn engine_of(lines: &[(usize, String)]) -> Engine {
 
 proptest! {
     #[test]
-    fn events_stored_in_any_pieces_come_back(
+    fn events_stored_in_any_chunks_come_back(
         lines in prop::collection::vec(lines(), 1..60),
         cuts in prop::collection::vec(0_u64..60, 0..4),
         tail in lines(),
@@ -139,7 +139,7 @@ proptest! {
     }
 
     #[test]
-    fn pieces_that_follow_each_other_come_back(
+    fn chunks_that_follow_each_other_come_back(
         lines in prop::collection::vec(lines(), 1..60),
         cuts in prop::collection::btree_set(1_usize..60, 0..4),
     ) {
@@ -159,7 +159,7 @@ proptest! {
 }
 
 #[test]
-fn a_damaged_piece_is_refused_and_nothing_changes() {
+fn a_damaged_chunk_is_refused_and_nothing_changes() {
     let mut log = Log::new();
     for id in 1..6 {
         log.append(Epoch::new(1), &event(id, "a", "{\"x\":[1],\"y\":2.5}")).unwrap();

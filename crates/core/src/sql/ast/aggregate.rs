@@ -25,7 +25,7 @@ impl ListAggregate {
     pub(crate) const VALUES: usize = 2;
 
     /// The most terms to sort by.
-    pub(crate) const MOST_TERMS: usize = 64;
+    pub(crate) const MAX_TERMS: usize = 64;
 
     pub(crate) fn is_json(self) -> bool {
         self.form != ListForm::Joined

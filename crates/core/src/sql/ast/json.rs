@@ -23,7 +23,7 @@ pub(crate) enum JsonFunction {
 }
 
 /// The most values of one `json_array` or `json_object`. Each has a bit in [`Function::Json`].
-const MOST_VALUES: usize = 64;
+const MAX_VALUES: usize = 64;
 
 impl JsonFunction {
     pub(super) fn find(name: &str) -> Option<Self> {
@@ -51,8 +51,8 @@ impl JsonFunction {
     /// Returns the fewest and the most arguments, and both in words.
     pub(super) const fn arguments(self) -> (usize, usize, &'static str) {
         match self {
-            Self::Array => (0, MOST_VALUES, "at most 64 arguments"),
-            Self::Object => (0, 2 * MOST_VALUES, "at most 64 pairs of a name and a value"),
+            Self::Array => (0, MAX_VALUES, "at most 64 arguments"),
+            Self::Object => (0, 2 * MAX_VALUES, "at most 64 pairs of a name and a value"),
             _ => (1, 1, "1 argument"),
         }
     }

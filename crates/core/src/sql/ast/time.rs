@@ -16,7 +16,7 @@ pub(crate) struct TimeSpan {
 }
 
 /// The largest number of months, which is more than between any two moments.
-const MOST_MONTHS: i64 = 12 * 10_000;
+const MAX_MONTHS: i64 = 12 * 10_000;
 
 impl TimeSpan {
     /// Parses a text such as `1 hour 30 minutes`.
@@ -52,7 +52,7 @@ impl TimeSpan {
     }
 
     pub(in crate::sql) fn of_months(months: i64) -> Option<Self> {
-        (-MOST_MONTHS..=MOST_MONTHS).contains(&months).then_some(Self { months, micros: 0 })
+        (-MAX_MONTHS..=MAX_MONTHS).contains(&months).then_some(Self { months, micros: 0 })
     }
 
     /// Returns true if the length does not depend on the start, so if there are no months.

@@ -62,13 +62,13 @@ fn cast_hint(expected: &str, found: &str) -> &'static str {
 
 /// The longest text, in bytes, that an expression may make. It bounds a row whose text grows with
 /// each event.
-const LONGEST_TEXT: usize = 1 << 20;
+const MAX_TEXT: usize = 1 << 20;
 
 /// Returns an error if a text of this length would be too long. The check comes before the text is
 /// made.
 pub(crate) fn fits(operation: &'static str, length: usize) -> Result<(), EvaluateError> {
-    if length > LONGEST_TEXT {
-        return Err(EvaluateError::TooLong { operation, limit: LONGEST_TEXT });
+    if length > MAX_TEXT {
+        return Err(EvaluateError::TooLong { operation, limit: MAX_TEXT });
     }
     Ok(())
 }

@@ -132,7 +132,7 @@ impl Parser<'_> {
             }
         }
         // A term with NULLS becomes two.
-        let limit = ListAggregate::MOST_TERMS / 2;
+        let limit = ListAggregate::MAX_TERMS / 2;
         if order.len() > limit {
             let problem =
                 SqlProblem::TooMany { limit, parts: "terms in the order of an aggregate" };

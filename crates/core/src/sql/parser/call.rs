@@ -19,7 +19,7 @@ use crate::sql::ast::zone::ZoneStep;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 
 /// The largest number of overlapping windows that `hop` may assign to one moment.
-const MOST_WINDOWS: i64 = 1_000;
+const MAX_WINDOWS: i64 = 1_000;
 
 impl Parser<'_> {
     /// Parses the call of `word`, which begins at `offset`. The opening parenthesis is already
@@ -293,7 +293,7 @@ impl Parser<'_> {
         }
         self.expect_symbol(")", "`)`")?;
         let windows = size.micros() / first.micros();
-        if size.micros() % first.micros() != 0 || windows > MOST_WINDOWS {
+        if size.micros() % first.micros() != 0 || windows > MAX_WINDOWS {
             let construct = "hop with a size that is not 1 to 1000 times its step";
             return Err(SqlError::unsupported(construct, offset));
         }

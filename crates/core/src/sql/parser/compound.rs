@@ -82,7 +82,7 @@ impl Parser<'_> {
             });
             let expr = Expr::Leaf(Leaf::Name(QualifiedName::of_over(number, offset)));
             all.items.push(SelectItem::Column { expr, name: "(copy)".into(), offset });
-            Ok::<_, SqlError>(self.without_overs(all))
+            Ok::<_, SqlError>(self.without_window_fns(all))
         };
         let (left, right) = (numbered(left)?, numbered(vec![right])?);
         Ok(Select { items: columns, ..self.compared(vec![left], right, is_in_both) })

@@ -98,11 +98,11 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
         let (offset, is_union) = (parser.offset(), parser.is_word("UNION"));
         let is_all = set_operator(parser)?;
         if let Some(last) = selects.pop() {
-            selects.push(parser.without_overs(last));
+            selects.push(parser.without_window_fns(last));
         }
         let next = select(parser)?;
         let next = intersection(parser, next)?;
-        let next = parser.without_overs(next);
+        let next = parser.without_window_fns(next);
         is_apart = true;
         if !is_union {
             selects = vec![if is_all {
@@ -153,7 +153,7 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
         "FOR; a view locks nothing, so leave it out",
     ])?;
     if !order.is_empty() || limit.is_some() || skipped > 0 {
-        selects = selects.into_iter().map(|select| parser.without_overs(select)).collect();
+        selects = selects.into_iter().map(|select| parser.without_window_fns(select)).collect();
     }
     Ok(Statement { selects, order, limit, skipped })
 }
@@ -166,7 +166,8 @@ fn intersection(parser: &mut Parser<'_>, first: Select) -> Result<Select, SqlErr
         let is_all = set_operator(parser)?;
         let right = select(parser)?;
         let right = parser.without_copies(right);
-        let (first, right) = (vec![parser.without_overs(left)], parser.without_overs(right));
+        let (first, right) =
+            (vec![parser.without_window_fns(left)], parser.without_window_fns(right));
         left = if is_all {
             parser.compared_with_copies(first, right, true, &items)?
         } else {

@@ -24,11 +24,11 @@ pub(super) struct ListTexts {
     codes: HashIndex,
     /// The bytes of the runs.
     bytes: usize,
-    /// The lists of groups, which may change anywhere. Their codes have the bit [`IN_PIECES`].
+    /// The lists of groups, which may change anywhere. Their codes have the bit [`IN_CHUNKS`].
     pub(super) pieces: ChunkedTexts,
 }
 
-const IN_PIECES: usize = 1 << 31;
+const IN_CHUNKS: usize = 1 << 31;
 
 /// The text between the brackets of a list.
 #[derive(Debug, Clone, Copy, Default)]
@@ -61,25 +61,25 @@ impl ListTexts {
 
     #[cold]
     pub(super) fn text(&self, code: usize) -> String {
-        match code.checked_sub(IN_PIECES) {
+        match code.checked_sub(IN_CHUNKS) {
             Some(code) => self.pieces.text(code),
             None => ["[", self.elements(code), "]"].concat(),
         }
     }
 
     pub(super) fn count(&self, code: usize) -> Option<usize> {
-        (code < IN_PIECES).then(|| self.stretches[code].count as usize)
+        (code < IN_CHUNKS).then(|| self.stretches[code].count as usize)
     }
 
     /// Returns the code of a text that is not there as a stretch, and the bytes that were added for it.
-    pub(super) fn add_in_pieces(&mut self, text: &str) -> (usize, usize) {
+    pub(super) fn add_in_chunks(&mut self, text: &str) -> (usize, usize) {
         let (code, bytes) = self.pieces.add(text);
-        (code + IN_PIECES, bytes)
+        (code + IN_CHUNKS, bytes)
     }
 
     #[inline(never)]
     pub(super) fn find(&self, text: &[u8]) -> Option<usize> {
-        self.find_stretch(text).or_else(|| Some(self.pieces.find(text)? + IN_PIECES))
+        self.find_stretch(text).or_else(|| Some(self.pieces.find(text)? + IN_CHUNKS))
     }
 
     pub(super) fn find_stretch(&self, text: &[u8]) -> Option<usize> {
@@ -110,9 +110,9 @@ impl ListTexts {
             return (code, 0);
         }
         if let Some(code) = self.pieces.find(text.as_bytes()) {
-            return (code + IN_PIECES, 0);
+            return (code + IN_CHUNKS, 0);
         }
-        let before = before.filter(|(code, _)| *code < IN_PIECES);
+        let before = before.filter(|(code, _)| *code < IN_CHUNKS);
         // The run may have gone on with other elements: before a rewind, or in another row.
         let before = before.map(|(code, kept)| (self.stretches[code], kept));
         let (run, kept) = match before {

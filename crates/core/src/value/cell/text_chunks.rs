@@ -19,7 +19,7 @@ const LARGEST: usize = 256;
 const DIGITS: usize = 5;
 
 /// The bytes that a piece takes beside its text, roughly.
-const PIECE_BYTES: usize = 24;
+const CHUNK_BYTES: usize = 24;
 
 /// Texts by code. Codes count from 0, in the order in which they were added.
 #[derive(Debug, Clone, Default)]
@@ -39,7 +39,7 @@ impl ChunkedTexts {
         let mut add = |texts: &mut Interner, piece: &str| {
             let known = texts.len();
             let code = texts.add(piece);
-            bytes += if code == known { piece.len() + PIECE_BYTES } else { 0 };
+            bytes += if code == known { piece.len() + CHUNK_BYTES } else { 0 };
             code
         };
         let outline = outline(text, &mut |piece| Some(add(&mut self.pieces, piece)));
@@ -91,24 +91,24 @@ impl ChunkedTexts {
 }
 
 /// Returns the outline of a text, or none if one of its pieces has no code.
-fn outline(text: &str, of_piece: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
-    let (mut codes, mut cuts) = (cut(text, of_piece)?, 1);
+fn outline(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
+    let (mut codes, mut cuts) = (cut(text, of_chunk)?, 1);
     while codes.len() > 4 * SMALLEST {
-        (codes, cuts) = (cut(&codes, of_piece)?, cuts + 1);
+        (codes, cuts) = (cut(&codes, of_chunk)?, cuts + 1);
     }
     codes.insert(0, char::from(cuts));
     Some(codes)
 }
 
 /// Returns the codes of the pieces of a text.
-fn cut(text: &str, of_piece: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
+fn cut(text: &str, of_chunk: &mut dyn FnMut(&str) -> Option<usize>) -> Option<String> {
     let (mut codes, mut start, mut recent) = (String::new(), 0, 0_u32);
     for (end, byte) in (1..).zip(text.bytes()) {
         // A byte has left this hash 16 bytes later.
         recent = (recent << 2).wrapping_add(u32::from(byte));
         let is_cut = recent.wrapping_mul(0x9e37_79b1) >> 26 == 0 && end - start >= SMALLEST;
         if (is_cut || end - start >= LARGEST || end == text.len()) && text.is_char_boundary(end) {
-            let code = of_piece(&text[start..end])?;
+            let code = of_chunk(&text[start..end])?;
             let digit = |place: usize| char::from((code >> (7 * place)).to_le_bytes()[0] & 0x7f);
             codes.extend((0..DIGITS).rev().map(digit));
             start = end;

@@ -32,10 +32,10 @@ const PAUSE: Duration = Duration::from_secs(5);
 const BURST: u32 = 3;
 
 /// The longest time for a fetch with its discovery, and for a request to wait for it.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The most bytes of a document.
-const MOST_BYTES: u64 = 1 << 20;
+const MAX_BYTES: u64 = 1 << 20;
 
 /// The keys of an issuer as they were last fetched. Dropping it ends its thread.
 #[derive(Debug)]
@@ -117,7 +117,7 @@ impl Issuer {
         let mut fetched = self.fetched.clone();
         let ended = fetched.wait_for(|fetched| fetched.begun >= Some(asked));
         // Without an end in time, the issuer counts as away.
-        let _ = tokio::time::timeout(PATIENCE, ended).await;
+        let _ = tokio::time::timeout(TIMEOUT, ended).await;
     }
 
     /// Asks for a fetch if the rate allows it. Returns the time of the last one that was asked for.
@@ -164,7 +164,7 @@ impl KeySource {
         let mut said = None;
         loop {
             let begun = Instant::now();
-            let keys = self.fetch(begun + PATIENCE);
+            let keys = self.fetch(begun + TIMEOUT);
             let problem = match &keys {
                 Ok(keys) if keys.is_empty() => {
                     Some(format!("the issuer of tokens has no key for {}", self.algorithm))
@@ -225,8 +225,8 @@ impl KeySource {
                 return Err(format!("expected the status 200, found {}", response.status()).into());
             }
             let mut bytes = Vec::new();
-            if response.take(MOST_BYTES + 1).read_to_end(&mut bytes)? as u64 > MOST_BYTES {
-                return Err(format!("expected at most {MOST_BYTES} bytes, found more").into());
+            if response.take(MAX_BYTES + 1).read_to_end(&mut bytes)? as u64 > MAX_BYTES {
+                return Err(format!("expected at most {MAX_BYTES} bytes, found more").into());
             }
             Ok(serde_json::from_slice(&bytes).map_err(|error| format!("expected JSON: {error}"))?)
         };

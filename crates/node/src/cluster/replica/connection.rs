@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A store that answers small requests may be too slow for a large one. Each time that a call times
 /// out after an answer, calls get twice the time, up to this.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(16);
+const MAX_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// The number of answers in a row after which the timeout is short again.
 const RECOVERED: u32 = 16;
@@ -121,7 +121,7 @@ impl StoreConnection {
         } else {
             self.store = None;
             if self.timeout <= start.elapsed() && (1..RECOVERED).contains(&self.answers) {
-                self.timeout = LONGEST_TIMEOUT.min(2 * self.timeout);
+                self.timeout = MAX_TIMEOUT.min(2 * self.timeout);
             }
         }
         result
@@ -138,7 +138,7 @@ impl StoreConnection {
         let room = Arc::new(Semaphore::new(bytes as usize));
         self.runtime.spawn(async move {
             while after < last
-                && let Ok(Ok(page)) = tokio::time::timeout(LONGEST_TIMEOUT, store.read(after)).await
+                && let Ok(Ok(page)) = tokio::time::timeout(MAX_TIMEOUT, store.read(after)).await
                 && let Some(&(number, _)) = page.last()
             {
                 let size: usize = page.iter().map(|(_, entry)| entry.len()).sum();

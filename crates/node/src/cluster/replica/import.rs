@@ -11,7 +11,7 @@ use crate::log::{EventLog as _, LogError, MovedEvent, MovedReceipt, MovedRows};
 use crate::platform::traces::Spans;
 
 /// How long it may take to find out whether an entry has arrived.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Replica {
     /// Returns true if no node is heard.
@@ -31,7 +31,7 @@ impl Replica {
             }
             let (change, made) = prepare(self)?;
             let Some(change) = change else { return Ok(made) };
-            if self.append(change, Spans::default(), Instant::now() + PATIENCE)? {
+            if self.append(change, Spans::default(), Instant::now() + TIMEOUT)? {
                 return Ok(made);
             }
         }

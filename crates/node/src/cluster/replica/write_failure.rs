@@ -17,7 +17,7 @@ const CALM: Duration = Duration::from_secs(1);
 const ROOM: usize = 64 << 10;
 
 /// The most lines about one trouble.
-const MOST_LINES: usize = 8;
+const MAX_LINES: usize = 8;
 
 /// The errors of a node's shared log.
 #[derive(Default)]
@@ -38,7 +38,7 @@ impl WriteFailures {
     /// Records an error.
     pub(crate) fn fail(&mut self, error: &LogError) {
         let line = printable(&error.to_string());
-        if self.lines.len() < MOST_LINES && !self.lines.contains(&line) {
+        if self.lines.len() < MAX_LINES && !self.lines.contains(&line) {
             logging::error!("{line}");
             self.lines.push(line.clone());
         }

@@ -43,7 +43,7 @@ const HEADER_BYTES: usize = 128;
 
 /// The silence after which a question is asked once more, and how often it is asked at most.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
-const MOST_ASKS: usize = 10;
+const MAX_ASKS: usize = 10;
 
 /// The nanoseconds without a sign of a replica after which it counts as down. It gives one each second.
 const SILENT_NANOS: u64 = 3_000_000_000;
@@ -331,7 +331,7 @@ impl SharedLogStore for JetStream {
             let head = info.and_then(|info| info["state"]["last_seq"].as_u64());
             head.ok_or_else(|| LogError::Unavailable("JetStream has no leader".into()))
         };
-        first_answer(MOST_ASKS, ask).await
+        first_answer(MAX_ASKS, ask).await
     }
 
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
@@ -356,7 +356,7 @@ impl SharedLogStore for JetStream {
         };
         let entries = async {
             // NATS gives the request to any replica, also to a silent one.
-            let mut answers = first_answer(MOST_ASKS, ask).await?;
+            let mut answers = first_answer(MAX_ASKS, ask).await?;
             let mut entries = Vec::new();
             while let Some(Message { status, headers, payload, .. }) = answers.next().await {
                 let number =

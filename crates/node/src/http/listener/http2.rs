@@ -33,7 +33,7 @@ const STREAM_WINDOW: u32 = 256 << 10;
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
 /// The most bytes of an answer that are handed on at a time, so that a slow client shows progress.
-const PIECE_BYTES: usize = 32 << 10;
+const CHUNK_BYTES: usize = 32 << 10;
 
 tokio::task_local! {
     /// Whether the answer of this task waits until its client takes a piece.
@@ -78,7 +78,7 @@ pub(super) async fn serve(
         .max_concurrent_streams(STREAMS)
         .initial_stream_window_size(STREAM_WINDOW)
         .initial_connection_window_size(CONNECTION_WINDOW)
-        .max_send_buf_size(2 * PIECE_BYTES);
+        .max_send_buf_size(2 * CHUNK_BYTES);
     let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
     let is_unused = |count: &Option<usize>| count.unwrap_or(0) == 0;
     tokio::select! {
@@ -131,7 +131,7 @@ struct ChunkedBody {
 }
 
 impl ChunkedBody {
-    fn poll_piece(
+    fn poll_chunk(
         &mut self,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Bytes, axum::Error>>> {
@@ -142,7 +142,7 @@ impl ChunkedBody {
             // No answer has trailers.
             self.rest = frame.into_data().unwrap_or_default();
         }
-        Poll::Ready(Some(Ok(self.rest.split_to(self.rest.len().min(PIECE_BYTES)))))
+        Poll::Ready(Some(Ok(self.rest.split_to(self.rest.len().min(CHUNK_BYTES)))))
     }
 }
 
@@ -154,12 +154,12 @@ impl HttpBody for ChunkedBody {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let piece = self.poll_piece(context);
+        let chunk = self.poll_chunk(context);
         // Only `StreamExecutor` runs this, so the value is there.
         let _ = IS_BLOCKED.try_with(|is_blocked| {
-            is_blocked.send_if_modified(|was| std::mem::replace(was, piece.is_ready()) || *was)
+            is_blocked.send_if_modified(|was| std::mem::replace(was, chunk.is_ready()) || *was)
         });
-        piece.map_ok(Frame::data)
+        chunk.map_ok(Frame::data)
     }
 
     fn is_end_stream(&self) -> bool {

@@ -151,13 +151,13 @@ fn introduce(identity: &Identity) -> HeaderMap {
         Some((HeaderName::from_static(name), value?.try_into().ok()?))
     };
     let role = Some(identity.role_name().to_owned());
-    let rights = Some(tag_of(&format!("{:?}", identity.reach())));
+    let permissions = Some(tag_of(&format!("{:?}", identity.reach())));
     let expiry = Expiry::of(identity).map(|expiry| expiry.left().as_millis().to_string());
     [
         (USER_HEADER, Some(name)),
         (ROLE_HEADER, role),
         (SLICE_HEADER, tag),
-        (RIGHTS_HEADER, rights),
+        (RIGHTS_HEADER, permissions),
         (EXPIRY_HEADER, expiry),
     ]
     .into_iter()

@@ -46,7 +46,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a write is tried again after a failure. The lease of a lost leader ends within it.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The largest answer, in bytes. That to a batch has a number for each event.
@@ -105,7 +105,7 @@ pub(crate) async fn forward(
             sent = forwarder.send(&leader, &about, body.clone()) => sent,
             () = replaced(cluster, &leader) => Err(ForwardFailure::Unanswered("it is silent".into())),
         };
-        let is_patient = first_failure.get_or_insert_with(Instant::now).elapsed() < PATIENCE;
+        let is_patient = first_failure.get_or_insert_with(Instant::now).elapsed() < TIMEOUT;
         match sent {
             Ok(answer) if answer.status() != StatusCode::TEMPORARY_REDIRECT => {
                 if answer.status().is_success() {

@@ -85,17 +85,17 @@ struct GzipBody {
 }
 
 impl GzipBody {
-    fn piece(&mut self, data: &[u8]) -> Vec<u8> {
+    fn chunk(&mut self, data: &[u8]) -> Vec<u8> {
         self.sum.update(data);
-        let mut piece = Vec::with_capacity(HEADER.len() + MIN_PACKED_BYTES);
+        let mut chunk = Vec::with_capacity(HEADER.len() + MIN_PACKED_BYTES);
         if !std::mem::replace(&mut self.has_header, true) {
-            piece.extend_from_slice(&HEADER);
+            chunk.extend_from_slice(&HEADER);
         }
         match deflated(data, self.level) {
-            Some(blocks) => piece.extend_from_slice(&blocks),
-            None => write_stored(data, &mut piece),
+            Some(blocks) => chunk.extend_from_slice(&blocks),
+            None => write_stored(data, &mut chunk),
         }
-        piece
+        chunk
     }
 
     fn end(&mut self) -> Vec<u8> {
@@ -143,7 +143,7 @@ impl HttpBody for GzipBody {
         }
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
         let bytes = match frame.map(|frame| frame.map(Frame::into_data)) {
-            Some(Ok(Ok(data))) => self.piece(&data),
+            Some(Ok(Ok(data))) => self.chunk(&data),
             Some(Ok(Err(other))) => return Poll::Ready(Some(Ok(other))),
             Some(Err(error)) => return Poll::Ready(Some(Err(error))),
             None => {
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn any_pieces_of_any_content_unpack_to_themselves() {
+    fn any_chunks_of_any_content_unpack_to_themselves() {
         let step = if std::env::var_os("EVERVIEW_FULL").is_some() { 211 } else { 9_973 };
         let edges = [0, 1, 1_023, 1_024, 32_768, 65_535, 65_536, 131_070];
         for length in edges.into_iter().chain((20_000..140_000).step_by(step)) {
@@ -199,7 +199,7 @@ mod tests {
                     has_header: false,
                     is_ended: false,
                 };
-                let packed = pieces.each_ref().map(|piece| body.piece(piece));
+                let packed = pieces.each_ref().map(|chunk| body.chunk(chunk));
                 let whole = [packed.concat(), body.end()].concat();
 
                 let mut unpacked = Vec::new();

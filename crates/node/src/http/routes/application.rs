@@ -156,7 +156,7 @@ pub(crate) async fn view_as(
         &node,
         known.unwrap_or(AccessScope { user: Some(user), ..AccessScope::default() }),
     )?;
-    slice::wait_for_rights(&node).await?;
+    slice::wait_for_permissions(&node).await?;
     let mut view = preview(&node.views, &node.readers, slice, stream).await?;
     view.caveats.extend(caveat);
     Ok(Json(view))

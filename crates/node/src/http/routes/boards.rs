@@ -30,7 +30,7 @@ use crate::views::{PastEngine, PointInTime};
 use crate::writer::Writer;
 
 /// The most bytes of all boards, and of a question. Every save stays in the log.
-const MOST_BYTES: usize = 128 << 10;
+const MAX_BYTES: usize = 128 << 10;
 
 /// The most saves within a minute.
 const SAVES_A_MINUTE: u64 = 60;
@@ -43,7 +43,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the text of a version, if it was saved.
 async fn text_of(writer: &Writer, version: u64) -> Result<Option<String>, Problem> {
-    Ok(writer.memos(vec![BOARDS.name(version)]).await?.pop().flatten())
+    Ok(writer.metadata_records(vec![BOARDS.name(version)]).await?.pop().flatten())
 }
 
 async fn saved(writer: &Writer, version: u64) -> Result<SavedSpecs, Problem> {
@@ -55,8 +55,8 @@ async fn saved(writer: &Writer, version: u64) -> Result<SavedSpecs, Problem> {
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
-    if MOST_BYTES < body.len() {
-        let detail = format!("expected at most {MOST_BYTES} bytes, found {}", body.len());
+    if MAX_BYTES < body.len() {
+        let detail = format!("expected at most {MAX_BYTES} bytes, found {}", body.len());
         return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "boards-too-large", detail));
     }
     serde_json::from_slice(body)
@@ -71,7 +71,7 @@ fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     responses((status = 200, description = "The boards; none, and version 0, before the first save", body = SavedSpecs))
 )]
 pub(crate) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedSpecs>, Problem> {
-    let version = node.writer.last_memo(BOARDS).await?.map_or(0, |(version, _)| version);
+    let version = node.writer.last_metadata(BOARDS).await?.map_or(0, |(version, _)| version);
     Ok(Json(saved(&node.writer, version).await?))
 }
 
@@ -112,7 +112,9 @@ pub(crate) async fn save(
     }
     let memo = (BOARDS.name(next.version), json!(next).to_string());
     let follows = version == 0 || text_of(&node.writer, version).await?.is_some();
-    let add = async move { Ok::<_, Problem>(follows && node.writer.add_memos(vec![memo]).await?) };
+    let add = async move {
+        Ok::<_, Problem>(follows && node.writer.add_metadata_records(vec![memo]).await?)
+    };
     if to_its_end(add).await?? {
         return Ok(Json(next));
     }

@@ -124,7 +124,7 @@ pub(crate) async fn dispatch(
     let slice = within.slice(&node)?;
     // The writer would wait for the rights too, but all other writes would wait with it.
     if slice.as_ref().is_some_and(|slice| !slice.is_at(node.feed.head())) {
-        slice::wait_for_rights(&node).await?;
+        slice::wait_for_permissions(&node).await?;
     }
     let user = slice.as_ref().and_then(|slice| slice.reach.user.as_deref());
     let own = |key: &str| match user {

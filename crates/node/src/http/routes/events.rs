@@ -157,7 +157,7 @@ async fn answer(
     let (pause, start) = (heartbeat_pause(query.heartbeat), (history, shared, wanted));
     let reader = (new_follower, limited, slice);
     let mut events = FollowerStream::new(node, start, (fields, &answer), pause, reader);
-    events.takes_pieces = event_stream::takes_pieces(headers);
+    events.takes_chunks = event_stream::takes_chunks(headers);
     Ok((cursor, event_stream::response(events.body())).into_response())
 }
 

@@ -37,7 +37,7 @@ pub(super) struct FollowerStream {
     wanted: EventFilter,
     pager: Pager,
     /// True if the follower reads pieces.
-    pub(crate) takes_pieces: bool,
+    pub(crate) takes_chunks: bool,
     limited: IsLimited,
     /// The slice of an end user. The stream that is followed may leave it at any time.
     slice: Option<Slice>,
@@ -88,7 +88,7 @@ impl FollowerStream {
             node,
             history,
             wanted,
-            takes_pieces: false,
+            takes_chunks: false,
             limited,
             slice,
             position,
@@ -144,9 +144,9 @@ impl FollowerStream {
             let mut news = pin!(stream.notified());
             // Subscribed before the feed is read, so no event in between is missed.
             news.as_mut().enable();
-            let (feed, takes_all) = (&self.node.feed, self.takes_pieces && self.wanted.is_all());
-            let piece = takes_all.then(|| feed.piece_after(self.position)).flatten();
-            match piece.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
+            let (feed, takes_all) = (&self.node.feed, self.takes_chunks && self.wanted.is_all());
+            let chunk = takes_all.then(|| feed.chunk_after(self.position)).flatten();
+            match chunk.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
                 NextEvents::Frames(bytes, last) => {
                     self.position = last;
                     // With a filter, these are whole commits.
@@ -185,7 +185,7 @@ impl FollowerStream {
 
     /// Returns the next events, and tells a follower with a filter if a transaction ends after them.
     fn tell_end(&mut self, events: Bytes, is_end: bool) -> Bytes {
-        if !self.takes_pieces || self.wanted.is_all() {
+        if !self.takes_chunks || self.wanted.is_all() {
             return events;
         }
         self.lacks_end |= !events.is_empty();
@@ -217,7 +217,7 @@ impl FollowerStream {
         } else {
             return Ok(Bytes::new());
         }
-        Ok(if self.takes_pieces {
+        Ok(if self.takes_chunks {
             self.tell_end(pieces(&records, (&self.history, range.1), &self.wanted), is_end)
         } else {
             frames(&records, &self.history, &self.wanted)

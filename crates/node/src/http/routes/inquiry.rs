@@ -31,7 +31,7 @@ use crate::views::{PastEngine, PointInTime};
 
 /// How long a question for the head waits for new events. After a second, the node would warn of a slow
 /// request whenever a dashboard watches a quiet log.
-const PATIENCE: Duration = Duration::from_millis(750);
+const TIMEOUT: Duration = Duration::from_millis(750);
 
 /// The fewest events from which their usual size is measured, and the bytes of one until then.
 const SAMPLE: (u64, u64) = (4_096, 100);
@@ -166,7 +166,7 @@ impl InquiryTarget {
         let (node, mut states) = (&self.node, self.node.views.states());
         let news = states.wait_for(|state| Some(state.position.get()) != after);
         tokio::select! {
-            _ = tokio::time::timeout(PATIENCE, async { news.await.is_ok() }) => {}
+            _ = tokio::time::timeout(TIMEOUT, async { news.await.is_ok() }) => {}
             () = node.stopping() => {}
         }
         // Read before the rows, which are then at least as new.

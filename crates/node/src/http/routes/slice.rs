@@ -97,7 +97,7 @@ async fn answer(
     slice.note_login();
     // The history is read first. If a term follows, the answer ends with that history.
     let (history, _, shared) = events::place_of(&node, &resume, FollowerKind::Slice).await?;
-    wait_for_rights(&node).await?;
+    wait_for_permissions(&node).await?;
     let (epoch, mut first) = (history.epoch(), String::new());
     let is_rewound = shared < resume.position();
     if is_rewound {
@@ -116,7 +116,7 @@ async fn answer(
     let pause = events::heartbeat_pause(query.heartbeat);
     let mut sending =
         SliceStream::new(node, (history, shared, claim), followed, pause, new_follower);
-    sending.takes_pieces = event_stream::takes_pieces(headers);
+    sending.takes_chunks = event_stream::takes_chunks(headers);
     let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));
     if !is_large {
@@ -140,14 +140,14 @@ pub(crate) fn of(node: &Node, reach: AccessScope) -> Result<Slice, Problem> {
 }
 
 /// Waits until slices have the rights of all events that the node has now.
-pub(super) async fn wait_for_rights(node: &Node) -> Result<(), Problem> {
+pub(super) async fn wait_for_permissions(node: &Node) -> Result<(), Problem> {
     node.views.run_on_latest(|_| ()).await?;
     node.views.state().failure.map_or(Ok(()), |failure| Err(not_ready(&failure)))
 }
 
 /// Returns an error unless a stream is in a slice, after all events that the node has now.
 pub(crate) async fn check(node: &Node, slice: &Slice, stream: &str) -> Result<(), Problem> {
-    wait_for_rights(node).await?;
+    wait_for_permissions(node).await?;
     let outside = || crate::writer::WriteError::OutsideSlice(stream.into()).into();
     slice.has(stream).then_some(()).ok_or_else(outside)
 }

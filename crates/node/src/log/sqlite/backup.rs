@@ -17,7 +17,7 @@ use super::event::{self, StoredEvent};
 use super::file;
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
-use super::indexer::{Indexer, LONGEST_PERIOD};
+use super::indexer::{Indexer, MAX_PERIOD};
 use super::locations::FileLocations;
 use super::point_in_time::{self, MetadataSource, RestorePoint, RestoreRewind};
 use super::reader::{PAGE, SqliteReader};
@@ -262,7 +262,7 @@ fn copy(
         event::insert(&transaction, &events)?;
         end = events.last().map_or(end, StoredEvent::end);
         recent.add(&events);
-        if end.position == head || 2 * LONGEST_PERIOD <= indexer.lag(end) {
+        if end.position == head || 2 * MAX_PERIOD <= indexer.lag(end) {
             indexer.write_all(&transaction, &recent, end)?;
         }
         transaction.commit()?;

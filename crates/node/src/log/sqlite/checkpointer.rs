@@ -1,7 +1,7 @@
 //! Copies pages from the write-ahead log to the file, on a thread beside the writer.
 //!
 //! The write-ahead log begins anew only when all of it is copied, which a busy writer does not let
-//! happen. So the writer copies the rest itself when there are [`MOST_PAGES`].
+//! happen. So the writer copies the rest itself when there are [`MAX_PAGES`].
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -14,7 +14,7 @@ use rusqlite::config::DbConfig;
 use super::file;
 
 /// The pages in the write-ahead log from which the writer copies them: 32 MB. A start reads them.
-pub(super) const MOST_PAGES: i64 = 8_000;
+pub(super) const MAX_PAGES: i64 = 8_000;
 
 /// The fewest pages that the thread copies.
 const FEWEST_PAGES: i64 = 1_000;
@@ -23,7 +23,7 @@ const FEWEST_PAGES: i64 = 1_000;
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// How long a log that is closed waits for those who read its write-ahead log.
-const READER_PATIENCE: Duration = Duration::from_secs(1);
+const READER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The thread. It starts when it is first needed, and ends when this is dropped.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ impl Checkpointer {
         self.counted = Some(Instant::now());
         let count = "PRAGMA wal_checkpoint(noop)";
         let pages = connection.query_row(count, [], |row| Ok((row.get(1)?, row.get(2)?)));
-        let is_due = |(all, copied): (i64, i64)| (copied + FEWEST_PAGES..MOST_PAGES).contains(&all);
+        let is_due = |(all, copied): (i64, i64)| (copied + FEWEST_PAGES..MAX_PAGES).contains(&all);
         if !pages.is_ok_and(is_due) {
             return;
         }
@@ -73,7 +73,7 @@ impl Checkpointer {
         self.stop();
         // Lookups may have left a transaction open.
         let _ = connection.execute_batch("ROLLBACK");
-        let _ = connection.busy_timeout(READER_PATIENCE);
+        let _ = connection.busy_timeout(READER_TIMEOUT);
         let _ = connection.query_row("PRAGMA wal_checkpoint(truncate)", [], |_| Ok(()));
         // This keeps SQLite's other files, which a start on a full disk might fail to create.
         let _ = connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);

@@ -13,7 +13,7 @@ use everview_protocol::release::DefinitionsVersion;
 use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
 use super::{LogKeys, RestorePoint, file, receipts};
 use crate::log::LogError;
-use crate::log::metadata::{last_release, memo_key, text_memo};
+use crate::log::metadata::{last_release, metadata_key, text_metadata};
 use crate::platform::logging;
 
 /// A file of definitions that is not the last version in the log.
@@ -41,7 +41,7 @@ impl DefinitionsMismatch {
         {
             return Ok(None);
         }
-        let mut memo = |name: &str| receipts::find(&connection, &memo_key(name), keys);
+        let mut memo = |name: &str| receipts::find(&connection, &metadata_key(name), keys);
         let Some(DefinitionsVersion { version, hash, via, .. }) = last_release(&mut memo)? else {
             return Ok(None);
         };
@@ -54,7 +54,7 @@ impl DefinitionsMismatch {
         if text.is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == *hash) {
             return Ok(None);
         }
-        let replacement = memo(&text_memo(&hash))?
+        let replacement = memo(&text_metadata(&hash))?
             .filter(|recorded| found.is_none_or(|found| looks_damaged(&found, recorded)));
         Ok(Some(Self { file: folder.join(CHOSEN), version, replacement }))
     }

@@ -8,7 +8,7 @@ use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
-use super::checkpointer::MOST_PAGES;
+use super::checkpointer::MAX_PAGES;
 use super::fingerprint::Fingerprint;
 use super::watermark;
 use crate::log::LogError;
@@ -111,7 +111,7 @@ pub(super) fn open(file: &Path, seal: Option<Fingerprint>) -> Result<Connection,
     connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
     sync_fully(&connection)?;
     connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
-    connection.pragma_update_and_check(None, "wal_autocheckpoint", MOST_PAGES, |_| Ok(()))?;
+    connection.pragma_update_and_check(None, "wal_autocheckpoint", MAX_PAGES, |_| Ok(()))?;
     connection.pragma_update_and_check(None, "journal_size_limit", WAL_BYTES, |_| Ok(()))?;
     connection.set_prepared_statement_cache_capacity(STATEMENTS);
     Ok(connection)

@@ -17,7 +17,7 @@ use super::receipts::{self, EncodedReceipt};
 use super::rows::EventRow;
 use super::{BatchRows, LogKeys, SqliteLog, StreamEnd, Tombstones, event};
 use crate::log::LogError;
-use crate::log::metadata::memo_key;
+use crate::log::metadata::metadata_key;
 
 /// An event on its way into a log.
 #[derive(Debug)]
@@ -53,7 +53,7 @@ pub struct MovedReceipt {
 impl MovedReceipt {
     /// Creates a memo for a log that ends at a position.
     pub fn memo(name: &str, text: String, position: Position) -> Self {
-        Self { name: receipts::name_of(&memo_key(name), None), hidings: 0, position, text }
+        Self { name: receipts::name_of(&metadata_key(name), None), hidings: 0, position, text }
     }
 }
 

@@ -15,7 +15,7 @@ use super::terms::LogTail;
 /// within these bounds. The more pages there are, the more entries must be written together for a
 /// page to take several. The upper bound limits the memory and the time of a start.
 const SHORTEST_PERIOD: u64 = 1 << 15;
-pub(super) const LONGEST_PERIOD: u64 = if cfg!(test) { 1 << 8 } else { 1 << 18 };
+pub(super) const MAX_PERIOD: u64 = if cfg!(test) { 1 << 8 } else { 1 << 18 };
 const PERIOD_DIVISOR: u64 = 8;
 
 /// The entries that are written with each event. An event adds two, so a sweep takes 0.4 periods.
@@ -87,7 +87,7 @@ impl Indexer {
         // Large events count as the share of a period that their bytes are.
         let by_bytes = bytes.saturating_mul(self.lag(end)) / period_bytes;
         let events = events.max(usize::try_from(by_bytes).unwrap_or(events));
-        match (2 * self.lag(end) / LONGEST_PERIOD).max(2 * self.lag_bytes / period_bytes) {
+        match (2 * self.lag(end) / MAX_PERIOD).max(2 * self.lag_bytes / period_bytes) {
             ..3 => ENTRIES_PER_EVENT * events,
             3 => 3 * ENTRIES_PER_EVENT * events,
             _ => 3 * ENTRIES_PER_EVENT * events.max(1_000),
@@ -132,7 +132,7 @@ impl Indexer {
 
     /// Begins a sweep if one is due. Memory must have the entries of the events up to `end`.
     pub(super) fn begin_if_due(&mut self, end: LogTail) {
-        let period = (end.position.get() / PERIOD_DIVISOR).min(LONGEST_PERIOD).max(self.fewest);
+        let period = (end.position.get() / PERIOD_DIVISOR).min(MAX_PERIOD).max(self.fewest);
         if period <= self.lag(end) || self.period_bytes(end) <= self.lag_bytes {
             self.sweep.get_or_insert(IndexSweep { bucket: 0, end, lag_bytes: self.lag_bytes });
         }

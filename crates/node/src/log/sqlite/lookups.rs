@@ -16,7 +16,7 @@ use super::index::{IndexColumn, IndexEntry, RecentEntries};
 use crate::log::LogError;
 
 /// The most results that are kept. They take 2 MB.
-const MOST_KEPT: usize = 28_000;
+const MAX_KEPT: usize = 28_000;
 
 /// The fewest events of a group that fills the filter.
 const LARGE_GROUP: usize = 64;
@@ -62,7 +62,7 @@ impl LookupCache {
     }
 
     fn keep(&mut self, name: Fingerprint, last: LastEvent) {
-        if MOST_KEPT <= self.kept.len() {
+        if MAX_KEPT <= self.kept.len() {
             self.kept.clear();
         }
         self.kept.insert(name, last);

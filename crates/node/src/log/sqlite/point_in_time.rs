@@ -21,7 +21,7 @@ use super::fingerprint::Fingerprint;
 use super::receipts::{self, EncodedReceipt};
 use crate::log::LogError;
 use crate::log::metadata::{
-    BOARDS, MetadataSeries, VERSIONS, head_memo, memo_key, module_of, text_memo,
+    BOARDS, MetadataSeries, VERSIONS, head_metadata, metadata_key, module_of, text_metadata,
 };
 use crate::platform::logging;
 
@@ -75,7 +75,7 @@ pub(super) struct MetadataSource<'a> {
 
 impl MetadataSource<'_> {
     fn key(self, name: &str) -> Fingerprint {
-        receipts::name_of(&memo_key(name), self.keys)
+        receipts::name_of(&metadata_key(name), self.keys)
     }
 
     fn row(self, name: &str) -> Result<Option<EncodedReceipt>, LogError> {
@@ -110,8 +110,8 @@ impl MetadataSource<'_> {
 
     /// Returns the names of the memos of a version's text, and of its module.
     fn needed_by(self, text: &str) -> Result<Vec<String>, LogError> {
-        let mut names = vec![text_memo(&blake3::hash(text.as_bytes()).to_hex())];
-        if let Some(head) = module_of(text).map(|hash| head_memo(&hash)) {
+        let mut names = vec![text_metadata(&blake3::hash(text.as_bytes()).to_hex())];
+        if let Some(head) = module_of(text).map(|hash| head_metadata(&hash)) {
             for part in (0..u32::MAX).map(|part| format!("{head}/{part}")) {
                 if self.row(&part)?.is_none() {
                     break;
@@ -139,40 +139,49 @@ impl RestoreRewind {
     /// Looks up a moment, or else the end of the log. `latest` are the definitions stored with it.
     pub(super) fn to(
         moment: Option<RestorePoint>,
-        memos: MetadataSource<'_>,
+        metadata_records: MetadataSource<'_>,
         latest: Option<StoredDefinitions>,
     ) -> Result<Self, LogError> {
         if moment.is_none() && latest.is_some() {
             return Ok(Self { definitions: latest, ..Self::default() });
         }
         let moment = moment.unwrap_or(RestorePoint::of_event(Position::new(u64::MAX)));
-        let versions = memos.saves(VERSIONS)?;
-        let boards = memos.saves(BOARDS)?;
+        let versions = metadata_records.saves(VERSIONS)?;
+        let boards = metadata_records.saves(BOARDS)?;
         let count = |saves: &[SavedVersion]| {
             saves.iter().rposition(|save| moment.is_after(save)).map_or(0, |last| last + 1)
         };
         // Unless the first version replaced a proposal, the log began with it.
-        let first = usize::from(!versions.is_empty() && memos.row(&VERSIONS.name(0))?.is_none());
+        let first =
+            usize::from(!versions.is_empty() && metadata_records.row(&VERSIONS.name(0))?.is_none());
         let version = count(&versions).max(first);
         let later = versions[version..].iter().chain(&boards[count(&boards)..]);
-        let later = later.map(|save| memos.key(&save.memo)).collect();
-        let definitions = definitions_of(version as u64, memos, latest)?;
+        let later = later.map(|save| metadata_records.key(&save.memo)).collect();
+        let definitions = definitions_of(version as u64, metadata_records, latest)?;
 
         let mut names = BTreeSet::new();
         for save in &versions[..version] {
-            let release: DefinitionsVersion = memos.parse(&save.memo)?.unwrap_or_default();
-            let text = memos.text(&text_memo(&release.hash))?.unwrap_or_default();
-            names.extend(memos.needed_by(&text)?);
+            let release: DefinitionsVersion =
+                metadata_records.parse(&save.memo)?.unwrap_or_default();
+            let text = metadata_records.text(&text_metadata(&release.hash))?.unwrap_or_default();
+            names.extend(metadata_records.needed_by(&text)?);
             names.insert(save.memo.clone());
         }
         if let Some(definitions) = &definitions {
-            names.extend(memos.needed_by(&definitions.text(memos.keys)?)?);
+            names.extend(metadata_records.needed_by(&definitions.text(metadata_records.keys)?)?);
         }
         let mut needed = Vec::new();
         for name in names {
-            if let Some(row) = memos.row(&name)?.filter(|row| moment.position < row.position) {
-                let text = row.text(memos.keys)?;
-                needed.push(EncodedReceipt::hidden(row.key, moment.position, &text, memos.keys)?);
+            if let Some(row) =
+                metadata_records.row(&name)?.filter(|row| moment.position < row.position)
+            {
+                let text = row.text(metadata_records.keys)?;
+                needed.push(EncodedReceipt::hidden(
+                    row.key,
+                    moment.position,
+                    &text,
+                    metadata_records.keys,
+                )?);
             }
         }
         Ok(Self { definitions, later, needed })
@@ -182,11 +191,12 @@ impl RestoreRewind {
 /// Returns the definitions of a version. Version 0 is the proposal of the node.
 fn definitions_of(
     version: u64,
-    memos: MetadataSource<'_>,
+    metadata_records: MetadataSource<'_>,
     latest: Option<StoredDefinitions>,
 ) -> Result<Option<StoredDefinitions>, LogError> {
-    let latest_text = latest.as_ref().map(|latest| latest.text(memos.keys).unwrap_or_default());
-    if let Some(release) = memos.parse::<DefinitionsVersion>(&VERSIONS.name(version))? {
+    let latest_text =
+        latest.as_ref().map(|latest| latest.text(metadata_records.keys).unwrap_or_default());
+    if let Some(release) = metadata_records.parse::<DefinitionsVersion>(&VERSIONS.name(version))? {
         let is_latest = match &latest_text {
             Some(text) => blake3::hash(text.as_bytes()).to_string() == release.hash,
             // A program that has not stored them gives them again at each start.
@@ -195,25 +205,25 @@ fn definitions_of(
         if is_latest {
             return Ok(latest);
         }
-        if let Some(text) = memos.text(&text_memo(&release.hash))? {
-            return StoredDefinitions::new(&text, 0 < version, memos.keys).map(Some);
+        if let Some(text) = metadata_records.text(&text_metadata(&release.hash))? {
+            return StoredDefinitions::new(&text, 0 < version, metadata_records.keys).map(Some);
         }
         logging::warn!(
             "the log lacks the text of version {version} of the definitions: send it again"
         );
     }
-    Ok(proposal_unless_runnable(&latest_text.unwrap_or_default(), memos)?.or(latest))
+    Ok(proposal_unless_runnable(&latest_text.unwrap_or_default(), metadata_records)?.or(latest))
 }
 
 /// Returns proposed definitions to replace a text, if that names a module which the log lacks.
 fn proposal_unless_runnable(
     text: &str,
-    memos: MetadataSource<'_>,
+    metadata_records: MetadataSource<'_>,
 ) -> Result<Option<StoredDefinitions>, LogError> {
     match module_of(text) {
-        Some(hash) if memos.row(&head_memo(&hash))?.is_none() => {
+        Some(hash) if metadata_records.row(&head_metadata(&hash))?.is_none() => {
             logging::warn!("the log has no module at that moment, so the node proposes its views");
-            StoredDefinitions::new(ANY_STREAM, false, memos.keys).map(Some)
+            StoredDefinitions::new(ANY_STREAM, false, metadata_records.keys).map(Some)
         }
         _ => Ok(None),
     }
@@ -221,22 +231,27 @@ fn proposal_unless_runnable(
 
 /// Replaces the definitions in a folder if they name a module that a restored log lacks.
 pub(super) fn drop_foreign_module(
-    memos: MetadataSource<'_>,
+    metadata_records: MetadataSource<'_>,
     folder: &Path,
 ) -> Result<(), LogError> {
-    let text = StoredDefinitions::in_folder(folder)?.and_then(|own| own.text(memos.keys).ok());
-    let proposal = proposal_unless_runnable(&text.unwrap_or_default(), memos)?;
+    let text =
+        StoredDefinitions::in_folder(folder)?.and_then(|own| own.text(metadata_records.keys).ok());
+    let proposal = proposal_unless_runnable(&text.unwrap_or_default(), metadata_records)?;
     proposal.map_or(Ok(()), |proposal| proposal.replace_in(folder))
 }
 
 /// Gives a log that was restored without its keys the definitions and boards of its moment.
-pub(super) fn complete_restore(memos: MetadataSource<'_>, folder: &Path) -> Result<(), LogError> {
-    let Some(moment) = RestorePoint::pending(memos.log)? else { return Ok(()) };
-    let rewind = RestoreRewind::to(Some(moment), memos, StoredDefinitions::in_folder(folder)?)?;
+pub(super) fn complete_restore(
+    metadata_records: MetadataSource<'_>,
+    folder: &Path,
+) -> Result<(), LogError> {
+    let Some(moment) = RestorePoint::pending(metadata_records.log)? else { return Ok(()) };
+    let rewind =
+        RestoreRewind::to(Some(moment), metadata_records, StoredDefinitions::in_folder(folder)?)?;
     if let Some(definitions) = rewind.definitions {
         definitions.replace_in(folder)?;
     }
-    let transaction = memos.log.unchecked_transaction()?;
+    let transaction = metadata_records.log.unchecked_transaction()?;
     for key in rewind.later {
         transaction.execute("DELETE FROM answers WHERE key = ?1", [key])?;
     }

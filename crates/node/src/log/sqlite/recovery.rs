@@ -22,7 +22,7 @@ const MAX_CHECKED_BYTES: u64 = 16 << 20;
 const FEWEST_SHARED: u64 = 4_096;
 
 /// The most pages of a log whose table of answers is checked: 16 MB.
-const MOST_CHECKED_PAGES: i64 = 4_096;
+const MAX_CHECKED_PAGES: i64 = 4_096;
 
 /// Returns the position after which the events are always checked.
 fn checked_after(connection: &Connection, head: Position) -> Position {
@@ -93,7 +93,7 @@ pub(super) fn read_latest(
 /// its page no longer counts.
 pub(super) fn check_answers(connection: &Connection) -> Result<(), LogError> {
     let pages: i64 = connection.pragma_query_value(None, "page_count", |row| row.get(0))?;
-    if MOST_CHECKED_PAGES < pages {
+    if MAX_CHECKED_PAGES < pages {
         return Ok(());
     }
     let found: String =

@@ -103,17 +103,17 @@ impl SourceLog {
         let moment = moment.filter(|moment| moment.position <= self.head);
         self.head = moment.map_or(self.head, |moment| moment.position);
         let moment = moment.or(RestorePoint::pending(&self.reader.connection)?);
-        let rewind = RestoreRewind::to(moment, self.memos(), self.definitions()?);
+        let rewind = RestoreRewind::to(moment, self.metadata_records(), self.definitions()?);
         // Damaged memos must not hold the events back. They are reported after those.
         self.rewind = if moment.is_some() { Some(rewind?) } else { unless_damaged(rewind)? };
         Ok(())
     }
 
     pub fn memo(&self, name: &str) -> Result<Option<String>, LogError> {
-        self.memos().text(name)
+        self.metadata_records().text(name)
     }
 
-    pub(super) const fn memos(&self) -> MetadataSource<'_> {
+    pub(super) const fn metadata_records(&self) -> MetadataSource<'_> {
         MetadataSource { log: &self.reader.connection, keys: self.keys.as_ref() }
     }
 

@@ -25,7 +25,7 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Default)]
 pub(super) struct ErasureTurn(Option<(Arc<Cluster>, ErasureTicket)>);
 
-fn memo_name(id: u64) -> String {
+fn metadata_name(id: u64) -> String {
     format!("erasure/{id:016x}")
 }
 
@@ -49,7 +49,9 @@ impl ErasureTurn {
             positions.extend(node.readers.first_position(stream.clone()).await?.map(Position::get));
         }
         let id = getrandom::u64().map_err(|error| LogError::Other(error.into()))?;
-        node.writer.add_memos(vec![(memo_name(id), json!(positions).to_string())]).await?;
+        node.writer
+            .add_metadata_records(vec![(metadata_name(id), json!(positions).to_string())])
+            .await?;
         self.0 = Some((Arc::clone(cluster), cluster.members().draw_ticket(id, Instant::now())));
         Ok(())
     }
@@ -122,7 +124,8 @@ impl Node {
         ticket: ErasureTicket,
     ) -> Result<Option<ErasurePreparation>, WriteError> {
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
-        let memo = self.writer.memos(vec![memo_name(ticket.id)]).await?.pop().flatten();
+        let memo =
+            self.writer.metadata_records(vec![metadata_name(ticket.id)]).await?.pop().flatten();
         let positions = memo.and_then(|text| serde_json::from_str::<Vec<u64>>(&text).ok());
         let mut streams = Vec::new();
         for position in positions

@@ -19,7 +19,7 @@ use super::{eprint_line, printable};
 const WAITING_LINES: usize = 4_096;
 
 /// How long a process that ends waits for that reader.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The lines on their way, and the number of those that found no room.
 static QUEUE: OnceLock<SyncSender<QueuedLine>> = OnceLock::new();
@@ -146,7 +146,7 @@ impl Drop for StderrLogger {
 fn flush() {
     let (mark, written) = sync_channel(0);
     if QUEUE.get().is_some_and(|queue| queue.try_send(QueuedLine::Mark(mark)).is_ok()) {
-        let _ = written.recv_timeout(PATIENCE);
+        let _ = written.recv_timeout(TIMEOUT);
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::comparison::PageRows;
 use crate::log::{LogError, ReaderPool, Record};
-use crate::slices::closing::has_rights;
+use crate::slices::closing::has_permissions;
 use crate::slices::{ClaimedEvents, Slice, SliceChange, SliceSubscription};
 use crate::views::ViewsHandle;
 
@@ -61,7 +61,7 @@ struct SliceSample {
 impl SliceSample {
     /// Returns none for a large slice, and if rows may differ by code in Rust or by closed rights.
     fn take(engine: &Engine, slice: &Slice) -> Option<Self> {
-        if !has_rights(engine) || engine.has_code() || !slice.slices.notices().is_empty() {
+        if !has_permissions(engine) || engine.has_code() || !slice.slices.notices().is_empty() {
             return None;
         }
         slice.slices.state().index.as_ref().filter(|it| !it.exceeds(&slice.reach, MAX_EVENTS))?;

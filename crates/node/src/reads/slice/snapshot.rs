@@ -28,7 +28,7 @@ const STEP_EVENTS: usize = 2_000;
 const STEP_BYTES: usize = 1 << 20;
 
 /// The time for which a request waits for its turn. After that, the events are the quicker way.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Lets two snapshots be folded at a time.
 #[derive(Debug)]
@@ -88,7 +88,7 @@ impl Slice {
         turns: &SnapshotPermits,
     ) -> Result<SliceSnapshot, NoSnapshot> {
         let _lease = self.load_patterns(views).await?;
-        let turn = timeout(PATIENCE, turns.0.acquire()).await;
+        let turn = timeout(TIMEOUT, turns.0.acquire()).await;
         let _turn = turn.map_err(|_| NoSnapshot::Busy)?;
         if self.exceeds(MAX_EVENTS) {
             return Err(NoSnapshot::TooLarge);

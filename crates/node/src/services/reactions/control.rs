@@ -170,7 +170,7 @@ impl Services {
             if self
                 .node
                 .writer
-                .add_memos(vec![(IMPORTS.name(journal.imports.last + 1), text)])
+                .add_metadata_records(vec![(IMPORTS.name(journal.imports.last + 1), text)])
                 .await?
             {
                 self.reactions.changed.notify_one();

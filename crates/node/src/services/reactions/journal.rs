@@ -93,14 +93,15 @@ fn corrupt(name: &str, error: &dyn std::fmt::Display) -> WriteError {
 /// Returns the records from a number on, up to the first that is missing.
 async fn records<T: DeserializeOwned>(
     writer: &Writer,
-    memos: MetadataSeries,
+    metadata_records: MetadataSeries,
     first: u64,
 ) -> Result<Vec<T>, WriteError> {
-    let page = (first..first + PAGE_RECORDS).map(move |number| memos.name(number));
-    let texts: Vec<String> =
-        writer.with_memos(|memo| page.map_while(|name| memo(&name).transpose()).collect()).await?;
+    let page = (first..first + PAGE_RECORDS).map(move |number| metadata_records.name(number));
+    let texts: Vec<String> = writer
+        .with_metadata_records(|memo| page.map_while(|name| memo(&name).transpose()).collect())
+        .await?;
     let read = |(number, text): (u64, String)| {
-        serde_json::from_str(&text).map_err(|error| corrupt(&memos.name(number), &error))
+        serde_json::from_str(&text).map_err(|error| corrupt(&metadata_records.name(number), &error))
     };
     (first..).zip(texts).map(read).collect()
 }
@@ -112,7 +113,7 @@ impl ReactionJournal {
         let lineage = Some(services.node.feed.history().lineage());
         if self.lineage != lineage || self.has_unsaved() {
             let last =
-                services.node.writer.last_memo(JOURNAL).await?.map_or(1, |(number, _)| number);
+                services.node.writer.last_metadata(JOURNAL).await?.map_or(1, |(number, _)| number);
             let last: Option<JournalRecord> =
                 records(&services.node.writer, JOURNAL, last).await?.pop();
             let from = last.as_ref().map_or(1, |record| record.from);
@@ -283,7 +284,8 @@ impl ReactionJournal {
 
     async fn add(&mut self, writer: &Writer, record: JournalRecord) -> Result<bool, WriteError> {
         let text = serde_json::to_string(&record).map_err(|error| LogError::Other(error.into()))?;
-        let is_added = writer.add_memos(vec![(JOURNAL.name(self.last + 1), text)]).await?;
+        let is_added =
+            writer.add_metadata_records(vec![(JOURNAL.name(self.last + 1), text)]).await?;
         if is_added {
             self.count(&record);
         }
@@ -302,14 +304,16 @@ impl ReactionJournal {
 
     async fn seed(&mut self, writer: &Writer) -> Result<&[u8], WriteError> {
         while self.seed.is_none() {
-            if let Some(text) = writer.memos(vec![SEED.into()]).await?.pop().flatten() {
+            if let Some(text) = writer.metadata_records(vec![SEED.into()]).await?.pop().flatten() {
                 let seed = BASE64_STANDARD.decode(text).map_err(|error| corrupt(SEED, &error))?;
                 self.seed = Some(seed);
             } else {
                 let mut seed = [0; 32];
                 getrandom::fill(&mut seed)
                     .map_err(|error| LogError::Other(error.to_string().into()))?;
-                writer.add_memos(vec![(SEED.into(), BASE64_STANDARD.encode(seed))]).await?;
+                writer
+                    .add_metadata_records(vec![(SEED.into(), BASE64_STANDARD.encode(seed))])
+                    .await?;
             }
         }
         Ok(self.seed.as_deref().unwrap_or_default())

@@ -97,7 +97,7 @@ struct LedgerExcerpt {
     salt: [u8; 32],
     open: Vec<(HashedId, ReactionJob)>,
     known: KnownRows,
-    most_skipped: usize,
+    max_skipped: usize,
     /// The end of its receiver's pause, as in a `Backoff`.
     resumes: Option<i64>,
 }
@@ -127,7 +127,7 @@ impl Services {
             let excerpt = LedgerExcerpt {
                 open: open.into_iter().take(most).map(|(id, it)| (*id, it.clone())).collect(),
                 known: Arc::clone(&ledger.known),
-                most_skipped: most.min(tally.skipped.try_into().unwrap_or(most)),
+                max_skipped: most.min(tally.skipped.try_into().unwrap_or(most)),
                 resumes: reaction
                     .as_ref()
                     .and_then(|it| journal.backoff(it))
@@ -215,10 +215,10 @@ impl LedgerExcerpt {
                 told.lane = columns.lane(&self.salt, work, &[]);
             }
         }
-        if 0 < self.most_skipped {
+        if 0 < self.max_skipped {
             let skipped = unknown_rows(engine, &reaction.view, &columns, &self.salt, &self.known);
             listed.skipped_rows =
-                skipped.take(self.most_skipped).map(|(_, row)| json(&row)).collect();
+                skipped.take(self.max_skipped).map(|(_, row)| json(&row)).collect();
         }
         listed
     }

@@ -42,9 +42,9 @@ impl ViewPoll {
         let view = &self.reaction.view;
         let has_moved = self.start != Some(self.cursor) && !self.wants_old;
         if has_moved || self.sought.is_some() {
-            self.sight.missing = missing_rows(past.engine(), view, salt);
+            self.poll_result.missing = missing_rows(past.engine(), view, salt);
         }
-        if !has_moved || self.sight.missing.is_empty() {
+        if !has_moved || self.poll_result.missing.is_empty() {
             return Ok(());
         }
         let mut missing_at = |position| {
@@ -52,17 +52,17 @@ impl ViewPoll {
         };
         let before = self.start.map(&mut missing_at).transpose()?.unwrap_or_default();
         for (name, row) in missing_at(self.cursor)? {
-            if before.contains_key(&name) || !self.sight.missing.contains_key(&name) {
+            if before.contains_key(&name) || !self.poll_result.missing.contains_key(&name) {
                 continue;
             }
-            let changes = &mut self.sight.changes;
+            let changes = &mut self.poll_result.changes;
             let left = || changes.iter().rposition(|it| it.delta.key == row.key);
             // A row that can no longer be computed has not left, so its work stays as it is.
             if let Some(left) = row.cause.event.is_none().then(left).flatten() {
                 changes.remove(left);
             } else {
                 let cause = self.cause_of(&row, past)?;
-                self.sight.gone_missing.push((cause, row));
+                self.poll_result.gone_missing.push((cause, row));
             }
         }
         past.go_to(past.head)

@@ -10,7 +10,7 @@ use super::ledger::LedgerChange;
 
 /// The first pause that a receiver has not measured itself, which doubles with each one, and the longest.
 const FIRST_PAUSE_MILLIS: i64 = 1_000;
-const LONGEST_PAUSE_MILLIS: i64 = 300_000;
+const MAX_PAUSE_MILLIS: i64 = 300_000;
 
 /// Names the receiver of a reaction, if it has one.
 pub(super) fn receiver_of(reaction: &Reaction) -> Option<HashedId> {
@@ -56,7 +56,7 @@ impl ReactionJournal {
         // Requests that were under way when the pause began say nothing about the time after it.
         let is_over = known_end <= now;
         let earlier = known.map_or(0, |it| it.earlier.saturating_add(is_over.into()));
-        let doubled = (FIRST_PAUSE_MILLIS << earlier.min(20)).min(LONGEST_PAUSE_MILLIS);
+        let doubled = (FIRST_PAUSE_MILLIS << earlier.min(20)).min(MAX_PAUSE_MILLIS);
         let (reason, wait) = match ending {
             AttemptResult::Gone(reason) => (reason, None),
             AttemptResult::Throttled { reason, wait } => (reason, wait.or(Some(doubled))),

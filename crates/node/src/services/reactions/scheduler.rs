@@ -167,7 +167,7 @@ impl Scheduler {
             revisited: self.lost.keys().copied().take(REVISITS).collect(),
             due,
             start: (!ledger.wants_old).then_some(self.cursor),
-            sight: PollResult::default(),
+            poll_result: PollResult::default(),
             problem: None,
         }
     }
@@ -198,7 +198,8 @@ impl Scheduler {
 
     /// Takes in the answer of the views. Returns the work to do once the journal is saved.
     pub(super) fn take(&mut self, look: ViewPoll, turn: &mut SchedulerContext<'_>) -> Vec<DueWork> {
-        let ViewPoll { reaction, cursor, open, sought, known, due, sight, problem, .. } = look;
+        let ViewPoll { reaction, cursor, open, sought, known, due, poll_result, problem, .. } =
+            look;
         self.reaction = Some(Arc::clone(&reaction));
         // The ledger would have to copy the set to change it.
         drop(known);
@@ -208,33 +209,34 @@ impl Scheduler {
             return Vec::new();
         }
         let has_moved = self.cursor < open.reached();
-        self.columns = Arc::new(sight.columns);
+        self.columns = Arc::new(poll_result.columns);
         self.view = HashedId::of(
             &turn.definitions,
             format!("{}{}", reaction.view, reaction.identity.join(",")).as_bytes(),
         );
         self.open = open;
-        self.is_under_way = !sight.is_at_head && has_moved || !sight.appeared.is_empty();
+        self.is_under_way =
+            !poll_result.is_at_head && has_moved || !poll_result.appeared.is_empty();
         self.problem = None;
-        self.is_at_head = sight.is_at_head;
+        self.is_at_head = poll_result.is_at_head;
         self.outdate_census(turn);
-        if let Some(old) = sight.old {
-            self.begin(turn, old, sight.head);
+        if let Some(old) = poll_result.old {
+            self.begin(turn, old, poll_result.head);
         }
-        self.follow(turn, sight.changes);
+        self.follow(turn, poll_result.changes);
         self.cursor = cursor;
-        self.note_missing(turn, sight.gone_missing);
-        for (cause, keys) in sight.appeared {
+        self.note_missing(turn, poll_result.gone_missing);
+        for (cause, keys) in poll_result.appeared {
             self.find_again(turn, cause, &keys);
         }
         if self.is_at_head && sought.is_some() {
-            self.locate(turn, &sight.found, &sight.missing);
+            self.locate(turn, &poll_result.found, &poll_result.missing);
         }
-        if let Some(unknown) = sight.unknown {
+        if let Some(unknown) = poll_result.unknown {
             self.count(turn, unknown);
         }
         let start = |((id, _), row)| self.start(turn, &reaction, id, row);
-        due.into_iter().zip(sight.rows).filter_map(start).collect()
+        due.into_iter().zip(poll_result.rows).filter_map(start).collect()
     }
 
     fn work(&self, turn: &mut SchedulerContext<'_>, id: HashedId) -> Option<ReactionJob> {

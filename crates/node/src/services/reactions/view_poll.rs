@@ -123,7 +123,7 @@ pub(super) struct ViewPoll {
     pub(super) due: Vec<(HashedId, Key)>,
     /// The cursor before this look, or none if the rows there are work too.
     pub(super) start: Option<u64>,
-    pub(super) sight: PollResult,
+    pub(super) poll_result: PollResult,
     /// Why the view cannot be followed. Nothing else counts then.
     pub(super) problem: Option<String>,
 }
@@ -174,10 +174,10 @@ impl ViewSubscriptions {
         self.keep_for(looks, past.engine());
         for look in &mut *looks {
             match ReactionColumns::of(&look.reaction, past.engine()) {
-                Ok(columns) => look.sight.columns = columns,
+                Ok(columns) => look.poll_result.columns = columns,
                 Err(unfit) => look.problem = Some(unfit.problem),
             }
-            look.sight.head = past.head.get();
+            look.poll_result.head = past.head.get();
             look.check_budget(past.engine());
         }
         // An engine that has forgotten the events after a cursor gets them back later.
@@ -213,7 +213,7 @@ impl ViewSubscriptions {
         let start = Instant::now();
         for look in looks.iter_mut().filter(|look| look.wants_old) {
             past.go_to(Position::new(cursor))?;
-            look.sight.old = {
+            look.poll_result.old = {
                 let rows = all_rows(past.engine(), &look.reaction.view).collect();
                 Some(if look.start.is_none() {
                     oldest_first(past.engine(), &look.reaction.view, rows)
@@ -240,7 +240,7 @@ impl ViewSubscriptions {
                 for view in &views {
                     let deltas = self.poll(past.engine(), view)?;
                     for look in looks.iter_mut().filter(|look| look.reaction.view == *view) {
-                        look.open.add(&look.sight.columns, cause, &deltas);
+                        look.open.add(&look.poll_result.columns, cause, &deltas);
                     }
                 }
             }
@@ -266,7 +266,7 @@ impl ViewSubscriptions {
             past.go_to(Position::new(position))?;
             let added =
                 self.poll(past.engine(), view)?.into_iter().filter(|it| it.before.is_none());
-            look.sight.appeared.push((cause, added.map(|delta| delta.key).collect()));
+            look.poll_result.appeared.push((cause, added.map(|delta| delta.key).collect()));
             if TURN_TIME < start.get_or_insert_with(Instant::now).elapsed() {
                 break;
             }
@@ -339,7 +339,7 @@ impl ViewPoll {
     }
 
     fn end_transaction(&mut self, engine: &Engine) {
-        let PollResult { columns, changes, .. } = &mut self.sight;
+        let PollResult { columns, changes, .. } = &mut self.poll_result;
         let matters =
             |RowChange { cause, delta, .. }: &RowChange| match (&delta.before, &delta.after) {
                 (Some(before), Some(after)) => columns.differ(before, after),
@@ -351,9 +351,9 @@ impl ViewPoll {
     }
 
     fn read_rows(&mut self, engine: &Engine, salt: &[u8; 32]) {
-        let Self { reaction, sought, known, due, sight, .. } = self;
-        sight.unknown = known.as_ref().map(|known| {
-            let rows = unknown_rows(engine, &reaction.view, &sight.columns, salt, known);
+        let Self { reaction, sought, known, due, poll_result, .. } = self;
+        poll_result.unknown = known.as_ref().map(|known| {
+            let rows = unknown_rows(engine, &reaction.view, &poll_result.columns, salt, known);
             oldest_first(engine, &reaction.view, rows.collect())
         });
         let view = engine.view(&reaction.view);
@@ -361,9 +361,9 @@ impl ViewPoll {
             Some(stale) => Err(stale),
             None => Ok(view.and_then(|it| it.get(key)).filter(|row| !is_erased(engine, key, row))),
         };
-        (sight.is_at_head, sight.rows) = (true, due.iter().map(row).collect());
+        (poll_result.is_at_head, poll_result.rows) = (true, due.iter().map(row).collect());
         if let Some(sought) = sought.as_ref().filter(|sought| !sought.is_empty()) {
-            sight.found = locate(engine, &reaction.view, &sight.columns, salt, sought);
+            poll_result.found = locate(engine, &reaction.view, &poll_result.columns, salt, sought);
         }
     }
 }

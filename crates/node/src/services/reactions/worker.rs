@@ -90,7 +90,7 @@ struct ReactionWorker {
     is_working: bool,
     /// The history of the log that the cursors of the agendas are in.
     history: History,
-    agendas: BTreeMap<String, Scheduler>,
+    schedulers: BTreeMap<String, Scheduler>,
     chains: ChainCounts,
     lanes: DeliveryLanes,
     /// The time at which a turn has something to do without further events.
@@ -125,7 +125,7 @@ impl ReactionWorker {
             is_settled: false,
             is_working: false,
             history: services.node.feed.history(),
-            agendas: BTreeMap::new(),
+            schedulers: BTreeMap::new(),
             chains: ChainCounts::default(),
             lanes: DeliveryLanes::default(),
             next_turn: None,
@@ -188,7 +188,7 @@ impl ReactionWorker {
 
     /// Returns the earliest cursor that is on its way to the head.
     fn behind(&self) -> Option<u64> {
-        self.agendas.values().filter(|it| it.is_under_way).map(|it| it.cursor).min()
+        self.schedulers.values().filter(|it| it.is_under_way).map(|it| it.cursor).min()
     }
 
     /// Returns the time until the next work is due, or until the next tick.
@@ -206,14 +206,14 @@ impl ReactionWorker {
         let result = self.try_turn(&mut journal, may_act).await;
         if journal.has_unsaved() {
             // The work that was found must be found again.
-            for agenda in self.agendas.values_mut() {
+            for agenda in self.schedulers.values_mut() {
                 agenda.rewind(0);
             }
             return false;
         }
         self.next_turn = self.next_turn(&journal, clock::now().millis());
         self.report_memory(&journal);
-        let problem = |name: &str| self.agendas.get(name)?.problem.clone();
+        let problem = |name: &str| self.schedulers.get(name)?.problem.clone();
         let summary = ReactionsSummary::new(&services, &journal, self.is_working, problem);
         let mut notices = summary.notices();
         if let Err(WriteError::Log(error)) = &result
@@ -253,7 +253,7 @@ impl ReactionWorker {
             self.landed.extend(landed.unwrap_or_default());
         }
         for (task, _) in &self.landed {
-            if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+            if let Some(agenda) = self.schedulers.get_mut(&task.reaction.name) {
                 agenda.release(&mut self.lanes, task.id);
             }
         }
@@ -307,13 +307,13 @@ impl ReactionWorker {
                 history.terms().iter().map(plain).collect::<History>()
             });
             let shared = old.parting(self.services.node.feed.head(), &new).get();
-            for agenda in self.agendas.values_mut() {
+            for agenda in self.schedulers.values_mut() {
                 agenda.rewind(shared);
             }
             self.history = history;
         }
         if is_outdated {
-            self.agendas.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
+            self.schedulers.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
         }
     }
 
@@ -339,7 +339,7 @@ impl ReactionWorker {
     fn rest(&mut self) {
         self.landed.clear();
         if std::mem::take(&mut self.is_working) {
-            self.agendas.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
+            self.schedulers.values_mut().for_each(|agenda| agenda.forget(&mut self.lanes));
             let mut subscriptions = std::mem::take(&mut self.subscriptions);
             self.services
                 .node
@@ -380,7 +380,7 @@ impl ReactionWorker {
             attempts: settings.attempts,
         };
         for (task, ending) in &self.landed {
-            if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+            if let Some(agenda) = self.schedulers.get_mut(&task.reaction.name) {
                 agenda.land(&mut turn, task, ending);
             }
         }
@@ -394,7 +394,7 @@ impl ReactionWorker {
         let saved = journal.save(&services.node.writer).await;
         if !matches!(saved, Ok(true)) {
             for task in &tasks {
-                if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+                if let Some(agenda) = self.schedulers.get_mut(&task.reaction.name) {
                     agenda.release(&mut self.lanes, task.id);
                 }
             }
@@ -418,7 +418,7 @@ impl ReactionWorker {
 
     fn wake(&mut self, lanes: &mut DeliveryLanes) {
         for id in lanes.take_woken() {
-            self.agendas.values_mut().for_each(|agenda| agenda.wake(id));
+            self.schedulers.values_mut().for_each(|agenda| agenda.wake(id));
         }
     }
 
@@ -428,7 +428,7 @@ impl ReactionWorker {
         reactions.retain(|it| turn.journal.ledger(&it.name).cursor.is_some());
         // Those that share a rate take turns. Commands keep the order of their reactions.
         reactions.sort_by_cached_key(|it| {
-            receiver_of(it).and(self.agendas.get(&it.name)).map(|it| it.started)
+            receiver_of(it).and(self.schedulers.get(&it.name)).map(|it| it.started)
         });
         let mut looks = Vec::<ViewPoll>::new();
         for reaction in &reactions {
@@ -438,7 +438,8 @@ impl ReactionWorker {
             let allowance = allowance
                 .filter(|it| may_act && it.from <= turn.now && !(it.is_shared && is_taken));
             let name = &reaction.name;
-            let agenda = self.agendas.entry(name.clone()).or_insert_with(|| Scheduler::new(name));
+            let agenda =
+                self.schedulers.entry(name.clone()).or_insert_with(|| Scheduler::new(name));
             looks.push(agenda.ask(reaction, turn, allowance.map_or(0, |it| it.most)));
         }
         looks
@@ -469,16 +470,16 @@ impl ReactionWorker {
         let (looks, subscriptions, took) = answered.await.map_err(|_| WriteError::Stopped)?;
         (self.subscriptions, self.took) = (subscriptions, took);
         // Another process may have announced these events since the journal was read.
-        let has_changes = looks
-            .iter()
-            .any(|it| !it.sight.changes.is_empty() || !it.sight.gone_missing.is_empty());
+        let has_changes = looks.iter().any(|it| {
+            !it.poll_result.changes.is_empty() || !it.poll_result.gone_missing.is_empty()
+        });
         while has_changes
             && self.services.node.cluster.is_some()
             && turn.journal.read_imports(&self.services.node.writer).await?
         {}
         let mut tasks = Vec::new();
         for look in looks {
-            if let Some(agenda) = self.agendas.get_mut(&look.reaction.name) {
+            if let Some(agenda) = self.schedulers.get_mut(&look.reaction.name) {
                 tasks.extend(agenda.take(look, turn));
             }
         }
@@ -495,14 +496,14 @@ impl ReactionWorker {
             .declared
             .reactions
             .iter()
-            .map(|it| self.agendas.get(&it.name).map(|it| it.cursor))
+            .map(|it| self.schedulers.get(&it.name).map(|it| it.cursor))
             .min()
             .flatten();
         let ends_batch = journal.imports.ends().any(|end| Some(end) <= reached);
         if !journal.has_unsaved() && is_recent && !ends_batch {
             return;
         }
-        for (name, agenda) in &self.agendas {
+        for (name, agenda) in &self.schedulers {
             let ledger = journal.ledger(name);
             if !ledger.wants_old && ledger.cursor.is_some_and(|saved| saved < agenda.cursor) {
                 journal.change(name, LedgerChange::Cursor(agenda.cursor));
@@ -515,7 +516,7 @@ impl ReactionWorker {
 
     fn begin(&mut self, mut tasks: Vec<DueWork>, sender: Arc<WorkSender>) {
         let Some(first) = tasks.first() else { return };
-        if let Some(agenda) = self.agendas.get_mut(&first.reaction.name) {
+        if let Some(agenda) = self.schedulers.get_mut(&first.reaction.name) {
             agenda.started = clock::now().millis();
         }
         self.flights.spawn(self.services.node.supervisor.watch("reaction attempts", async move {

@@ -35,7 +35,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The most microseconds by which an event may be ahead of this machine's clock.
-const MOST_AHEAD: u64 = 300_000_000;
+const MAX_AHEAD: u64 = 300_000_000;
 
 /// The bytes of JSON after which events are appended.
 const BATCH_BYTES: usize = 256 << 10;
@@ -163,7 +163,7 @@ impl RegionExchange {
         let stamp = EventStamp::of(json)
             .filter(|stamp| stamp.region != self.settings.number || self.cursor.is_empty());
         let Some(stamp) = stamp else { return Ok(false) };
-        if clock::now().micros().unsigned_abs() + MOST_AHEAD < stamp.time {
+        if clock::now().micros().unsigned_abs() + MAX_AHEAD < stamp.time {
             return Err("an event is more than 5 minutes ahead: correct the clocks");
         }
         Ok(true)

@@ -15,7 +15,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 impl Services {
     /// Reads the list from the log, and returns it with its number.
     async fn read_roster(&self, cluster: &Cluster) -> Result<(u64, Roster), WriteError> {
-        let (number, text) = self.node.writer.last_memo(MEMBERS).await?.unwrap_or((0, "{}".into()));
+        let (number, text) =
+            self.node.writer.last_metadata(MEMBERS).await?.unwrap_or((0, "{}".into()));
         let roster = serde_json::from_str(&text).map_err(|error| LogError::Corrupt {
             detail: format!("the memo `{}` cannot be read: {error}", MEMBERS.name(number)),
         })?;
@@ -38,7 +39,7 @@ impl Services {
                 return Ok(());
             }
             let text = serde_json::json!(roster).to_string();
-            self.node.writer.add_memos(vec![(MEMBERS.name(number + 1), text)]).await?;
+            self.node.writer.add_metadata_records(vec![(MEMBERS.name(number + 1), text)]).await?;
         }
     }
 

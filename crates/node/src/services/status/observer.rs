@@ -17,7 +17,7 @@ use crate::services::Services;
 
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
-const BULLETIN_INTERVAL: Duration = Duration::from_secs(1);
+const GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The time after a freeze or a broken line in which heartbeats may come from a buffer, and so be old.
 const BUFFER_DRAIN_TIME: Duration = Duration::from_millis(250);
@@ -26,11 +26,11 @@ const BUFFER_DRAIN_TIME: Duration = Duration::from_millis(250);
 const STALL: Duration = Duration::from_secs(10);
 
 /// The most bytes of a bulletin. `PostgreSQL` passes on 8,000, which has them in Base64.
-const BULLETIN_BYTES: usize = 5_600;
-const BULLETIN_FOLLOWERS: usize = 50;
+const GOSSIP_BYTES: usize = 5_600;
+const GOSSIP_FOLLOWERS: usize = 50;
 
 /// The most bytes of observations in a bulletin. The others follow once these are in the log.
-const BULLETIN_OBSERVATION_BYTES: usize = 2_000;
+const GOSSIP_OBSERVATION_BYTES: usize = 2_000;
 
 /// Measures for how long the process has run without a freeze.
 #[derive(Debug)]
@@ -131,11 +131,11 @@ impl StatusObserver {
         *lock(&services.status.stall) = (STALL < now - self.answered)
             .then(|| format!("no write was answered for more than {STALL:?}"));
         self.untold.add(&answers);
-        let news = services.node.cluster.as_ref().map(|cluster| cluster.members().take_bulletins());
+        let news = services.node.cluster.as_ref().map(|cluster| cluster.members().take_gossips());
         let peers = services.peers(now);
-        for bulletin in news.iter().flatten() {
-            answers.add(&bulletin.answers);
-            lock(&services.status.observations).all.merge(&bulletin.uptime, now_ms);
+        for gossip in news.iter().flatten() {
+            answers.add(&gossip.answers);
+            lock(&services.status.observations).all.merge(&gossip.uptime, now_ms);
         }
         let elapsed = now - std::mem::replace(&mut self.sampled, now);
         let head = services.node.feed.head().get();
@@ -168,13 +168,13 @@ impl StatusObserver {
         let has_write_failure = peers.first().is_some_and(|own| own.status.write_trouble.is_some());
         let is_urgent = services.status.has_urgent_news.swap(false, Ordering::Relaxed)
             || has_write_failure != self.told_write_failure;
-        if is_urgent || BULLETIN_INTERVAL <= now - self.told {
+        if is_urgent || GOSSIP_INTERVAL <= now - self.told {
             self.told = now;
             self.told_write_failure = has_write_failure;
             services.record_follower_moves(&peers, now, now_ms);
             if let Some(cluster) = &services.node.cluster {
-                let bulletin = self.bulletin(&peers, now);
-                cluster.members().unsent = bulletin;
+                let gossip = self.gossip(&peers, now);
+                cluster.members().unsent = gossip;
                 cluster.wake();
             }
         }
@@ -247,19 +247,19 @@ impl StatusObserver {
         let mut bytes = 0;
         let fitting = known.latest_up().chain(known.news(now_ms())).take_while(|observation| {
             bytes += serde_json::json!(observation).to_string().len() + 1;
-            bytes <= BULLETIN_OBSERVATION_BYTES
+            bytes <= GOSSIP_OBSERVATION_BYTES
         });
         fitting.collect()
     }
 
-    fn bulletin(&mut self, peers: &[ObservedPeer], now: Instant) -> Option<StatusGossip> {
+    fn gossip(&mut self, peers: &[ObservedPeer], now: Instant) -> Option<StatusGossip> {
         let (status, own) = (&self.services.status, &peers.first()?.status);
         let short = |trouble: &Option<String>| trouble.as_deref().map(|it| shortened(it, 200));
         let down = peers.iter().filter(|peer| peer.status.state == Liveness::Down);
         let arrived =
             |it: &ObservedPeer| (it.status.node.clone(), status.followers.come_after(it.heard));
         let views = self.services.node.views.state();
-        let mut bulletin = StatusGossip {
+        let mut gossip = StatusGossip {
             node: own.node.clone(),
             position: own.position,
             write_trouble: short(&own.write_trouble),
@@ -277,14 +277,13 @@ impl StatusObserver {
                 source
             }),
         };
-        let mut bytes = serde_json::to_vec(&bulletin).ok()?.len();
-        bulletin.followers =
-            status.followers.list(&self.services.node.feed, BULLETIN_FOLLOWERS, now);
-        bulletin.followers.retain(|follower| {
-            bytes += serde_json::to_vec(follower).map_or(BULLETIN_BYTES, |json| json.len() + 1);
-            bytes <= BULLETIN_BYTES
+        let mut bytes = serde_json::to_vec(&gossip).ok()?.len();
+        gossip.followers = status.followers.list(&self.services.node.feed, GOSSIP_FOLLOWERS, now);
+        gossip.followers.retain(|follower| {
+            bytes += serde_json::to_vec(follower).map_or(GOSSIP_BYTES, |json| json.len() + 1);
+            bytes <= GOSSIP_BYTES
         });
-        Some(bulletin)
+        Some(gossip)
     }
 }
 

@@ -23,7 +23,7 @@ use crate::services::Services;
 const LISTED: usize = 500;
 
 /// A node that runs sends a bulletin each second. After this time, its last one says nothing.
-const BULLETIN_LIFE: Duration = Duration::from_secs(3);
+const GOSSIP_LIFE: Duration = Duration::from_secs(3);
 
 /// How long a report waits for views that are busy.
 const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
@@ -40,7 +40,7 @@ pub(super) struct ObservedPeer {
     pub(super) is_own: bool,
     /// The last time at which it is known to have had the whole log.
     pub(super) heard: Instant,
-    bulletin: Option<(Arc<StatusGossip>, Instant)>,
+    gossip: Option<(Arc<StatusGossip>, Instant)>,
 }
 
 /// The events that views have refused, as they were last looked up.
@@ -95,7 +95,7 @@ impl Services {
             (own.role, own.address) = (members.role(), members.own.address.clone());
             (heard, others) = (members.touched.unwrap_or(now), members.heard_nodes(now));
         }
-        let own = ObservedPeer { status: own, is_own: true, heard, bulletin: None };
+        let own = ObservedPeer { status: own, is_own: true, heard, gossip: None };
         let mut all = vec![own];
         all.extend(others.into_iter().map(|other| self.peer(other, now)));
         let latest = all.iter().map(|peer| peer.status.position).max().unwrap_or_default();
@@ -111,18 +111,18 @@ impl Services {
     pub(crate) fn source_of_others(&self) -> Option<SourceStatus> {
         let heard = self.node.cluster.as_ref()?.members().heard_nodes(Instant::now());
         let running = heard.into_iter().filter(|node| node.state == Liveness::Running);
-        let bulletins = running.filter_map(|node| node.bulletin);
-        bulletins
-            .filter(|(_, told)| told.elapsed() < BULLETIN_LIFE)
+        let gossips = running.filter_map(|node| node.gossip);
+        gossips
+            .filter(|(_, told)| told.elapsed() < GOSSIP_LIFE)
             .find_map(|(it, _)| it.source.clone())
     }
 
     fn peer(
         &self,
-        PeerState { report, at, state, bulletin }: PeerState,
+        PeerState { report, at, state, gossip }: PeerState,
         now: Instant,
     ) -> ObservedPeer {
-        let bulletin = bulletin.filter(|(_, told)| at - *told < BULLETIN_LIFE);
+        let gossip = gossip.filter(|(_, told)| at - *told < GOSSIP_LIFE);
         let mut status = NodeStatus::default();
         (status.node, status.address, status.role) = (report.node, report.address, report.role);
         (status.state, status.silent_ms) = (state, millis(now - at));
@@ -130,26 +130,26 @@ impl Services {
             (report.head.saturating_sub(report.lag), report.followers);
         // A node that runs is compared with the log as it was when the node told its position.
         let mut compared = (status.position, at);
-        if let Some((bulletin, told)) = &bulletin {
-            status.write_trouble.clone_from(&bulletin.write_trouble);
-            status.trouble.clone_from(&bulletin.trouble);
-            status.position = status.position.max(bulletin.position);
-            (status.followers, compared) = (bulletin.connected, (bulletin.position, *told));
+        if let Some((gossip, told)) = &gossip {
+            status.write_trouble.clone_from(&gossip.write_trouble);
+            status.trouble.clone_from(&gossip.trouble);
+            status.position = status.position.max(gossip.position);
+            (status.followers, compared) = (gossip.connected, (gossip.position, *told));
         }
         if state != Liveness::Running {
             compared = (status.position, now);
         }
         status.lag = lag(&self.node.feed, compared.0, compared.1);
-        ObservedPeer { status, is_own: false, heard: at, bulletin }
+        ObservedPeer { status, is_own: false, heard: at, gossip }
     }
 
     /// Returns the followers that the nodes list, and those that nodes that are down had.
     fn traced(&self, peers: &[ObservedPeer], now: Instant) -> Vec<FollowerStatus> {
         let mut all = Vec::new();
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
-            let (listed, age) = match &peer.bulletin {
+            let (listed, age) = match &peer.gossip {
                 _ if peer.is_own => (self.status.followers.list(&self.node.feed, LISTED, now), 0),
-                Some((bulletin, told)) => (bulletin.followers.clone(), millis(now - *told)),
+                Some((gossip, told)) => (gossip.followers.clone(), millis(now - *told)),
                 None => continue,
             };
             all.extend(listed.into_iter().map(|mut follower| {
@@ -159,8 +159,8 @@ impl Services {
             }));
         }
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Down) {
-            if let Some((bulletin, _)) = &peer.bulletin {
-                trace(&mut all, (&peer.status.node, peer.status.silent_ms), &bulletin.followers);
+            if let Some((gossip, _)) = &peer.gossip {
+                trace(&mut all, (&peer.status.node, peer.status.silent_ms), &gossip.followers);
             }
         }
         all
@@ -175,7 +175,7 @@ impl Services {
         traced: &[FollowerStatus],
     ) -> Vec<(String, u64)> {
         let (name, mut moved) = (&lost.status.node, BTreeMap::new());
-        let listed = lost.bulletin.as_ref().map_or(0, |(it, _)| it.followers.len() as u64);
+        let listed = lost.gossip.as_ref().map_or(0, |(it, _)| it.followers.len() as u64);
         if listed == lost.status.followers {
             let came = traced.iter().filter(|follower| follower.from.as_ref() == Some(name));
             for node in came.filter_map(|follower| follower.node.clone()) {
@@ -185,7 +185,7 @@ impl Services {
         }
         let mut left = lost.status.followers;
         for peer in peers.iter().filter(|peer| peer.status.state == Liveness::Running) {
-            let mut told = peer.bulletin.iter().flat_map(|(bulletin, _)| &bulletin.arrived);
+            let mut told = peer.gossip.iter().flat_map(|(gossip, _)| &gossip.arrived);
             let told = told.find(|(node, _)| node == name).map_or(0, |(_, count)| *count);
             let came =
                 if peer.is_own { self.status.followers.come_after(lost.heard) } else { told };

@@ -99,7 +99,8 @@ pub(super) struct RecordCursor(u64);
 impl RecordCursor {
     /// Reads the new records, the latest first, as far back as observations are retained.
     async fn read(&mut self, services: &Services) -> Result<(), WriteError> {
-        let last = services.node.writer.last_memo(UPTIME).await?.map_or(0, |(number, _)| number);
+        let last =
+            services.node.writer.last_metadata(UPTIME).await?.map_or(0, |(number, _)| number);
         let now_ms = now_ms();
         if last < self.0 {
             // The store has lost its end, so this node may be the only one with those observations.
@@ -112,7 +113,7 @@ impl RecordCursor {
             let texts = services
                 .node
                 .writer
-                .memos((before + 1..=next).map(|it| UPTIME.name(it)).collect())
+                .metadata_records((before + 1..=next).map(|it| UPTIME.name(it)).collect())
                 .await?;
             // The time of a record that cannot be read stays unknown.
             let records = texts.iter().flatten().filter_map(|it| serde_json::from_str(it).ok());
@@ -139,7 +140,7 @@ impl RecordCursor {
         }
         let record: UptimeRecord = unsaved.into_iter().take(MAX_RECORD_OBSERVATIONS).collect();
         let text = serde_json::json!(record).to_string();
-        if services.node.writer.add_memos(vec![(UPTIME.name(self.0 + 1), text)]).await? {
+        if services.node.writer.add_metadata_records(vec![(UPTIME.name(self.0 + 1), text)]).await? {
             self.0 += 1;
             lock(&services.status.observations).merge_saved(&record, now_ms());
         }

@@ -78,10 +78,10 @@ impl Node {
 /// Returns the rows of both relations that do not count.
 fn shown(closed: &ClosedPermissions) -> String {
     assert!(!closed.is_all, "{closed:?}");
-    let rights = closed.rights.iter().filter(|right| !right.is_missing);
+    let permissions = closed.permissions.iter().filter(|right| !right.is_missing);
     let shown =
         |it: &StaleRight| [&it.name, &it.group].map(|it| it.as_deref().unwrap_or("*")).join(":");
-    rights.map(shown).collect::<Vec<_>>().join(" ")
+    permissions.map(shown).collect::<Vec<_>>().join(" ")
 }
 
 #[test]
@@ -138,8 +138,8 @@ fn a_right_that_cannot_be_computed_is_missing_until_it_is_mended() {
 fn window_of(engine: &Engine) -> Engine {
     let (mut writer, definitions) = (engine.image().unwrap(), engine.definitions());
     let mut reader = TableDumpReader::new(engine.blank_tables(definitions).unwrap());
-    while let Some(piece) = writer.next_piece(engine) {
-        reader.take(&piece).unwrap();
+    while let Some(chunk) = writer.next_piece(engine) {
+        reader.take(&chunk).unwrap();
     }
     let mut window = reader.finish().unwrap();
     window.begin_derive(definitions).unwrap();

@@ -47,7 +47,7 @@ impl BoundedEngine {
     }
 
     pub(super) const fn is_renewing(&self) -> bool {
-        matches!(self.chore, Some(MaintenanceJob::Renewal(_)))
+        matches!(self.maintenance, Some(MaintenanceJob::Renewal(_)))
     }
 
     /// Measures the views after new events, and begins a collection if they are crowded.

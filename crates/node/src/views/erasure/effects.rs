@@ -30,7 +30,7 @@ pub(crate) struct ErasureEffect {
 /// Returns the effects on the views of an engine, which the changeover has compared to their ends.
 pub(in crate::views) fn effects(
     engine: &Engine,
-    changeover: &SwapDiff,
+    swap_diff: &SwapDiff,
     plan: &ErasurePlan,
 ) -> Vec<ErasureEffect> {
     let mut slots = plan.slots.clone();
@@ -38,7 +38,7 @@ pub(in crate::views) fn effects(
     // A view that has failed has no rows to compare.
     let views = engine.views().filter(|view| view.failure().is_none());
     let views = views.filter(|view| !slices::is_of_groups(view.name()));
-    views.filter_map(|view| effect_on(view, changeover.deltas(view.name())?, &slots)).collect()
+    views.filter_map(|view| effect_on(view, swap_diff.deltas(view.name())?, &slots)).collect()
 }
 
 /// `slots` has the number of each erased stream, under its old name and its new one.

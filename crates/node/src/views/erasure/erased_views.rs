@@ -8,7 +8,7 @@ use everview_core::{DefineError, Engine, EventParser, Position, SwapDiff};
 use super::ErasurePlan;
 use super::effects::{ErasureEffect, effects};
 use crate::log::{LogError, LogReader, Record, erased_json};
-use crate::slices::closing::{ClosedPermissions, has_rights};
+use crate::slices::closing::{ClosedPermissions, has_permissions};
 use crate::views::ViewArchive;
 use crate::views::bounded_engine::BoundedEngine;
 use crate::views::replay_engine::{CATCHING_UP, has_more_failures, no_room};
@@ -28,9 +28,9 @@ pub(in crate::views) enum PrepareError {
 
 /// An engine without the data of some streams, and all that belongs to it.
 pub(in crate::views) struct ErasedViews {
-    pub(in crate::views) windowed: BoundedEngine,
+    pub(in crate::views) bounded: BoundedEngine,
     pub(in crate::views) archive: ViewArchive,
-    pub(in crate::views) changeover: SwapDiff,
+    pub(in crate::views) swap_diff: SwapDiff,
     /// The rights that were closed when it last reached the head.
     pub(in crate::views) closed: ClosedPermissions,
 }
@@ -41,16 +41,16 @@ impl ErasedViews {
         archive: ViewArchive,
     ) -> Result<Self, PrepareError> {
         Ok(Self {
-            windowed: BoundedEngine::new(original.blank()?, Some(CATCHING_UP))
+            bounded: BoundedEngine::new(original.blank()?, Some(CATCHING_UP))
                 .expecting(original.views_bytes()),
             archive,
-            changeover: SwapDiff::of_all_views(),
+            swap_diff: SwapDiff::of_all_views(),
             closed: ClosedPermissions::default(),
         })
     }
 
     pub(in crate::views) fn head(&self) -> Position {
-        self.windowed.engine().head()
+        self.bounded.engine().head()
     }
 
     /// Takes a step with at most so many bytes, and keeps the events after the cursor of reactions.
@@ -62,26 +62,26 @@ impl ErasedViews {
         cursor: Option<Position>,
     ) -> Result<bool, PrepareError> {
         // Without rights to check, the erasure can do without a second copy of the views.
-        let is_needed = has_rights(original);
+        let is_needed = has_permissions(original);
         let bytes = if is_needed { self.archive.budget.views() } else { bytes };
-        self.windowed.folded.engine.set_memory_budget(bytes);
-        self.windowed.kept_after = cursor;
-        if self.windowed.has_chore() {
-            self.windowed.work(&mut self.archive);
-            self.windowed.retired = None;
+        self.bounded.folded.engine.set_memory_budget(bytes);
+        self.bounded.kept_after = cursor;
+        if self.bounded.has_maintenance() {
+            self.bounded.work(&mut self.archive);
+            self.bounded.retired = None;
             return Ok(false);
         }
         self.fold_step(original)?;
-        let engine = self.windowed.engine();
+        let engine = self.bounded.engine();
         if !is_needed && has_more_failures(engine, original) {
             return Err(PrepareError::Fold(no_room(&self.archive)));
         }
         if engine.head() < original.head() {
             return Ok(false);
         }
-        let is_compared = self.changeover.step(original, engine, STEP_ROWS);
+        let is_compared = self.swap_diff.step(original, engine, STEP_ROWS);
         self.closed = ClosedPermissions::of(engine);
-        Ok(is_compared && !self.windowed.has_chore())
+        Ok(is_compared && !self.bounded.has_maintenance())
     }
 
     /// Folds the events that the original has got since the last step.
@@ -99,22 +99,22 @@ impl ErasedViews {
         plan: &ErasurePlan,
     ) -> Vec<ErasureEffect> {
         // Usually only the rows of the last events are left to compare.
-        while !self.changeover.step(original, self.windowed.engine(), STEP_ROWS) {}
-        effects(original, &self.changeover, plan)
+        while !self.swap_diff.step(original, self.bounded.engine(), STEP_ROWS) {}
+        effects(original, &self.swap_diff, plan)
     }
 
     fn fold_step(&mut self, original: &Engine) -> Result<(), PrepareError> {
-        let Self { windowed, archive, .. } = self;
-        if windowed.engine().head() < original.head() {
-            let read = windowed.folded.read_up_to(&mut *archive.log, original.head(), STEP_EVENTS);
-            read.and_then(|()| archive.follow(windowed.engine().log()))
+        let Self { bounded, archive, .. } = self;
+        if bounded.engine().head() < original.head() {
+            let read = bounded.folded.read_up_to(&mut *archive.log, original.head(), STEP_EVENTS);
+            read.and_then(|()| archive.follow(bounded.engine().log()))
                 .map_err(PrepareError::Fold)?;
         }
-        if let Some(failure) = windowed.engine().failure() {
+        if let Some(failure) = bounded.engine().failure() {
             return Err(PrepareError::Fold(failure.to_string()));
         }
-        windowed.folded.engine.warm_up_like(original);
-        windowed.tend(archive);
+        bounded.folded.engine.warm_up_like(original);
+        bounded.tend(archive);
         Ok(())
     }
 }

@@ -67,7 +67,7 @@ impl ViewsThread {
     }
 
     pub(super) fn has_work(&self) -> bool {
-        self.current.has_chore()
+        self.current.has_maintenance()
             || self.has_erasure_work()
             || self.relations.is_loading()
             || self.past.has_work()
@@ -82,8 +82,8 @@ impl ViewsThread {
             self.past.clear().for_each(drop);
             give_back_memory();
         }
-        if self.current.has_chore() {
-            self.work_on_chore();
+        if self.current.has_maintenance() {
+            self.work_on_maintenance();
         }
         if self.has_erasure_work() {
             self.work_on_erasure();
@@ -121,7 +121,7 @@ impl ViewsThread {
     /// Returns the bytes of the engine that answers, and of those that are to replace it.
     fn bytes(&self) -> u64 {
         let others = [&self.build, &self.whole].into_iter().flatten().map(ReplayEngine::bytes);
-        let erased = self.erased_views().map_or(0, |it| it.windowed.bytes());
+        let erased = self.erased_views().map_or(0, |it| it.bounded.bytes());
         self.current.bytes() + erased + others.sum::<u64>()
     }
 
@@ -141,7 +141,7 @@ impl ViewsThread {
         self.archive.budget.beside(self.bytes() + of_readers - own)
     }
 
-    pub(super) fn work_on_chore(&mut self) {
+    pub(super) fn work_on_maintenance(&mut self) {
         self.current.work(&mut self.archive);
         if let Some(retired) = self.current.retired.take() {
             if self.room_for_reads(0) < retired.views_bytes() {
@@ -239,7 +239,7 @@ impl ViewsThread {
     }
 
     fn go_on_as(&mut self, second: ReplayEngine) {
-        if let Some(next) = second.into_windowed() {
+        if let Some(next) = second.into_bounded() {
             self.current.hand_over(next);
         }
         give_back_memory();

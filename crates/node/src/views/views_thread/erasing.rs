@@ -11,7 +11,7 @@ use tokio::sync::{oneshot, watch};
 use super::ViewsThread;
 use crate::log::erased_name;
 use crate::platform::logging;
-use crate::slices::closing::{RELATIONS, has_rights};
+use crate::slices::closing::{RELATIONS, has_permissions};
 use crate::views::archive::remove_folder;
 use crate::views::erasure::erased_views::{ErasedLog, ErasedViews, PrepareError, STEP_EVENTS};
 use crate::views::erasure::{ErasureObjection, ErasurePlan, ErasureStep};
@@ -80,7 +80,7 @@ impl ViewsThread {
     /// Drops the work for an erasure if the views are others now.
     pub(super) fn drop_outdated_erasure(&mut self) {
         let engine = self.current.engine();
-        if self.erased_views().is_some_and(|it| !engine.folds_like(it.windowed.engine())) {
+        if self.erased_views().is_some_and(|it| !engine.folds_like(it.bounded.engine())) {
             self.erasing = None;
         }
     }
@@ -92,7 +92,7 @@ impl ViewsThread {
 
     /// Takes a step, and says whether the erasure is ready. It is also ready if it cannot be prepared.
     pub(super) fn work_on_erasure(&mut self) {
-        let bytes = self.room(self.erased_views().map_or(0, |it| it.windowed.bytes()));
+        let bytes = self.room(self.erased_views().map_or(0, |it| it.bounded.bytes()));
         let cursor = self.cursor.map(|(position, _)| position);
         let Some(PreparedErasure { views, files, .. }) = &mut self.erasing else { return };
         let stepped =
@@ -140,7 +140,7 @@ impl ViewsThread {
         let erasing = self.erasing.as_ref().filter(|it| Arc::ptr_eq(&it.plan, plan));
         let erasing = erasing.ok_or(ErasureObjection::Outdated)?;
         let engine = self.current.engine();
-        if !has_rights(engine) {
+        if !has_permissions(engine) {
             return Ok(());
         }
         if let Some(failure) = &self.state.borrow().failure {
@@ -152,13 +152,13 @@ impl ViewsThread {
             return Err(ErasureObjection::Late);
         }
         let is_unknown =
-            |view: &&str| engine.view(view).is_some() && views.changeover.deltas(view).is_none();
+            |view: &&str| engine.view(view).is_some() && views.swap_diff.deltas(view).is_none();
         if let Some(view) = RELATIONS.into_iter().find(is_unknown) {
             return Err(ErasureObjection::Unchecked(format!(
                 "the view `{view}` or a source of it has outgrown its budget"
             )));
         }
-        let gained = self.relations.gained_right(plan, &views.changeover, &views.closed);
+        let gained = self.relations.gained_right(plan, &views.swap_diff, &views.closed);
         gained.map_or(Ok(()), |right| Err(ErasureObjection::Widens(right)))
     }
 
@@ -185,7 +185,7 @@ impl ViewsThread {
         self.build = None;
         self.whole = None;
         let questions = self.past.clear();
-        self.current.change_over(views.windowed, views.changeover);
+        self.current.change_over(views.bounded, views.swap_diff);
         self.archive.take_over(views.archive, &self.label);
         self.relations.erase(&plan);
         self.update_slices();

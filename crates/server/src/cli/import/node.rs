@@ -19,7 +19,7 @@ use tokio_rustls::rustls::ClientConfig;
 use super::{EventTarget, ImportError};
 
 /// How long a request may take, and for how long one that fails is repeated.
-const PATIENCE: Duration = Duration::from_mins(1);
+const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The pause before a request is repeated, unless the node asks for a longer one.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -87,7 +87,7 @@ impl RunningNode {
 
     /// Posts lines of JSON until there is an answer that would not change. Returns its status and its JSON.
     fn post(&mut self, route: &str, lines: &str) -> Result<(u16, Value), ImportError> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let key = http_client::key();
             let has_key = !key.is_empty();
@@ -119,7 +119,7 @@ impl RunningNode {
                     return Ok((status, serde_json::from_slice(&body).unwrap_or_default()));
                 }
             }
-            thread::sleep(asked.map_or(PAUSE, Duration::from_secs).clamp(PAUSE, PATIENCE));
+            thread::sleep(asked.map_or(PAUSE, Duration::from_secs).clamp(PAUSE, TIMEOUT));
         }
     }
 }
@@ -170,7 +170,7 @@ impl EventTarget for RunningNode {
 
 fn client_for(node: &str, tls: &ClientConfig) -> Result<Client, ImportError> {
     let builder = http_client::builder(tls.clone(), ProxyPolicy::to(node));
-    http_client::blocking(builder, Some(PATIENCE)).map_err(|error| unreachable(node, &error))
+    http_client::blocking(builder, Some(TIMEOUT)).map_err(|error| unreachable(node, &error))
 }
 
 fn unreachable(node: &str, error: &reqwest::Error) -> ImportError {

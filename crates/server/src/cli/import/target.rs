@@ -6,7 +6,7 @@ use std::sync::Arc;
 use everview_cluster::Term;
 use everview_core::{Epoch, Position};
 use everview_node::cluster::check_not_in_cluster;
-use everview_node::log::metadata::{IMPORTS, JOURNAL, memo_key};
+use everview_node::log::metadata::{IMPORTS, JOURNAL, metadata_key};
 use everview_node::log::transaction::halves;
 use everview_node::log::{
     EventLog as _, ImportOutcome, LogError, LogKeys, MovedEvent, MovedReceipt, MovedRows,
@@ -179,7 +179,7 @@ impl LogTarget {
     }
 
     pub(super) fn memo(&mut self, name: &str) -> Result<Option<String>, LogError> {
-        self.log().answer(&memo_key(name))
+        self.log().answer(&metadata_key(name))
     }
 
     /// Returns the definitions that somebody has chosen for the log.

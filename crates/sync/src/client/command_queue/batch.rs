@@ -61,34 +61,34 @@ impl Client {
         true
     }
 
-    /// Handles the end of a batch's request. `setback` applies unless it has responses.
+    /// Handles the end of a batch's request. `failure` applies unless it has responses.
     pub(in crate::client) fn hear_batch(
         &mut self,
         node: usize,
         json: Json<'_>,
-        setback: RequestFailure,
+        failure: RequestFailure,
     ) {
         let first = self.queue.current().map(|it| it.ticket);
         for response in json.get("responses").into_iter().flat_map(Json::elements) {
             let Some(next) = self.queue.current() else { break };
             let key = next.command.as_ref().and_then(|it| it.idempotency_key.as_ref());
-            if setback.status != Some(200) || key != text_at(response, "key").as_ref() {
+            if failure.status != Some(200) || key != text_at(response, "key").as_ref() {
                 break;
             }
             let status = response.get("status").and_then(|it| it.as_i64()?.try_into().ok());
             let body = response.get("body").unwrap_or(Json::NULL);
             let [code, detail] = ["code", "detail"].map(|it| text_at(body, it).unwrap_or_default());
-            let setback =
+            let failure =
                 RequestFailure { error: ClientError::new(&code, detail), status, retry_ms: None };
-            self.hear_decision((next.ticket, node), body, setback);
+            self.hear_decision((next.ticket, node), body, failure);
         }
         if first == self.queue.current().map(|it| it.ticket) {
             // An earlier release or a proxy does not know the route.
             self.queue.sends_singly |=
-                setback.status == Some(200) || setback.is_final() && setback.status != Some(401);
+                failure.status == Some(200) || failure.is_final() && failure.status != Some(401);
             // Each command needs its own response to a token that is refused.
-            self.queue.sends_singly |= setback.status == Some(401) && !self.queue.outlasts_login;
-            self.try_again(node, setback);
+            self.queue.sends_singly |= failure.status == Some(401) && !self.queue.outlasts_login;
+            self.try_again(node, failure);
         }
     }
 }

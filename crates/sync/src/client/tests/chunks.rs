@@ -47,7 +47,7 @@ impl Driver {
 
     /// Answers the next request for events with these ones, in pieces and chunks of random sizes.
     /// `spoil` changes the lines of the answer.
-    fn answer_in_pieces(
+    fn answer_in_chunks(
         &mut self,
         (all, json): (&[u64], &dyn Fn(u64) -> String),
         rng: &mut Rng,
@@ -100,7 +100,7 @@ fn spoil(lines: &mut Vec<Vec<u8>>, rng: &mut Rng, may_lose: bool) {
 }
 
 #[test]
-fn no_event_is_lost_doubled_or_invented_whatever_happens_to_the_pieces() {
+fn no_event_is_lost_doubled_or_invented_whatever_happens_to_the_chunks() {
     for seed in 0..300 {
         let (mut rng, is_filtered) = (Rng::new(seed), seed % 3 == 0);
         let all: Vec<u64> = (1..=EVENTS).filter(|it| !is_filtered || it % 4 == 0).collect();
@@ -113,10 +113,10 @@ fn no_event_is_lost_doubled_or_invented_whatever_happens_to_the_pieces() {
 
         for _ in 0..5 {
             let spoil = |lines: &mut _, rng: &mut _| spoil(lines, rng, !is_filtered);
-            driver.answer_in_pieces((&all, &json), &mut rng, &spoil);
+            driver.answer_in_chunks((&all, &json), &mut rng, &spoil);
             assert!(all.starts_with(&driver.ids()), "{seed}: {:?}", driver.ids());
         }
-        driver.answer_in_pieces((&all, &json), &mut rng, &|_, _| {});
+        driver.answer_in_chunks((&all, &json), &mut rng, &|_, _| {});
 
         assert_eq!(driver.ids(), all, "{seed}");
         for (event, position) in driver.engine.log().after(Position::START).zip(all) {
@@ -127,7 +127,7 @@ fn no_event_is_lost_doubled_or_invented_whatever_happens_to_the_pieces() {
 }
 
 #[test]
-fn the_events_of_two_regions_get_their_order_also_across_pieces() {
+fn the_events_of_two_regions_get_their_order_also_across_chunks() {
     let all: Vec<u64> = (1..=EVENTS).collect();
     let time = |position: u64| position + position * 37 % 50 * 1_000;
     let stamped = |at| EventStamp { time: time(at), region: 1, seen: 0 }.on(&json(at));
@@ -137,14 +137,14 @@ fn the_events_of_two_regions_get_their_order_also_across_pieces() {
         let mut driver = Driver::new(&["http://a"], seed);
         driver.find(EVENTS);
 
-        driver.answer_in_pieces((&all, &stamped), &mut Rng::new(seed), &|_, _| {});
+        driver.answer_in_chunks((&all, &stamped), &mut Rng::new(seed), &|_, _| {});
 
         assert_eq!(driver.ids(), sorted);
     }
 }
 
 #[test]
-fn a_piece_reaches_the_engine_at_once_unless_it_takes_long_or_is_cut() {
+fn a_chunk_reaches_the_engine_at_once_unless_it_takes_long_or_is_cut() {
     let text = piece(&[1, 2, 3, 4, 5], 5, &json);
     let (start, end) = text.split_at(text.find("data: 4").unwrap() + 12);
     let begun = || {
@@ -171,7 +171,7 @@ fn a_piece_reaches_the_engine_at_once_unless_it_takes_long_or_is_cut() {
 }
 
 #[test]
-fn a_slice_takes_pieces_after_its_cursor_at_once_and_those_before_it_with_the_sum() {
+fn a_slice_takes_chunks_after_its_cursor_at_once_and_those_before_it_with_the_sum() {
     let headers = format!("{STREAM}\neverview-user: ann\neverview-slice: tag");
     let mut driver = Driver::new(&["http://a"], 1);
     while driver.client.link().is_none() {
@@ -218,7 +218,7 @@ fn a_client_that_falls_far_behind_tells_its_progress() {
 }
 
 #[test]
-fn a_decoder_and_a_link_of_a_program_get_the_events_of_a_piece_one_by_one() {
+fn a_decoder_and_a_link_of_a_program_get_the_events_of_a_chunk_one_by_one() {
     let (text, now) = (going_on(0) + &piece(&[1, 2, 3, 4], 4, &json), Timestamp::from_millis(0));
     let (mut frames, mut outputs) = (Vec::new(), Vec::new());
     Decoder::default().feed(text.as_bytes(), &mut |frame| frames.push(frame)).unwrap();

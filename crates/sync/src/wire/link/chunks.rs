@@ -18,7 +18,7 @@ use crate::wire::transaction::is_end;
 const HELD_MS: i64 = 250;
 
 impl Link {
-    pub(super) fn hear_piece(
+    pub(super) fn hear_chunk(
         &mut self,
         now: Timestamp,
         piece: &EventChunk,
@@ -107,7 +107,7 @@ impl Link {
         let (Some(piece), session) = (self.decoder.take_part(), Session(self.request)) else {
             return;
         };
-        if let Err(problem) = self.hear_piece(now, &piece, out) {
+        if let Err(problem) = self.hear_chunk(now, &piece, out) {
             self.problem = Some(problem);
             self.step_follower(now, FollowerInput::Closed { session }, out);
         }

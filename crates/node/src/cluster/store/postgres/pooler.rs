@@ -20,17 +20,17 @@ const SESSION_ID: &str = "SELECT pg_backend_pid() || ' ' || pg_postmaster_start_
 /// The order in which the connections ask. A pool that lends its latest session gives both the same
 /// one, and a pool that goes round gives the second one two. Further rounds are for busy pools.
 const ROUND: [usize; 3] = [0, 1, 1];
-const MOST_ROUNDS: usize = 5;
+const MAX_ROUNDS: usize = 5;
 
 /// The time for further rounds, and the least wait for the second connection. A pool in session mode
 /// may have none left.
-const PATIENCE: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Returns an error unless each connection to a host keeps a session of its own.
 pub(super) async fn check(login: &HostLogin) -> Result<(), LogError> {
     let start = Instant::now();
     let (first, others) = select_ok([login.connect(), login.connect()].map(Box::pin)).await?;
-    let second = timeout(PATIENCE + start.elapsed(), try_join_all(others)).await;
+    let second = timeout(TIMEOUT + start.elapsed(), try_join_all(others)).await;
     let second = second.ok().and_then(Result::ok).unwrap_or_default();
     let (clients, connections): (Vec<_>, Vec<_>) = [first].into_iter().chain(second).unzip();
     // The connections end when their clients are dropped.
@@ -48,7 +48,7 @@ pub(super) async fn check(login: &HostLogin) -> Result<(), LogError> {
 async fn keep_sessions(clients: Vec<Client>) -> Result<bool, LogError> {
     let start = Instant::now();
     let mut seen: Vec<(usize, String)> = Vec::new();
-    for _ in 0..MOST_ROUNDS {
+    for _ in 0..MAX_ROUNDS {
         for client in ROUND.map(|client| client % clients.len()) {
             let row = clients[client].query_typed_one(SESSION_ID, &[]).await;
             let session: String = row.and_then(|row| row.try_get(0)).map_err(unavailable)?;
@@ -57,7 +57,7 @@ async fn keep_sessions(clients: Vec<Client>) -> Result<bool, LogError> {
             }
             seen.push((client, session));
         }
-        if PATIENCE < start.elapsed() {
+        if TIMEOUT < start.elapsed() {
             break;
         }
     }

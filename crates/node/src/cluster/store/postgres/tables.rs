@@ -24,7 +24,7 @@ const FIND_SCHEMA: &str = "
 
 /// The user, whether it may use the schema and create in it, and the roles that get rights to its new
 /// tables by default.
-const SCHEMA_RIGHTS: &str = "
+const SCHEMA_PERMISSIONS: &str = "
     SELECT quote_ident(current_user), n.oid IS NOT NULL,
         coalesce(has_schema_privilege(n.oid, 'USAGE'), true),
         coalesce(has_schema_privilege(n.oid, 'CREATE'),
@@ -59,19 +59,19 @@ struct StoreTable {
     /// The first is the primary key.
     columns: &'static [&'static str],
     /// The rights that a node needs to write.
-    rights: &'static str,
+    permissions: &'static str,
 }
 
 static TABLES: [StoreTable; 2] = [
     StoreTable {
         name: "everview_log",
         columns: &["number bigint", "entry bytea"],
-        rights: "SELECT, INSERT",
+        permissions: "SELECT, INSERT",
     },
     StoreTable {
         name: "everview_secrets",
         columns: &["block bigint", "revision bigint", "secrets bytea"],
-        rights: "SELECT, INSERT, UPDATE",
+        permissions: "SELECT, INSERT, UPDATE",
     },
 ];
 
@@ -112,13 +112,14 @@ impl StoreSchema {
         may_create: bool,
         writes: bool,
     ) -> Result<(Vec<String>, bool), LogError> {
-        let rights = async {
-            let found = client.query_typed_one(SCHEMA_RIGHTS, &[(&self.name, Type::TEXT)]).await;
+        let permissions = async {
+            let found =
+                client.query_typed_one(SCHEMA_PERMISSIONS, &[(&self.name, Type::TEXT)]).await;
             found.map_err(unavailable)
         };
-        let (rights, mut found) = try_join(rights, self.tables(client, writes)).await?;
-        let (user, schema): (&str, _) = (get(&rights, 0)?, &self.quoted);
-        if !get::<bool>(&rights, 2)? {
+        let (permissions, mut found) = try_join(permissions, self.tables(client, writes)).await?;
+        let (user, schema): (&str, _) = (get(&permissions, 0)?, &self.quoted);
+        if !get::<bool>(&permissions, 2)? {
             return Err(unsuitable(format!(
                 "a right is missing: GRANT USAGE ON SCHEMA {schema} TO {user}"
             )));
@@ -126,14 +127,15 @@ impl StoreSchema {
         let missing = TABLES.iter().zip(&found).filter(|(_, row)| row.is_none());
         let missing: Vec<_> = missing.map(|(table, _)| table).collect();
         if let Some(StoreTable { name, .. }) = missing.first() {
-            if !get::<bool>(&rights, 3)? {
+            if !get::<bool>(&permissions, 3)? {
                 return Err(unsuitable(format!(
                     "there is no table {schema}.{name}, and {user} may not create it: name a schema \
                      of its own with ?schema=NAME, or make the tables as in docs/stores.md"
                 )));
             }
             if may_create {
-                self.create(client, &missing, (get(&rights, 1)?, get(&rights, 4)?)).await?;
+                self.create(client, &missing, (get(&permissions, 1)?, get(&permissions, 4)?))
+                    .await?;
                 found = self.tables(client, writes).await?;
             }
         }
@@ -163,12 +165,12 @@ impl StoreSchema {
         table: &StoreTable,
         writes: bool,
     ) -> Result<Option<Row>, LogError> {
-        let rights = if writes { table.rights } else { "SELECT" };
+        let permissions = if writes { table.permissions } else { "SELECT" };
         let (schema, name) = (&self.name, &table.name);
         let found = client
             .query_typed_opt(
                 TABLE,
-                &[(schema, Type::TEXT), (name, Type::TEXT), (&rights, Type::TEXT)],
+                &[(schema, Type::TEXT), (name, Type::TEXT), (&permissions, Type::TEXT)],
             )
             .await;
         found.map_err(unavailable)
@@ -220,9 +222,9 @@ impl StoreTable {
                 "expected the columns {columns} in {name}, with the first as its primary key"
             )));
         }
-        if let Some(rights) = get::<Option<&str>>(row, 2)? {
+        if let Some(permissions) = get::<Option<&str>>(row, 2)? {
             return Err(unsuitable(format!(
-                "a right is missing: GRANT {rights} ON {name} TO {user}"
+                "a right is missing: GRANT {permissions} ON {name} TO {user}"
             )));
         }
         if get(row, 3)? {

@@ -14,7 +14,7 @@ use super::*;
 
 const IDLE: Duration = Duration::from_millis(500);
 const BLOCKED: Duration = Duration::from_secs(2);
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const LARGE_BYTES: usize = 1 << 20;
 
 /// Returns the client's end of a connection, and the task that serves it.
@@ -66,7 +66,7 @@ async fn a_connection_without_a_whole_request_ends() {
         let ((mut stream, serving), start) = (listen(&places(0)), Instant::now());
         stream.write_all(sent).await.unwrap();
 
-        timeout(PATIENCE, serving).await.unwrap().unwrap();
+        timeout(TIMEOUT, serving).await.unwrap().unwrap();
         assert!(IDLE <= start.elapsed());
     }
 }
@@ -81,7 +81,7 @@ async fn a_connection_ends_when_it_is_idle_but_not_while_it_is_followed() {
 
     drop(followed);
 
-    timeout(PATIENCE, serving).await.unwrap().unwrap();
+    timeout(TIMEOUT, serving).await.unwrap().unwrap();
 }
 
 #[tokio::test]
@@ -107,9 +107,9 @@ async fn further_requests_wait_but_not_the_first_of_a_connection() {
     assert!(timeout(IDLE, busy.get("/short")).await.is_err());
 
     let other = Client::connect(listen(&requests).0).await;
-    assert!(timeout(PATIENCE, other.get("/short")).await.is_ok());
+    assert!(timeout(TIMEOUT, other.get("/short")).await.is_ok());
     drop(second);
-    assert!(timeout(PATIENCE, busy.get("/short")).await.is_ok());
+    assert!(timeout(TIMEOUT, busy.get("/short")).await.is_ok());
 }
 
 #[tokio::test]

@@ -69,7 +69,7 @@ pub(in crate::http) async fn check_slice(
 ) -> Result<Json<SliceCheckResponse>, Problem> {
     let SliceCheckRequest { position, sum, definitions, types, mut views } = request;
     let slice = super::of(&node, reach.unwrap_or_else(super::all_streams))?;
-    super::wait_for_rights(&node).await?;
+    super::wait_for_permissions(&node).await?;
 
     let compare_signatures = move |engine: &mut Engine| {
         let mut differing = Vec::new();

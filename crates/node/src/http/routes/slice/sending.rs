@@ -25,7 +25,7 @@ use crate::services::status::FollowerRegistration;
 use crate::slices::{MissingEvents, SliceChange, SliceSubscription};
 
 /// The most events in a piece. It also ends after [`PAGE_BYTES`].
-const PIECE_EVENTS: usize = 2_000;
+const CHUNK_EVENTS: usize = 2_000;
 
 /// The number of missing streams from which compressing densely takes longer than it saves.
 const LARGE_STREAMS: usize = 10_000;
@@ -38,7 +38,7 @@ pub(super) struct SliceStream {
     following: SliceSubscription,
     pager: Pager,
     /// True if the follower reads pieces.
-    pub(super) takes_pieces: bool,
+    pub(super) takes_chunks: bool,
     /// The first change, until it is begun, with the sum that the follower claims to have.
     first: Option<(SliceChange, Option<SliceSum>)>,
     /// The position that the follower is at after the present change, and the sum that it has then.
@@ -75,7 +75,7 @@ impl SliceStream {
             node,
             history,
             following,
-            takes_pieces: false,
+            takes_chunks: false,
             first: Some((change, claim)),
             position,
             sum: SliceSum::default(),
@@ -102,11 +102,11 @@ impl SliceStream {
         // A large slice may take long to look up. Its follower must not take the node for dead.
         let alive =
             stream::unfold((Box::pin(pieces), Arc::clone(&node)), move |mut state| async move {
-                let piece = timeout(patience, state.0.next()).await;
+                let chunk = timeout(patience, state.0.next()).await;
                 let beat = || {
                     heartbeat(&state.1, FollowerKind::Slice, IsLimited(true), PulseNotes::default())
                 };
-                Some((piece.unwrap_or_else(|_| Some(beat()))?, state))
+                Some((chunk.unwrap_or_else(|_| Some(beat()))?, state))
             });
         let pieces = stream::iter([first.into()]).chain(alive);
         until_next_history(node, FollowerKind::Slice, &history, IsLimited(true), pieces)
@@ -143,7 +143,7 @@ impl SliceStream {
             }
             // The past of a stream must not show before the transaction that lets it enter.
             self.lacks_end = may_enter && 1 < self.unsent.len();
-            if self.lacks_end && self.takes_pieces {
+            if self.lacks_end && self.takes_chunks {
                 text.push_str(transaction::BEGIN);
             }
         }
@@ -166,7 +166,7 @@ impl SliceStream {
             (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
             let beat = heartbeat(&self.node, FollowerKind::Slice, IsLimited(true), notes);
             text.push_str(&String::from_utf8_lossy(&beat));
-        } else if self.unsent.is_empty() && self.lacks_end && self.takes_pieces {
+        } else if self.unsent.is_empty() && self.lacks_end && self.takes_chunks {
             text.push_str(transaction::END);
         }
         Ok(())
@@ -232,23 +232,23 @@ impl SliceStream {
     async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
         let (node, mut bytes, mut last) = (Arc::clone(&self.node), 0, None);
         // A few events take fewer bytes with their distances.
-        let is_behind = self.takes_pieces && self.unsent.len() > PIECE_EVENTS;
-        let mut piece = is_behind.then(|| PieceWriter::new(node.feed.head()));
+        let is_behind = self.takes_chunks && self.unsent.len() > CHUNK_EVENTS;
+        let mut chunk = is_behind.then(|| PieceWriter::new(node.feed.head()));
         while bytes < PAGE_BYTES
             && let Some((position, stream)) = self.unsent.last()
             && let Some(json) = node.feed.json_at(*position, stream)
         {
             bytes += json.len();
-            self.write(&String::from_utf8_lossy(&json), (&mut piece, &mut last), text);
+            self.write(&String::from_utf8_lossy(&json), (&mut chunk, &mut last), text);
         }
         if bytes == 0 {
-            let wanted: Vec<_> = self.unsent.iter().rev().take(PIECE_EVENTS).cloned().collect();
+            let wanted: Vec<_> = self.unsent.iter().rev().take(CHUNK_EVENTS).cloned().collect();
             for record in self.pager.at(&wanted).await? {
                 let json = for_followers(record.position, &record.json);
-                self.write(&json, (&mut piece, &mut last), text);
+                self.write(&json, (&mut chunk, &mut last), text);
             }
         }
-        text.extend(piece.map(PieceWriter::finish));
+        text.extend(chunk.map(PieceWriter::finish));
         if self.unsent.is_empty() {
             // Thousands of followers must not keep the memory of their first change.
             self.unsent = Vec::new();
@@ -261,14 +261,14 @@ impl SliceStream {
     fn write(
         &mut self,
         json: &str,
-        (piece, last): (&mut Option<PieceWriter>, &mut Option<(Lineage, Position)>),
+        (chunk, last): (&mut Option<PieceWriter>, &mut Option<(Lineage, Position)>),
         text: &mut String,
     ) {
         if let Some((position, _)) = self.unsent.pop() {
             let lineage = lineage_at(&self.history, position);
             let before = last.replace((lineage, position)).filter(|(before, _)| *before == lineage);
-            match (piece, before) {
-                (Some(piece), _) => piece.add(lineage, position, json),
+            match (chunk, before) {
+                (Some(chunk), _) => chunk.add(lineage, position, json),
                 (_, Some((_, before))) => write_later(position.get() - before.get(), json, text),
                 _ => write_event(lineage, position, json, text),
             }

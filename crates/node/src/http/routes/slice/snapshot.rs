@@ -24,7 +24,7 @@ use crate::node::Node;
 use crate::reads::slice::snapshot::NoSnapshot;
 
 /// The bytes that are compressed at a time, so that other connections get their turn.
-const PIECE_BYTES: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -53,7 +53,7 @@ pub(in crate::http) async fn slice_snapshot(
     let slice = super::of(&node, reach.unwrap_or_else(super::all_streams))?;
     // Read first: after a failover in between, the cursor is outdated instead of the rows.
     let history = node.feed.history_of(FollowerKind::Slice);
-    super::wait_for_rights(&node).await?;
+    super::wait_for_permissions(&node).await?;
     if !node.is_in_touch() {
         return Err(super::not_ready("the node does not know the latest rights"));
     }
@@ -69,7 +69,7 @@ pub(in crate::http) async fn slice_snapshot(
     let headers = snapshot_headers(cursor_at(&history, snapshot.position), snapshot.digest);
     let bytes = Bytes::from(snapshot.bytes);
     let pieces: Vec<Result<Bytes, Infallible>> =
-        bytes.chunks(PIECE_BYTES).map(|piece| Ok(bytes.slice_ref(piece))).collect();
+        bytes.chunks(CHUNK_BYTES).map(|chunk| Ok(bytes.slice_ref(chunk))).collect();
     Ok((headers, Extension(HighCompression), Body::from_stream(stream::iter(pieces)))
         .into_response())
 }

@@ -56,8 +56,8 @@ impl SourceLog {
 
     /// Returns the last event before the first definitions or boards that were saved after a time.
     fn first_save_after(&self, time: Timestamp) -> Result<Option<Position>, LogError> {
-        let mut saves = self.memos().saves(VERSIONS)?;
-        saves.extend(self.memos().saves(BOARDS)?);
+        let mut saves = self.metadata_records().saves(VERSIONS)?;
+        saves.extend(self.metadata_records().saves(BOARDS)?);
         let dated = saves.iter().filter(|save| save.time.is_some() && save.position <= self.head);
         let (earlier, later): (Vec<_>, Vec<_>) = dated.partition(|save| save.time <= Some(time));
         // Otherwise the time may be one of imported events, from before the node existed.

@@ -7,7 +7,7 @@ use everview_core::{Position, Rng};
 use rusqlite::Connection;
 
 use super::{append, draft, filled, open};
-use crate::log::sqlite::indexer::{LONGEST_PERIOD, PERIOD_BYTES};
+use crate::log::sqlite::indexer::{MAX_PERIOD, PERIOD_BYTES};
 use crate::log::sqlite::{SqliteLog, index};
 use crate::log::{Draft, EventLog as _, LogError};
 
@@ -44,9 +44,9 @@ fn streams_and_ids_are_found_wherever_their_entries_are_and_few_stay_in_memory()
                 let found = log.find("/shop", &format!("{stream}-{asked}")).unwrap();
                 assert_eq!(found.is_some(), asked <= version);
             }
-            assert!(lag(&mut log) < 2 * LONGEST_PERIOD);
+            assert!(lag(&mut log) < 2 * MAX_PERIOD);
             let (in_memory, _) = log.shared.recent.first_from(0, usize::MAX);
-            assert!((in_memory.len() as u64) < 4 * LONGEST_PERIOD);
+            assert!((in_memory.len() as u64) < 4 * MAX_PERIOD);
         }
         let mut reader = log.reader().unwrap();
         let all = reader.positions("s0", (Position::START, log.head())).unwrap();
@@ -60,11 +60,11 @@ fn frequent_restarts_do_not_make_a_start_longer_and_longer() {
     let (folder, mut rng, mut versions) = (tempfile::tempdir().unwrap(), Rng::new(6), [0; 900]);
     for _ in 0..12 {
         let mut log = open(folder.path());
-        log.indexer.fewest = LONGEST_PERIOD;
-        for events in [LONGEST_PERIOD / 3, 1] {
+        log.indexer.fewest = MAX_PERIOD;
+        for events in [MAX_PERIOD / 3, 1] {
             append_group(&mut log, &mut versions, events, &mut rng);
         }
-        assert!(lag(&mut log) < 2 * LONGEST_PERIOD);
+        assert!(lag(&mut log) < 2 * MAX_PERIOD);
     }
 }
 

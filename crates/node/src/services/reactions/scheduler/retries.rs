@@ -15,7 +15,7 @@ use crate::services::reactions::ordering::DeliveryLanes;
 
 /// The pause after the first failure, which doubles with each one, and the longest.
 const FIRST_PAUSE_MILLIS: i64 = 1_000;
-const LONGEST_PAUSE_MILLIS: i64 = 3_600_000;
+const MAX_PAUSE_MILLIS: i64 = 3_600_000;
 
 /// The pause of work that the node could not try.
 const POSTPONED_MILLIS: i64 = 100;
@@ -108,7 +108,7 @@ impl Scheduler {
                 if work.key.is_none() {
                     self.end_without_row(turn, id);
                 } else {
-                    next += self.note_setback(turn, task, ending, work.attempts());
+                    next += self.note_failure(turn, task, ending, work.attempts());
                 }
             }
         }
@@ -125,7 +125,7 @@ impl Scheduler {
 
     /// Records why work stays open after so many earlier failures. Returns the milliseconds until its
     /// next attempt.
-    fn note_setback(
+    fn note_failure(
         &mut self,
         turn: &mut SchedulerContext<'_>,
         task: &DueWork,
@@ -152,8 +152,7 @@ impl Scheduler {
                 let attempts = failures + 1;
                 let wait = wait.filter(|_| !task.is_last);
                 let state = if wait.is_some() { WorkState::Retrying } else { WorkState::Failed };
-                let pause =
-                    pause(id, attempts).max(wait.unwrap_or_default()).min(LONGEST_PAUSE_MILLIS);
+                let pause = pause(id, attempts).max(wait.unwrap_or_default()).min(MAX_PAUSE_MILLIS);
                 JobFailure { attempts, next: turn.now + pause, ..JobFailure::new(state, reason) }
             }
         };

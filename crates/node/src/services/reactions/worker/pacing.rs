@@ -28,7 +28,7 @@ impl ReactionWorker {
         journal: &ReactionJournal,
         now: i64,
     ) -> Option<JobAllowance> {
-        let free = AT_ONCE.saturating_sub(self.agendas.get(&reaction.name)?.flying());
+        let free = AT_ONCE.saturating_sub(self.schedulers.get(&reaction.name)?.flying());
         let is_stopped = self.services.reactions.problem(reaction, journal).is_some();
         if free == 0 || is_stopped || journal.pause(&self.services, &reaction.name, now).is_some() {
             return None;
@@ -39,17 +39,17 @@ impl ReactionWorker {
             .reactions
             .iter()
             .filter(|it| receiver.is_some() && it.action == reaction.action);
-        let agendas = sharing.clone().filter_map(|it| self.agendas.get(&it.name));
+        let schedulers = sharing.clone().filter_map(|it| self.schedulers.get(&it.name));
         // Another reaction may yet find an earlier row of the same stream.
-        if !agendas.clone().all(|it| it.is_planned() || it.problem.is_some()) {
+        if !schedulers.clone().all(|it| it.is_planned() || it.problem.is_some()) {
             return None;
         }
         let backoff = journal.backoff(reaction).and_then(|it| it.until);
-        if backoff.is_some() && 0 < agendas.clone().map(Scheduler::flying).sum::<usize>() {
+        if backoff.is_some() && 0 < schedulers.clone().map(Scheduler::flying).sum::<usize>() {
             return None;
         }
         let gap = sharing.filter_map(|it| it.webhook.gap).max();
-        let by_rate = gap.zip(agendas.map(|it| it.started).max()).map(|(gap, started)| {
+        let by_rate = gap.zip(schedulers.map(|it| it.started).max()).map(|(gap, started)| {
             started.saturating_add(gap.as_millis().try_into().unwrap_or(i64::MAX)).saturating_add(1)
         });
         Some(match backoff.max(by_rate) {
@@ -61,7 +61,7 @@ impl ReactionWorker {
     /// Returns the time at which a turn has something to do without further events, if there is one.
     pub(super) fn next_turn(&self, journal: &ReactionJournal, now: i64) -> Option<i64> {
         let of = |reaction: &Reaction| {
-            let agenda = self.agendas.get(&reaction.name)?;
+            let agenda = self.schedulers.get(&reaction.name)?;
             if agenda.is_busy() {
                 return Some(now);
             }

@@ -225,9 +225,9 @@ impl OpenBatch {
         for event in rest {
             self.push(event);
         }
-        let mut memos = vec![self.stored_cursor.next(cursor)];
+        let mut metadata_records = vec![self.stored_cursor.next(cursor)];
         if self.state != self.stored_state.value {
-            memos.push(self.stored_state.next(self.state.clone()));
+            metadata_records.push(self.stored_state.next(self.state.clone()));
             self.report_notices();
         }
         if let Some(step) = self.history.take() {
@@ -236,8 +236,12 @@ impl OpenBatch {
         // A hold keeps other writes waiting, so none begins without events.
         let has_unseen = 0 < count || self.services.node.writer.hold.borrow().is_on();
         let is_held = has_unseen && (0 < cursor.changes || self.has_stale());
-        let receipt =
-            self.services.node.writer.write_batch(SourceBatch { events, memos, is_held }).await?;
+        let receipt = self
+            .services
+            .node
+            .writer
+            .write_batch(SourceBatch { events, metadata_records, is_held })
+            .await?;
         let SourceReceipt::Written { differing } = receipt else {
             return Err(SourceError::Overtaken);
         };

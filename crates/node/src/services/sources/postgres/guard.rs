@@ -32,7 +32,7 @@ const VERSIONS: &str = "
 
 /// The pauses while a commit is in the WAL but does not show yet, as when it waits for a standby.
 const FIRST_PAUSE: Duration = Duration::from_millis(1);
-const LONGEST_PAUSE: Duration = Duration::from_millis(200);
+const MAX_PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) struct CatalogGuard {
     database: Arc<SourceDatabase>,
@@ -97,7 +97,7 @@ impl CatalogGuard {
                 return Ok(());
             }
             sleep(pause).await;
-            pause = LONGEST_PAUSE.min(2 * pause);
+            pause = MAX_PAUSE.min(2 * pause);
         }
     }
 

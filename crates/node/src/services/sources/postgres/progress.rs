@@ -73,26 +73,29 @@ impl TableState {
 /// The last of some numbered memos.
 #[derive(Debug)]
 pub(super) struct LatestRecord<T> {
-    memos: MetadataSeries,
+    metadata_records: MetadataSeries,
     pub(super) number: u64,
     pub(super) value: T,
 }
 
 impl<T: Default + Serialize + DeserializeOwned> LatestRecord<T> {
-    pub(super) async fn read(writer: &Writer, memos: MetadataSeries) -> Result<Self, SourceError> {
-        let Some((number, text)) = writer.last_memo(memos).await? else {
-            return Ok(Self { memos, number: 0, value: T::default() });
+    pub(super) async fn read(
+        writer: &Writer,
+        metadata_records: MetadataSeries,
+    ) -> Result<Self, SourceError> {
+        let Some((number, text)) = writer.last_metadata(metadata_records).await? else {
+            return Ok(Self { metadata_records, number: 0, value: T::default() });
         };
         let corrupt = |error| LogError::Corrupt {
-            detail: format!("the memo {} cannot be read: {error}", memos.name(number)),
+            detail: format!("the memo {} cannot be read: {error}", metadata_records.name(number)),
         };
-        Ok(Self { memos, number, value: serde_json::from_str(&text).map_err(corrupt)? })
+        Ok(Self { metadata_records, number, value: serde_json::from_str(&text).map_err(corrupt)? })
     }
 
     /// Returns the name and the text of the next memo. If it is not written, the session has to end.
     pub(super) fn next(&mut self, value: T) -> (String, String) {
         self.number += 1;
         self.value = value;
-        (self.memos.name(self.number), json!(self.value).to_string())
+        (self.metadata_records.name(self.number), json!(self.value).to_string())
     }
 }

@@ -23,7 +23,7 @@ const ROLE_PAUSE: Duration = Duration::from_millis(100);
 
 /// The usual pause after an error, and the longest.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-const LONGEST_PAUSE: Duration = Duration::from_mins(1);
+const MAX_PAUSE: Duration = Duration::from_mins(1);
 
 /// The most bytes of a row, so that its event stays below the 16 MiB that followers read.
 const MAX_ROW_BYTES: usize = 15 << 20;
@@ -137,7 +137,7 @@ impl SourceWorker {
             _ if error.may_pass() => logging::warn!("the source waits: {error}"),
             _ => logging::error!("the source has stopped: {error}"),
         }
-        pause.clamp(RETRY_PAUSE, LONGEST_PAUSE)
+        pause.clamp(RETRY_PAUSE, MAX_PAUSE)
     }
 
     async fn propose(&self) {

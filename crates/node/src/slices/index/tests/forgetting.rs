@@ -49,7 +49,7 @@ struct Node {
     archive: ViewArchive,
     slices: Arc<Slices>,
     relations: SliceRelations,
-    rights: BTreeSet<Right>,
+    permissions: BTreeSet<Right>,
     oracle: WholeIndex,
 }
 
@@ -83,7 +83,7 @@ impl Node {
             archive: archive(&log, &folder),
             views: LogEngine::new(engine),
             relations: SliceRelations::new(Arc::clone(&slices)),
-            rights: BTreeSet::new(),
+            permissions: BTreeSet::new(),
             oracle: WholeIndex::default(),
             log,
             folder,
@@ -110,9 +110,9 @@ impl Node {
         let kind = pick(rng, &["stream", "stream", "member", "reader", "everyone"]);
         let name = if kind == "member" { pick(rng, &USERS).into() } else { random_stream(rng) };
         let group = if kind == "everyone" { ALL_USERS } else { pick(rng, &GROUPS) };
-        let existing = self.rights.iter().nth(rng.below(30).try_into().unwrap()).cloned();
+        let existing = self.permissions.iter().nth(rng.below(30).try_into().unwrap()).cloned();
         let right = existing.unwrap_or((kind, name, group));
-        let is_given = !self.rights.remove(&right) && self.rights.insert(right.clone());
+        let is_given = !self.permissions.remove(&right) && self.permissions.insert(right.clone());
         let (kind, name, group) = right;
         let data = format!(r#"{{"kind":"{kind}","name":"{name}","team":"{group}"}}"#);
         match kind {
@@ -277,7 +277,7 @@ fn run_seed(seed: u64) -> usize {
         node.disconnect(number, client);
     }
     node.unload_unused();
-    let with_rows = node.rights.iter().filter(|it| it.0 != "member").map(|it| it.1.as_str());
+    let with_rows = node.permissions.iter().filter(|it| it.0 != "member").map(|it| it.1.as_str());
     let state = node.slices.state();
     let index = state.index.as_ref().unwrap();
     let names: BTreeSet<&str> = index.numbers.keys().map(|name| &**name).collect();
